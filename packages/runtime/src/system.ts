@@ -12,13 +12,15 @@ export const systemClock: Clock = {
   wallMs,
   after: (delayMs, callback) => {
     const dueMs = nowMs() + delayMs
-    let timer: NodeJS.Timeout
-    const wait = (): void => {
+    // Node counts whole milliseconds, so without one more its timer would often be early, and wake the process twice.
+    const wait = (leftMs: number): NodeJS.Timeout =>
+      setTimeout(fire, Math.min(Math.max(0, Math.ceil(leftMs) + 1), longestDelayMs)).unref()
+    const fire = (): void => {
       const leftMs = dueMs - nowMs()
-      timer = setTimeout(leftMs > 0 ? wait : callback, Math.min(Math.max(0, Math.ceil(leftMs)), longestDelayMs))
-      timer.unref()
+      if (leftMs > 0) timer = wait(leftMs)
+      else callback()
     }
-    wait()
+    let timer = wait(delayMs)
     return { cancel: () => clearTimeout(timer) }
   },
 }
@@ -29,8 +31,18 @@ export const systemProcess: string = `${hostname()}, pid ${process.pid}`
 // Taken when this module loads, as the timers: what a test puts in their place changes nothing here.
 const [takeBytes, takeFraction] = [randomBytes, Math.random]
 
+/** Random bytes are taken from the system in blocks of this size, since a call costs as much as thousands of bytes. */
+const blockBytes = 4096
+
+let block: Uint8Array = new Uint8Array(0)
+let usedBytes = 0
+
 /** The randomness of the operating system. `fraction` is fast, and predictable. */
 export const systemRandom: Random = {
-  bytes: (length) => new Uint8Array(takeBytes(length)),
+  bytes: (length) => {
+    if (usedBytes + length > block.length) [block, usedBytes] = [takeBytes(Math.max(length, blockBytes)), 0]
+    usedBytes += length
+    return new Uint8Array(block.subarray(usedBytes - length, usedBytes))
+  },
   fraction: () => takeFraction(),
 }

@@ -1,3 +1,4 @@
+import { createHook } from 'node:async_hooks'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { systemClock, systemRandom } from '@verdict/runtime'
@@ -18,6 +19,18 @@ test('a timer fires once, and not early by the clock that roles use', async () =
   }
   await until(() => fired >= count)
   expect({ fired, early }).toEqual({ fired: count, early: [] })
+})
+
+test('a timer wakes its process once', async () => {
+  const count = 20
+  let made = 0
+  const hook = createHook({ init: (_, type) => void (type === 'Timeout' && made++) }).enable()
+  for (let number = 0; number < count; number++) {
+    // Timers of the system do not keep the process alive, but the test's time-out does.
+    await new Promise<void>((resolve) => systemClock.after(2, resolve))
+  }
+  hook.disable()
+  expect(made).toBeLessThan(1.5 * count)
 })
 
 test('a cancelled timer does not fire, and one in a distant future does not fire at once', async () => {
@@ -48,4 +61,15 @@ test('random bytes have the requested length, and practically never repeat', () 
   expect([...drawn].every((hex) => hex.length === 32)).toBe(true)
   const fraction = systemRandom.fraction()
   expect(fraction >= 0 && fraction < 1).toBe(true)
+})
+
+test('random bytes are used once, in any lengths, and have memory of their own', () => {
+  const drawn = [4_000, 100, 0, 10_000, 4_096, 12].map((length) => {
+    const bytes = systemRandom.bytes(length)
+    expect([bytes.length, bytes.buffer.byteLength]).toEqual([length, length])
+    return bytes
+  })
+  const all = Buffer.concat(drawn)
+  const windows = Array.from({ length: all.length - 8 }, (_, at) => all.readBigUInt64BE(at))
+  expect(new Set(windows).size).toBe(windows.length)
 })
