@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BoundedMap } from '../src/bounded-map.ts'
 
@@ -8,4 +9,30 @@ test('the oldest entries are dropped, and one that is written again counts as ne
     [1, 'c'],
     [3, 'd'],
   ])
+})
+
+test('it keeps the newest entries whose weights fit the limit, whatever was deleted or cleared in between', () => {
+  const limit = 10
+  const action = fc.record({
+    kind: fc.constantFrom('set', 'set', 'set', 'set', 'delete', 'clear'),
+    key: fc.nat(8),
+    weight: fc.nat(12),
+  })
+  fc.assert(
+    fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
+      const map = new BoundedMap<number, number>(limit, (weight) => weight)
+      let expected: (readonly [number, number])[] = []
+      for (const { kind, key, weight } of actions) {
+        expected = kind === 'clear' ? [] : expected.filter(([other]) => other !== key)
+        if (kind === 'clear') map.clear()
+        else if (kind === 'delete') map.delete(key)
+        else {
+          map.set(key, weight)
+          expected.push([key, weight])
+        }
+        while (expected.reduce((sum, [, each]) => sum + each, 0) > limit) expected.shift()
+        expect([...map]).toEqual(expected)
+      }
+    }),
+  )
 })

@@ -16,3 +16,13 @@ test('a sender learns for two seconds that a subject had no subscriber, and is t
   waiting.expect('inbox', 'd', [])
   expect(waiting.notice(second)).toEqual([])
 })
+
+test('a batch is found once, by its own reply subject alone', () => {
+  const waiting = new NoResponders(() => () => undefined)
+  const callbacks = [{ onNoResponders: () => undefined }]
+  const counted = waiting.expect('inbox', 'a', callbacks)
+  for (const other of [counted.replace('inbox', 'other'), counted.replace('.', '.0'), 'inbox'])
+    expect(waiting.notice(other)).toEqual([])
+  expect(waiting.notice(counted)).toBe(callbacks)
+  expect(waiting.notice(counted)).toEqual([])
+})

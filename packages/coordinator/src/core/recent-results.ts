@@ -1,4 +1,5 @@
 import type { Digest, Payload, TransactionId } from '@verdict/protocol'
+import { BoundedMap } from '@verdict/runtime'
 import { bytesOf, type Results } from './waiter.ts'
 
 /** What one entry costs beside its values: id, maps and arrays. */
@@ -9,12 +10,10 @@ const entryBytes = 512
  * are deleted first. `Key` names a transaction, or one with its list.
  */
 export class RecentResults<Key extends TransactionId | Digest = TransactionId> {
-  readonly #results = new Map<Key, Results>()
-  readonly #limitBytes: number
-  #bytes = 0
+  readonly #results: BoundedMap<Key, Results>
 
   constructor(limitBytes: number) {
-    this.#limitBytes = limitBytes
+    this.#results = new BoundedMap(limitBytes, (results) => entryBytes + bytesOf(results))
   }
 
   get(id: Key): Results | undefined {
@@ -25,23 +24,12 @@ export class RecentResults<Key extends TransactionId | Digest = TransactionId> {
   keep(id: Key, results: Results): void {
     if (this.#results.has(id) || results.some((values) => values === undefined)) return
     // Copied, because the received values are views that would keep the whole message in memory.
-    const copies = results.map((values) => values?.map((value) => Uint8Array.from(value) as Payload))
+    const copies = results.map((values) => values?.map((value) => new Uint8Array(value) as Payload))
     this.#results.set(id, copies)
-    this.#bytes += entryBytes + bytesOf(copies)
-    for (const [oldest, theirs] of this.#results) {
-      if (this.#bytes <= this.#limitBytes) return
-      this.#remove(oldest, theirs)
-    }
   }
 
   /** The record of the transaction was deleted. */
   drop(id: Key): void {
-    const theirs = this.#results.get(id)
-    if (theirs !== undefined) this.#remove(id, theirs)
-  }
-
-  #remove(id: Key, theirs: Results): void {
     this.#results.delete(id)
-    this.#bytes -= entryBytes + bytesOf(theirs)
   }
 }

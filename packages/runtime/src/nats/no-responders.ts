@@ -12,6 +12,7 @@ const maxReplySubjects = 256
 
 interface SentBatch {
   readonly subject: string
+  readonly replyTo: string
   readonly callbacks: readonly FailureCallbacks[]
   readonly sentAtMs: number
 }
@@ -23,9 +24,12 @@ interface SentBatch {
 export class NoResponders {
   readonly #listen: (filter: string) => () => void
   readonly #now: () => number
-  readonly #batches = new Map<string, SentBatch>()
+  /** By their counters. */
+  readonly #batches = new Map<number, SentBatch>()
   readonly #subscriptions = new Map<string, () => void>()
   #count = 0
+  /** No batch before this one is kept. */
+  #oldest = 1
 
   /** @param listen subscribes to a filter, passes its messages to `notice`, and returns a function that ends this */
   constructor(listen: (filter: string) => () => void, now: () => number = nowMs) {
@@ -39,27 +43,29 @@ export class NoResponders {
       this.#subscriptions.set(replyTo, this.#listen(`${replyTo}.*`))
       removeOldest(this.#subscriptions, maxReplySubjects)?.()
     }
-    const counted = `${replyTo}.${++this.#count}`
     const sentAtMs = this.#now()
-    this.#batches.set(counted, { subject, callbacks, sentAtMs })
-    for (const [earlier, batch] of this.#batches) {
-      if (this.#batches.size <= maxBatches && sentAtMs - batch.sentAtMs <= replyMs) break
-      this.#batches.delete(earlier)
+    this.#batches.set(++this.#count, { subject, replyTo, callbacks, sentAtMs })
+    for (; ; this.#oldest += 1) {
+      const oldest = this.#batches.get(this.#oldest)
+      if (oldest !== undefined && this.#batches.size <= maxBatches && sentAtMs - oldest.sentAtMs <= replyMs) break
+      this.#batches.delete(this.#oldest)
     }
-    return counted
+    return `${replyTo}.${this.#count}`
   }
 
   /** Returns the callbacks of the batch with this reply subject, once. */
   notice(counted: string): readonly FailureCallbacks[] {
-    const { callbacks = [] } = this.#batches.get(counted) ?? {}
-    this.#batches.delete(counted)
-    return callbacks
+    const count = Number(counted.slice(counted.lastIndexOf('.') + 1))
+    const batch = this.#batches.get(count)
+    if (batch === undefined || counted !== `${batch.replyTo}.${count}`) return []
+    this.#batches.delete(count)
+    return batch.callbacks
   }
 
   /** Returns the callbacks of all batches for `subject`, because the server does not tell which one it refused. */
   refused(subject: string): readonly FailureCallbacks[] {
-    const counted = [...this.#batches].flatMap(([each, batch]) => (batch.subject === subject ? [each] : []))
-    return counted.flatMap((each) => this.notice(each))
+    const batches = [...this.#batches].filter(([, batch]) => batch.subject === subject)
+    return batches.flatMap(([count, { replyTo }]) => this.notice(`${replyTo}.${count}`))
   }
 }
 
