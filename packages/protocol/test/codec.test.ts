@@ -14,7 +14,7 @@ import {
 import fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
-import { message } from '../src/messages/message.ts'
+import { message, schemaFor } from '../src/messages/message.ts'
 import { MsgpackError } from '../src/model/msgpack.ts'
 import { calledBranches, ids, operations, sealed, tokens } from './arbitrary.ts'
 import { messages } from './messages.ts'
@@ -124,6 +124,17 @@ const freeTexts = [
   ...['behind', 'because', 'by', 'process'],
 ]
 
+/** Replaces the member that a path of positions leads to. `undefined` removes it, and a position behind the last member adds one. */
+function changeAt(whole: unknown, [position, ...rest]: readonly number[], value: unknown): unknown {
+  if (position === undefined || typeof whole !== 'object' || whole === null || whole instanceof Uint8Array) return value
+  const members = Object.entries(whole)
+  const at = position % (members.length + 1)
+  const [name, member] = members[at] ?? ['later', undefined]
+  const changed = changeAt(member, rest, value)
+  members.splice(at, 1, ...(changed === undefined ? [] : [[name, changed] as [string, unknown]]))
+  return Array.isArray(whole) ? members.map(([, each]) => each) : Object.fromEntries(members)
+}
+
 describe('a message', () => {
   test('with any one field taken away or replaced is refused, or read as one without that field', () => {
     fc.assert(
@@ -142,6 +153,39 @@ describe('a message', () => {
       { numRuns: 50 },
     )
   })
+
+  test.each(Object.entries(messages))(
+    '%s is checked by its compiled schema as by the whole one, with a change at any depth',
+    (_, arbitrary) => {
+      const wrong = fc.constantFrom(
+        undefined,
+        null,
+        -1,
+        0.5,
+        true,
+        '',
+        'a'.repeat(20),
+        {},
+        [],
+        [null],
+        new Uint8Array(0),
+      )
+      fc.assert(
+        fc.property(
+          arbitrary as fc.Arbitrary<Message>,
+          fc.array(fc.nat(), { maxLength: 5 }),
+          wrong,
+          (sent, path, value) => {
+            const changed = changeAt(sent, path, value)
+            const [compiled, whole] = [schemaFor(changed).safeParse(changed), message.safeParse(changed)]
+            expect(compiled.data).toStrictEqual(whole.data)
+            expect(compiled.error?.issues).toEqual(whole.error?.issues)
+          },
+        ),
+        { numRuns: 60 },
+      )
+    },
+  )
 
   test('with unknown fields is read without them', () => {
     const hello = packet(packr.pack({ type: 'hello', later: 1 }))

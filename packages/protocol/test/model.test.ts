@@ -11,12 +11,14 @@ import {
   maxPayloadBytes,
   operationsHash,
   ownerName,
+  ownerOf,
   type Payload,
   ProtocolError,
   parseGroupId,
   parseId,
   participantName,
   sealList,
+  type TransactionId,
   transactionId,
 } from '@verdict/protocol'
 import fc from 'fast-check'
@@ -91,6 +93,7 @@ describe('ids', () => {
         expect(transactionId(id)).toBe(id)
         expect(makeId(parts, new Uint8Array(12))).toBe(id.slice(0, -random.length) + 'a'.repeat(random.length))
         expect(groupOf(id)).toBe(`${parts.group}_${parts.incarnation}`)
+        expect(ownerOf(id)).toBe(parts.owner)
       }),
     )
   })
@@ -107,6 +110,20 @@ describe('ids', () => {
         expect(['bad-id', 'bad-name']).toContain(codeOf(() => parseId(changed)))
       }),
     )
+  })
+
+  test('one with any part too long, empty or of other characters is refused', () => {
+    const parts = ['g'.repeat(14), 'a'.repeat(13), 'a'.repeat(7), 'o'.repeat(24), `k${'a'.repeat(20)}`]
+    expect(parseId(parts.join('_')).mark).toBe('kept')
+    for (const [at, part] of parts.entries()) {
+      const isName = at === 0 || at === 3
+      for (const wrong of [`${part}a`, `.${part.slice(1)}`, ...(isName ? [] : [`1${part.slice(1)}`])]) {
+        const text = parts.with(at, wrong).join('_')
+        for (const read of [parseId, transactionId, groupOf])
+          expect(codeOf(() => read(text as TransactionId))).toBe(isName ? 'bad-name' : 'bad-id')
+      }
+      expect(codeOf(() => parseId(parts.with(at, '').join('_')))).toBe('bad-id')
+    }
   })
 
   test('one that was copied without its end is told so', () => {

@@ -1,8 +1,10 @@
 const alphabet = 'abcdefghijklmnopqrstuvwxyz234567'
 
+const [letterA, digitTwo] = ['a'.charCodeAt(0), '2'.charCodeAt(0)]
+
 /** Lower-case base32 (RFC 4648 alphabet, no padding): safe in NATS subjects and in names of prepared transactions. */
 export function toBase32(bytes: Uint8Array): string {
-  let text = ''
+  const codes: number[] = []
   let buffer = 0
   let bits = 0
   for (const byte of bytes) {
@@ -10,12 +12,12 @@ export function toBase32(bytes: Uint8Array): string {
     bits += 8
     while (bits >= 5) {
       bits -= 5
-      text += alphabet.charAt((buffer >>> bits) & 31)
+      codes.push(alphabet.charCodeAt((buffer >>> bits) & 31))
     }
     buffer &= (1 << bits) - 1
   }
-  if (bits > 0) text += alphabet.charAt((buffer << (5 - bits)) & 31)
-  return text
+  if (bits > 0) codes.push(alphabet.charCodeAt((buffer << (5 - bits)) & 31))
+  return String.fromCharCode(...codes)
 }
 
 /** Number of base32 characters that `bits` bits take. */
@@ -23,11 +25,16 @@ function base32Length(bits: number): number {
   return Math.ceil(bits / 5)
 }
 
-const base32Pattern = /^[a-z2-7]*$/
+/** The source of a regular expression for base32 of `bits` bits. */
+export function base32Pattern(bits: number): string {
+  return `[a-z2-7]{${base32Length(bits)}}`
+}
+
+const digits = /^[a-z2-7]*$/
 
 /** Whether `text` is base32 of exactly `bits` bits (rounded up to a whole character). */
 export function isBase32(text: string, bits: number): boolean {
-  return text.length === base32Length(bits) && base32Pattern.test(text)
+  return text.length === base32Length(bits) && digits.test(text)
 }
 
 /** A whole number of `bits` bits as base32 of fixed length. */
@@ -44,6 +51,9 @@ export function numberToBase32(value: number, bits: number): string {
 /** Reads what `numberToBase32` wrote. The text must be base32. */
 export function base32ToNumber(text: string): number {
   let value = 0
-  for (const character of text) value = value * 32 + alphabet.indexOf(character)
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at)
+    value = value * 32 + (code >= letterA ? code - letterA : code - digitTwo + 26)
+  }
   return value
 }

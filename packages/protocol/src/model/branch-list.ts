@@ -61,12 +61,14 @@ export function digestOf(id: TransactionId, list: BranchList | readonly []): Dig
 
 /** The hash that binds a one-shot branch to its operations. */
 export function operationsHash(operations: readonly Operation[]): OperationsHash {
-  const parts = operations.flatMap(({ name, args }) => [Buffer.from(`${name.length} ${name} ${args.length} `), args])
+  const parts: Uint8Array[] = []
+  for (const { name, args } of operations) parts.push(Buffer.from(`${name.length} ${name} ${args.length} `), args)
   return shortHash(Buffer.concat(parts)) as OperationsHash
 }
 
 function shortHash(data: string | Uint8Array): string {
-  return toBase32(hash('sha256', data, 'buffer').subarray(0, digestBits / 8))
+  // As a text, since a Buffer with memory of its own costs more than the hash.
+  return toBase32(Buffer.from(hash('sha256', data, 'binary').slice(0, digestBits / 8), 'binary'))
 }
 
 export function isDigest(text: string): boolean {

@@ -1,10 +1,10 @@
 import type { z } from 'zod'
-import { base32ToNumber, isBase32, numberToBase32, toBase32 } from './base32.ts'
+import { base32Pattern, base32ToNumber, isBase32, numberToBase32, toBase32 } from './base32.ts'
 import { kindOf } from './describe-value.ts'
+import { maxGroupNameLength, maxOwnerNameLength } from './limits.ts'
 import {
   type GroupId,
   type GroupName,
-  groupId,
   groupName,
   type Incarnation,
   incarnationBits,
@@ -52,23 +52,24 @@ export function makeId(parts: Omit<IdParts, 'random'>, randomBytes: Uint8Array):
   return `${group}_${incarnation}_${numberToBase32(epoch, epochBits)}_${owner}_${markLetters[mark]}${random}` as TransactionId
 }
 
+const idPattern = new RegExp(
+  `^[a-z0-9-]{1,${maxGroupNameLength}}_${base32Pattern(incarnationBits)}_${base32Pattern(epochBits)}_[a-z0-9-]{1,${maxOwnerNameLength}}_[ko]${base32Pattern(randomBits)}$`,
+)
+
 /** @throws ProtocolError `bad-id` when the text is not a transaction id. */
 export function parseId(text: string): IdParts {
-  const [group, incarnation, epoch, owner, tail, ...rest] = text.split('_')
-  const bad = (found: string): ProtocolError => noId(JSON.stringify(text.slice(0, 200)), found)
-  if (!group || !incarnation || !epoch || !owner || !tail || rest.length > 0) throw bad('it does not have five parts')
-  if (!isBase32(incarnation, incarnationBits)) throw bad('its second part is no incarnation')
-  if (!isBase32(epoch, epochBits)) throw bad('its third part is no epoch')
-  const mark = tail[0] === markLetters.kept ? 'kept' : tail[0] === markLetters.once ? 'once' : undefined
-  if (mark === undefined || !isBase32(tail.slice(1), randomBits))
-    throw bad(tail.length < tailLength ? 'its end is missing' : 'its last part is none of an id')
+  if (!idPattern.test(text)) refuseId(text)
+  const incarnationAt = text.indexOf('_') + 1
+  const epochAt = text.indexOf('_', incarnationAt) + 1
+  const ownerAt = text.indexOf('_', epochAt) + 1
+  const tailAt = text.length - tailLength
   return {
-    group: groupName(group),
-    incarnation: incarnation as Incarnation,
-    epoch: base32ToNumber(epoch) as Epoch,
-    owner: ownerName(owner),
-    mark,
-    random: tail.slice(1),
+    group: text.slice(0, incarnationAt - 1) as GroupName,
+    incarnation: text.slice(incarnationAt, epochAt - 1) as Incarnation,
+    epoch: base32ToNumber(text.slice(epochAt, ownerAt - 1)) as Epoch,
+    owner: text.slice(ownerAt, tailAt - 1) as OwnerName,
+    mark: text[tailAt] === markLetters.kept ? 'kept' : 'once',
+    random: text.slice(tailAt + 1),
   }
 }
 
@@ -76,9 +77,23 @@ export function parseId(text: string): IdParts {
 export function transactionId(text: string): TransactionId {
   const given: unknown = text
   if (typeof given !== 'string') throw noId(kindOf(given), 'it is no text')
+  if (idPattern.test(text)) return text as TransactionId
   if (/[A-Z\s]/.test(text)) throw noId(JSON.stringify(text.slice(0, 200)), 'it has capitals or blanks')
-  parseId(text)
-  return text as TransactionId
+  return refuseId(text)
+}
+
+/** Throws the error that says why a text is no id. */
+function refuseId(text: string): never {
+  const [group, incarnation, epoch, owner, tail, ...rest] = text.split('_')
+  const bad = (found: string): ProtocolError => noId(JSON.stringify(text.slice(0, 200)), found)
+  if (!group || !incarnation || !epoch || !owner || !tail || rest.length > 0) throw bad('it does not have five parts')
+  if (!isBase32(incarnation, incarnationBits)) throw bad('its second part is no incarnation')
+  if (!isBase32(epoch, epochBits)) throw bad('its third part is no epoch')
+  if (/^[ko]/.test(tail) && isBase32(tail.slice(1), randomBits)) {
+    groupName(group)
+    ownerName(owner)
+  }
+  throw bad(tail.length < tailLength ? 'its end is missing' : 'its last part is none of an id')
 }
 
 function noId(shown: string, found: string): ProtocolError {
@@ -90,13 +105,14 @@ function noId(shown: string, found: string): ProtocolError {
 
 /** The group, with its incarnation, that decides the transaction. */
 export function groupOf(id: TransactionId): GroupId {
-  const { group, incarnation } = parseId(id)
-  return groupId(group, incarnation)
+  if (!idPattern.test(id)) refuseId(id)
+  return id.slice(0, id.indexOf('_', id.indexOf('_') + 1)) as GroupId
 }
 
 /** The owner that began the transaction. */
 export function ownerOf(id: TransactionId): OwnerName {
-  return id.split('_', 4)[3] as OwnerName
+  const end = id.lastIndexOf('_')
+  return id.slice(id.lastIndexOf('_', end - 1) + 1, end) as OwnerName
 }
 
 export const id: z.ZodType<TransactionId> = parsed(transactionId, 'the id of a transaction')

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { type Message, message as messageSchema } from '../messages/message.ts'
+import { type Message, schemaFor } from '../messages/message.ts'
 import type { Prepare } from '../messages/prepare.ts'
 import type { BranchList } from '../model/branch-list.ts'
 import { MsgpackError, pack, unpack } from '../model/msgpack.ts'
@@ -25,14 +25,15 @@ const maxFoundLength = 80 // enough to recognize a wrong value in an error, too 
 
 /** The bytes of a packet. `request` is a whole number below 2^32. */
 export function encodePacket({ request, message }: Packet): Uint8Array {
-  const body = message.type === 'prepare' ? packPrepare(message) : pack(message)
-  const bytes = new Uint8Array(bodyAt + body.length)
-  const view = new DataView(bytes.buffer)
+  const body = message.type === 'prepare' && message.list.length > fewBranches ? packPrepare(message) : pack(message)
+  // From Node's pool, since memory of its own costs more than packing.
+  const bytes = Buffer.allocUnsafe(bodyAt + body.length)
   bytes[0] = version
-  view.setUint32(requestAt, request)
+  bytes.writeUInt32BE(request >>> 0, requestAt)
   bytes.set(body, bodyAt)
-  view.setUint32(checksumAt, checksumOf(bytes))
-  return bytes
+  const packet = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+  bytes.writeUInt32BE(checksumOf(packet), checksumAt)
+  return packet
 }
 
 /**
@@ -61,6 +62,9 @@ export function decodePacket(bytes: Uint8Array): Packet {
   }
   return { request, message: readMessage(bytes.subarray(bodyAt), request) }
 }
+
+/** A list of so many branches is packed faster than it is found and copied. */
+const fewBranches = 4
 
 const packedLists = new WeakMap<BranchList, Uint8Array>()
 
@@ -100,7 +104,7 @@ function readMessage(body: Uint8Array, request: number): Message {
     const why = cause instanceof MsgpackError ? cause.message : String(cause)
     throw new WireError('malformed-message', `A message cannot be read: ${why}.`, request, { cause })
   }
-  const checked = messageSchema.safeParse(value)
+  const checked = schemaFor(value).safeParse(value)
   if (checked.success) return checked.data
   const [issue] = checked.error.issues
   const path = issue?.path ?? []

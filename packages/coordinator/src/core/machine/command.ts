@@ -175,7 +175,7 @@ export function commandCodec<C extends { readonly kind: string }>(
       if (format > newest || !isOf(command.kind, format))
         throw new Error(`Broken invariant: a ${command.kind} is written to a group of format ${format}.`)
       const body = packr.pack(command)
-      const bytes = new Uint8Array(body.length + 1)
+      const bytes = Buffer.allocUnsafe(body.length + 1)
       bytes[0] = format
       bytes.set(body, 1)
       return bytes

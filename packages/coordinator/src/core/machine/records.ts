@@ -97,12 +97,11 @@ function unsettledKey(index: LogIndex): string {
 /** The keys of the indexes that list a record, by what it still needs. */
 function indexKeysOf(record: StoredRecord): readonly string[] {
   const { id, index, settled, hazards, restored = false, under = [] } = record
-  return [
-    ...(settled || restored ? [] : under.map((place) => `${underPrefix(place)}${positionOf(index)}`)),
-    ...(settled || restored ? [] : [unsettledKey(index)]),
-    ...(hazards.some(isOpen) ? [`${hazardousPrefix}${id}`] : []),
-    ...(isForgettable(record) ? [`${byEpoch(forgettablePrefix, lastEpochOf(record))}${positionOf(index)}`] : []),
-  ]
+  const position = positionOf(index)
+  const keys = settled || restored ? [] : [...under.map((place) => underPrefix(place) + position), unsettledKey(index)]
+  if (hazards.some(isOpen)) keys.push(`${hazardousPrefix}${id}`)
+  if (isForgettable(record)) keys.push(byEpoch(forgettablePrefix, lastEpochOf(record)) + position)
+  return keys
 }
 
 /** The epoch that the horizon has to pass before the record may be deleted. */
