@@ -54,6 +54,21 @@ test('reads return every earlier write: collected, being written, or on disk', (
   )
 })
 
+test('a value is read from the store once, and again when a snapshot has replaced it', () => {
+  const disk = new Map([['a', Uint8Array.of(1)]])
+  const read: string[] = []
+  const get = (name: string) => {
+    read.push(name)
+    return disk.get(name)
+  }
+  const space = new OverlaySpace({ ...storeOf(disk), get })
+  for (const name of ['a', 'b', 'a', 'b']) expect(space.get(name)).toEqual(disk.get(name))
+  expect(read).toEqual(['a', 'b'])
+  disk.set('a', Uint8Array.of(2)).set('b', Uint8Array.of(3))
+  space.replaced()
+  expect([space.get('a'), space.get('b')]).toEqual([Uint8Array.of(2), Uint8Array.of(3)])
+})
+
 test.each(['', 'é', 'x'.repeat(401), 'a\u0000b'])('%j is no key', (name) => {
   const space = new OverlaySpace(storeOf(new Map()))
   expect(() => space.put(name, Uint8Array.of(1))).toThrow(InvariantError)

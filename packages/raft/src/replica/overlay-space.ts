@@ -4,6 +4,9 @@ import type { LogStore } from '../store/store.ts'
 
 type Changes = Map<string, Uint8Array | undefined>
 
+/** Most values of the store that are cached, and the most bytes of each. */
+const [maxCached, maxCachedBytes] = [1024, 256]
+
 /**
  * The state space as it will be on disk: the store, with the changes that are being written, and those for the next batch. Reads of the
  * state machine include all of them.
@@ -12,6 +15,8 @@ export class OverlaySpace implements StateSpace {
   readonly #store: Pick<LogStore, 'get' | 'list'>
   #underWay: Changes = new Map()
   #gathered: Changes = new Map()
+  /** What was read from the store since its space last changed. A state machine reads the same few keys for each command. */
+  readonly #cached: Changes = new Map()
 
   constructor(store: Pick<LogStore, 'get' | 'list'>) {
     this.#store = store
@@ -19,7 +24,11 @@ export class OverlaySpace implements StateSpace {
 
   get(key: string): Uint8Array | undefined {
     if (this.#gathered.has(key)) return this.#gathered.get(key)
-    return this.#underWay.has(key) ? this.#underWay.get(key) : this.#store.get(key)
+    if (this.#underWay.has(key)) return this.#underWay.get(key)
+    if (this.#cached.has(key)) return this.#cached.get(key)
+    const value = this.#store.get(key)
+    if (this.#cached.size < maxCached && (value?.length ?? 0) <= maxCachedBytes) this.#cached.set(key, value)
+    return value
   }
 
   put(key: string, value: Uint8Array): void {
@@ -55,7 +64,9 @@ export class OverlaySpace implements StateSpace {
 
   /** Drops the changes that were taken, because the store has them. */
   landed(): void {
+    if (this.#underWay.size === 0) return
     this.#underWay = new Map()
+    this.#cached.clear()
   }
 
   /** Drops all changes, because a snapshot has replaced the space that they belong to. */
@@ -64,6 +75,7 @@ export class OverlaySpace implements StateSpace {
       this.#underWay.size === 0 && this.#gathered.size === 0,
       'nothing is applied while a snapshot is installed',
     )
+    this.#cached.clear()
   }
 }
 

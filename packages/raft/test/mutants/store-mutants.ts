@@ -13,6 +13,20 @@ const oldCopy = test(
 /** What is on disk, and what comes back from it. */
 export const storeMutants: readonly Mutant[] = [
   {
+    fault: 'a cached value is read after a write has changed it',
+    package: 'raft',
+    code: 'this.#underWay = new Map()\n    this.#cached.clear()',
+    replacement: 'this.#underWay = new Map()',
+    caughtBy: [test('raft/space', 'reads return every earlier write: collected, being written, or on disk')],
+  },
+  {
+    fault: 'a cached value is read after a snapshot has replaced it',
+    package: 'raft',
+    code: ')\n    this.#cached.clear()\n  }\n}',
+    replacement: ')\n  }\n}',
+    caughtBy: [test('raft/space', 'a value is read from the store once, and again when a snapshot has replaced it')],
+  },
+  {
     fault: `a redo log of another time is taken for the store's own`,
     package: 'raft',
     code: 'if (bytes.compare(salt, 0, saltBytes, start + saltAt, start + sequenceAt) !== 0) return undefined',
