@@ -209,7 +209,7 @@ class MysqlResource implements Resource<MysqlSession> {
   readonly #findSource: FindSource<PoolSource>
   readonly #viewlessReads = new ViewlessReads()
   #running: Running | undefined
-  /** By their sessions. */
+  /** The open branches, by their sessions. An entry that stayed would take its branch into the old generation of the heap. */
   readonly #branches = new WeakMap<object, MysqlBranch>()
 
   /** @param findSource finds out how the service's database object creates its connections, if that takes part */
@@ -313,7 +313,7 @@ class MysqlResource implements Resource<MysqlSession> {
     const { participant, branches, sessions, owners } = this.#started()
     const connection = await sessions.lease()
     if (id !== undefined) owners.set(connection.id, id)
-    const branch = new MysqlBranch(connection, {
+    const branch: MysqlBranch = new MysqlBranch(connection, {
       participant,
       id,
       lockTimeoutS: wholeSeconds(lockTimeoutMs),
@@ -329,6 +329,7 @@ class MysqlResource implements Resource<MysqlSession> {
       terminate: (victim) => sessions.look((looker) => terminate(looker, victim.id)).catch(() => undefined),
       noteName: (key, xa) => branches.noteName(key, xa),
       release: (leased, xa) => {
+        this.#branches.delete(branch.session)
         if (xa !== undefined) return branches.tie(xa, leased)
         owners.delete(leased.id)
         sessions.release(leased)

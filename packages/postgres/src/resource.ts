@@ -227,7 +227,7 @@ export class PostgresResource implements Resource<PostgresSession> {
   readonly #findTarget: () => DatabaseTarget | Promise<DatabaseTarget>
   #others: 'refuse' | 'warn' | undefined
   #running: Running | undefined
-  /** By their sessions. */
+  /** The open branches, by their sessions. An entry that stayed would take its branch into the old generation of the heap. */
   readonly #branches = new WeakMap<object, PostgresBranch>()
 
   /** @param joined the database object of the service, if it has one that takes part */
@@ -337,7 +337,7 @@ export class PostgresResource implements Resource<PostgresSession> {
     const { participant, clients, sessions, owners } = this.#started()
     const connection = await sessions.lease()
     if (id !== undefined) owners.set(connection.pid, id)
-    const branch = new PostgresBranch(connection, {
+    const branch: PostgresBranch = new PostgresBranch(connection, {
       participant,
       lockTimeoutMs: Math.max(1, Math.ceil(lockTimeoutMs)), // 0 would mean to wait forever
       silenceMs: budgetMs === undefined ? undefined : Math.min(longestMs, Math.ceil(budgetMs) + silenceGraceMs),
@@ -351,6 +351,7 @@ export class PostgresResource implements Resource<PostgresSession> {
       isExpired: (id) => sessions.look((looker) => isExpired(looker, participant, id)),
       terminate: (victim) => sessions.look((looker) => terminate(looker, victim)).catch(() => undefined),
       release: (leased) => {
+        this.#branches.delete(branch.session)
         owners.delete(leased.pid)
         sessions.release(leased)
       },

@@ -121,15 +121,9 @@ export class BranchSession implements Sql, ClientSession {
     this.#tag = tag
     this.#id = id
     this.#work = new SessionWork(id)
-    const isFresh = (): boolean => !this.#hasSnapshot && this.#running === 0
-    const isIntact = (): boolean => this.#failure === undefined && this.#running === 0
     this.#inner = new Subtransactions({
-      get isFresh() {
-        return isFresh()
-      },
-      get isIntact() {
-        return isIntact()
-      },
+      isFresh: () => !this.#hasSnapshot && this.#running === 0,
+      isIntact: () => this.#failure === undefined && this.#running === 0,
       send: (text) => this.#send({ text }, text),
       refuse: (why) => this.noteRefused(why),
     })

@@ -12,9 +12,9 @@ const readOnly = /\bread\s+only\b/i
 /** What subtransactions need from their branch. */
 export interface OuterTransaction {
   /** Whether the isolation can still be chosen, since no statement has read anything. */
-  readonly isFresh: boolean
+  isFresh(): boolean
   /** Whether all statements so far have succeeded. */
-  readonly isIntact: boolean
+  isIntact(): boolean
   send(text: string): Promise<QueryResult<object>>
   /** Keeps the branch from being committed. */
   refuse(why: BranchMisuseError): void
@@ -109,7 +109,7 @@ export class Subtransactions {
     const { rows } = await this.#outer.send('show transaction_isolation')
     const [found = ''] = rows.flatMap((row) => Object.values(row).map(String))
     if (levels.indexOf(found) >= levels.indexOf(asked)) return
-    if (!this.#outer.isFresh) {
+    if (!this.#outer.isFresh()) {
       throw new BranchMisuseError(
         `A transaction inside the branch asks for the isolation ${asked}, and the branch has ${found}: at the database they are one. Let the operation begin with sql.query('set transaction isolation level ${asked}').`,
       )
@@ -184,7 +184,7 @@ export class Subtransactions {
 
   /** @throws the error that PostgreSQL returns for each statement after a failed one */
   async #check(): Promise<void> {
-    if (!this.#outer.isIntact) await this.#outer.send('show transaction_isolation')
+    if (!this.#outer.isIntact()) await this.#outer.send('show transaction_isolation')
   }
 
   /** Sends commands at once, so that no other statement comes in between. */

@@ -60,6 +60,11 @@ export function isRunning(id: TransactionId): boolean {
 /** Called instead of each request to a session: it runs `work`, or something else. */
 export type WorkInterceptor = <T>(what: string, work: () => Promise<T>) => Promise<T>
 
+/** Tells whether the transaction of an operation has ended. */
+interface TransactionEnd {
+  readonly isOver: boolean
+}
+
 /** One run of an operation's code. Sessions find it by `operationScope`. */
 export class OperationRun implements OperationScope {
   /** Tests replace it to see every request, through any library. */
@@ -75,7 +80,7 @@ export class OperationRun implements OperationScope {
   readonly left: Set<Piece> = new Set()
   /** It keeps the caller's own branch open, and the function of the transaction asks in its place. */
   isOfFunction = false
-  readonly #scope: OperationScope
+  readonly #transaction: TransactionEnd | undefined
   readonly #onLate: (error: Error) => void
   #hasReturned = false
   #hasEnded = false
@@ -83,12 +88,12 @@ export class OperationRun implements OperationScope {
 
   /** @param onLate gets requests that are made after the operation has returned */
   constructor(
-    scope: OperationScope & { readonly id: TransactionId },
+    scope: Omit<OperationScope, 'isOver'> & { readonly id: TransactionId; readonly transaction?: TransactionEnd },
     onLate: (error: Error) => void,
     place?: OperationTarget,
   ) {
     const { participant, operation, id, localTo, callbacks, branch, isDeferred = false } = scope
-    this.#scope = scope
+    this.#transaction = scope.transaction
     this.target = place
     this.localTo = localTo
     this.participant = participant
@@ -117,7 +122,9 @@ export class OperationRun implements OperationScope {
   get isOver(): boolean {
     if (!this.#hasEnded) return false
     // The client of local code knows the outcome, even if the branch was not told.
-    return this.#scope.isOver === true || (this.localTo !== undefined && transactionScope.getStore()?.isOver === true)
+    return (
+      this.#transaction?.isOver === true || (this.localTo !== undefined && transactionScope.getStore()?.isOver === true)
+    )
   }
 
   /** Whether the code returned a value. If it threw, the branch ends, whatever still runs. */

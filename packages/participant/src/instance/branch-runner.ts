@@ -213,7 +213,10 @@ export class BranchRunner implements BranchLife {
     end: () => Promise<R>,
   ): Promise<R | { readonly kind: 'busy' }> {
     try {
-      return await end()
+      const result = await end()
+      // Tables keep this runner for a long time, which would keep the session and all that its statements have left.
+      if (result.kind !== 'busy') [this.#open, this.#call] = [undefined, undefined]
+      return result
     } catch (error) {
       // It is unknown whether that succeeded. Only the resource can tell later (rules R9, R14).
       this.#context.threw(this.id, what, error)
@@ -223,7 +226,7 @@ export class BranchRunner implements BranchLife {
 
   #opened(): OpenBranch<object> {
     if (this.#open === undefined)
-      throw new Error(`Broken invariant: the branch of ${this.id} is used before it was opened.`)
+      throw new Error(`Broken invariant: the branch of ${this.id} is used while it is not open.`)
     return this.#open
   }
 }

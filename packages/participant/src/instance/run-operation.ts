@@ -124,9 +124,7 @@ export async function tryOperation(context: RunContext, run: Run): Promise<Ran> 
       callbacks,
       branch: localTo && localBranch(context, run),
       isDeferred: run.given !== undefined,
-      get isOver() {
-        return run.branch.isOver
-      },
+      transaction: run.branch,
     },
     late,
     place,
@@ -230,24 +228,29 @@ async function execute(
   begin()
   // A resource of one's own may have members of these names.
   const others = { id, signal, ...(!('after' in session) && { after }), ...given }
-  return definition.run(input, contextOf(session, given || 'key' in session ? others : withoutKey(others, what)))
+  return definition.run(input, contextOf(session, others, given || 'key' in session ? {} : new KeylessContext(what)))
 }
 
-/**
- * Only a deferred call has a key that is the same at each try. The property is not enumerable, so that a copy of the context has none.
- */
-function withoutKey(context: object, what: string): object {
-  return Object.defineProperty(context, 'key', {
-    get(): never {
-      throw new TypeError(
-        `${what} was called inside a transaction, where it has no key: the transaction may abort, and run again. Let its caller defer the call: tx.after(…).`,
-      )
-    },
-  })
+/** The context of a call inside a transaction. Only a deferred call has a key that is the same at each try. A copy of the context has none. */
+class KeylessContext {
+  readonly #what: string
+
+  constructor(what: string) {
+    this.#what = what
+  }
+
+  get key(): never {
+    throw new TypeError(
+      `${this.#what} was called inside a transaction, where it has no key: the transaction may abort, and run again. Let its caller defer the call: tx.after(…).`,
+    )
+  }
 }
 
-/** Joins the members of a session with others. Getters stay getters. */
-function contextOf(session: object, others: object): object {
-  const members = { ...Object.getOwnPropertyDescriptors(session), ...Object.getOwnPropertyDescriptors(others) }
-  return Object.defineProperties({}, members)
+/** Gives a context the members of a session, and others. Getters stay getters. */
+function contextOf(session: object, others: object, context: object): object {
+  for (const name of Reflect.ownKeys(session)) {
+    if (Object.hasOwn(others, name)) continue
+    Object.defineProperty(context, name, Object.getOwnPropertyDescriptor(session, name) as PropertyDescriptor)
+  }
+  return Object.assign(context, others)
 }
