@@ -95,8 +95,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   constructor(connection: Connection, context: BranchContext) {
     this.#connection = connection
     this.#context = context
-    connection.noteBegin()
-    void attempt(connection.script(beginBranch(connection, context)))
+    connection.begin(beginBranch(connection, context))
     const { participant, id, lockTimeoutMs } = context
     const tag = id && new SessionTag(() => tagSession(connection, participant, id), lockTimeoutMs)
     const lockMonitor = new LockMonitor(context.locks, lockTimeoutMs)
@@ -280,7 +279,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   ): Promise<Ended<K>> {
     const { participant, lockTimeoutMs } = this.#context
     const written = rowOf(participant, note, this.#connection, { kind, rowTimeoutMs, lockTimeoutMs })
-    const inserting = attempt(this.#connection.query(written, operations.insertRow))
+    const inserting = attempt(this.#connection.command(written, operations.insertRow))
     const expired = this.#connection.keepsSnapshot ? await this.#endIfExpired(inserting, note.id) : undefined
     if (expired !== undefined) return expired
     const [row, ended] = await Promise.all([inserting, attempt(end())])

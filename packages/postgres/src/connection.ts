@@ -11,9 +11,10 @@ import {
   throwStoreError,
   unseen,
 } from '@verdict/sql'
-import pg from 'pg'
+import type pg from 'pg'
 import { noteTried } from './address.ts'
 import type { ClientFactory, ClientOptions } from './client-factory.ts'
+import { type Command, commandSender, queryClassOf, type SendCommand } from './command.ts'
 import { endpointsOf } from './database-address.ts'
 import { unfit, unflushed } from './durability.ts'
 import { type ExtendedQuery, type ExtendedResult, sendExtended } from './extended-query.ts'
@@ -103,7 +104,7 @@ interface Greeting {
 function resetCommands(): string {
   const seed = (Math.random() * 2 - 1).toFixed(15)
   return `close all; set session authorization default; reset role; reset all; unlisten *; discard temp; discard sequences;
-    select pg_advisory_unlock_all(), setseed(${seed})`
+    set seed = ${seed}; select pg_advisory_unlock_all()`
 }
 
 /** If a BEGIN fails, the next statement must not commit by itself (see `branchSettings`). */
@@ -139,7 +140,8 @@ export class Connection implements PooledConnection {
   /** The parameters that the server reports to each client, such as `server_version` and `TimeZone`. */
   readonly parameters: ReadonlyMap<string, string>
   readonly #client: pg.Client
-  readonly #extended: (config: object) => Promise<unknown>
+  readonly #extended: (config: Statement) => Promise<unknown>
+  readonly #send: SendCommand
   /** The statements with which the service's hooks have set up the session. */
   readonly #setup: readonly pg.QueryConfig[]
   readonly #tracing: StatementTracing
@@ -162,6 +164,7 @@ export class Connection implements PooledConnection {
   ) {
     this.#client = client
     this.#extended = extendedQuery(client)
+    this.#send = commandSender(client)
     this.#setup = setup
     this.parameters = parameters
     this.#tracing = new StatementTracing({
@@ -175,7 +178,6 @@ export class Connection implements PooledConnection {
     this.synchronousCommit = greeted.synchronousCommit
     this.isDurable = isDurable
     this.isolation = greeted.isolation
-    this.noteBegin()
     client.on('error', () => {
       this.#lost = true
     })
@@ -273,9 +275,12 @@ export class Connection implements PooledConnection {
     return this.#keepsSnapshot
   }
 
-  /** A transaction begins with the default isolation. */
-  noteBegin(): void {
+  /** Begins a transaction with the default isolation. It does not wait for the result: if that fails, the next statement cannot write. */
+  begin(commands: readonly string[]): void {
     this.#keepsSnapshot = this.isolation === 'repeatable read' || this.isolation === 'serializable'
+    // A reset that is still on its way may fail, and then leaves the setting as the server has reported it last.
+    if (this.parameters.get('default_transaction_read_only') !== 'on') this.#restore(() => this.#send({ text: guard }))
+    this.script(commands).catch(() => undefined)
   }
 
   /** A statement may have changed the isolation of its transaction. */
@@ -293,10 +298,20 @@ export class Connection implements PooledConnection {
    * behind it.
    */
   reset(): void {
-    this.#cork()
-    for (const statement of [resetCommands(), ...this.#setup, guard]) {
-      this.#inTurn(() => unseen(() => this.#client.query(statement as string))).catch(() => this.destroy())
+    const restore = (text: string): void => this.#restore(() => this.#send({ text }))
+    // Each message costs a reply of its own. But the service's hooks may write, so the guard comes after them.
+    if (this.#setup.length === 0) restore(`${resetCommands()}; ${guard}`)
+    else {
+      restore(resetCommands())
+      for (const statement of this.#setup) this.#restore(() => this.#client.query(statement))
+      restore(guard)
     }
+  }
+
+  /** Sends a statement without which the session cannot be used. */
+  #restore(send: () => Promise<unknown>): void {
+    this.#cork()
+    this.#inTurn(() => unseen(send)).catch(() => this.destroy())
   }
 
   /** Whether the server has no further connection for others. Statements that are sent meanwhile run after this query. */
@@ -350,16 +365,17 @@ export class Connection implements PooledConnection {
     return this.#counted(this.#inTurn(() => sendExtended(this.#client, statement)))
   }
 
-  /** Sends a command of Verdict's own, without parameters and in the fewest messages. Returns the first word of its tag. */
-  async command(text: string, operation?: TracedStatement): Promise<string> {
+  /** Sends a statement of Verdict's own whose rows are not read, in the fewest messages. Returns the first word of its tag. */
+  command(command: string | Command, operation?: TracedStatement): Promise<string> {
     this.#cork()
-    return (await this.#counted(this.#traced(operation, () => this.#client.query(text)))).command
+    const send = (): Promise<string> => this.#send(typeof command === 'string' ? { text: command } : command)
+    return this.#counted(this.#traced(operation, send))
   }
 
   /** Sends several commands as one message. The first that fails stops the rest. */
   async script(commands: readonly string[]): Promise<void> {
     this.#cork()
-    await this.#counted(this.#inTurn(() => unseen(() => this.#client.query(commands.join(';\n')))))
+    await this.#counted(this.#inTurn(() => unseen(() => this.#send({ text: commands.join(';\n') }))))
   }
 
   /** Waits until the server has replied to everything, with errors or without. Returns false if the session ended instead. */
@@ -439,11 +455,18 @@ function tellsOfStalePlan({ code, routine }: pg.DatabaseError): boolean {
 }
 
 /** Returns a function that sends exactly one statement per message, even without values. A second one cannot hide behind a semicolon. */
-function extendedQuery(client: pg.Client): (config: object) => Promise<unknown> {
-  const { Query = pg.Query } = client.constructor as unknown as { readonly Query?: typeof pg.Query }
+function extendedQuery(client: pg.Client): (config: Statement) => Promise<unknown> {
+  const Query = queryClassOf(client)
   const make = (config: object): ExtensibleQuery => new Query(config as pg.QueryConfig) as unknown as ExtensibleQuery
   const isKnown = make({ text: '', queryMode: 'extended' }).requiresPreparation()
-  if (isKnown) return (config) => client.query({ ...config, queryMode: 'extended' } as unknown as pg.QueryConfig)
+  if (isKnown) {
+    return (config) => {
+      const { text, values = [], name, rowMode, types } = config
+      // Values imply that protocol. `pg` takes them faster than an object, which it copies by its descriptors.
+      if (values.length > 0 && (name ?? rowMode ?? types) === undefined) return client.query(text, values as unknown[])
+      return client.query({ ...config, queryMode: 'extended' } as unknown as pg.QueryConfig)
+    }
+  }
   // pg 8.11 does not know the option.
   return (config) =>
     new Promise((resolve, reject) => {

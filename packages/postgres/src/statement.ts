@@ -7,22 +7,38 @@ const lineComment = /--[^\n\r]*/y // PostgreSQL's lines end with a carriage retu
 const blank = /[\s;]+/y // an empty statement in front does not count
 const commentEdge = /\/\*|\*\//g // comments nest
 
-/** The first words of a statement, at most `count`, in lower case unless quoted. Other tokens end the list. `isAll`: nothing follows. */
-function readWords(text: string, count: number): { readonly words: readonly string[]; readonly isAll: boolean } {
+/** The most words that tell the kind of a statement, as in ROLLBACK WORK TO SAVEPOINT name. */
+const maxWords = 5
+
+interface Beginning {
+  readonly text: string
+  /** In lower case unless quoted. Other tokens end the list. */
+  readonly words: readonly string[]
+  /** Whether nothing follows. */
+  readonly isAll: boolean
+}
+
+/** Each statement is asked several questions, one after another. */
+let last: Beginning = { text: '', words: [], isAll: true }
+
+/** Reads the first words of a statement. */
+function beginningOf(text: string): Beginning {
+  if (text === last.text) return last
   const words: string[] = []
   let at = startOf(text, 0)
-  while (words.length < count) {
+  while (words.length < maxWords) {
     word.lastIndex = at
     const [found] = word.exec(text) ?? []
     if (found === undefined) break
     words.push(found.startsWith('"') ? found : found.toLowerCase())
     at = startOf(text, at + found.length)
   }
-  return { words, isAll: at === text.length }
+  last = { text, words, isAll: at === text.length }
+  return last
 }
 
 function firstWords(text: string, count: number): readonly string[] {
-  return readWords(text, count).words
+  return beginningOf(text).words.slice(0, count)
 }
 
 /** The position of the next token, after blanks, comments and empty statements. */
@@ -92,7 +108,7 @@ const savepointForms: readonly (readonly [RegExp, SavepointCommand['kind']])[] =
 
 /** Reads a command about a savepoint. Undefined for any other statement. */
 export function savepointCommand(text: string): SavepointCommand | undefined {
-  const { words, isAll } = readWords(text, 5)
+  const { words, isAll } = beginningOf(text)
   const [name = '', command] = [words.at(-1), words.slice(0, -1).join(' ')]
   const [, kind] = savepointForms.find(([form]) => form.test(command)) ?? []
   if (kind === undefined || !isAll) return undefined

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type PostgresSession, postgres } from '../src/resource.ts'
-import { debit, makeNote, opened, payments, TestDatabase } from './test-database.ts'
+import { debit, makeNote, opened, payments, TestDatabase, until } from './test-database.ts'
 import { Wire } from './wire.ts'
 
 let testDb: TestDatabase
@@ -179,6 +179,25 @@ test.each([
   await expect(debit(branch, 'a4')).rejects.toThrow(/read-only/)
   await branch.rollback()
   expect(await testDb.cents('a4')).toBe(100)
+})
+
+test('no statement commits by itself when its BEGIN fails behind a reset that fails, too', async () => {
+  await using wire = await Wire.to(testDb.server.port)
+  const resource = await testDb.start({ connectionString: wire.url, capacity: 1 })
+  const earlier = await opened(resource)
+  const { rows } = await earlier.session.sql.query<{ pid: number }>('select pg_backend_pid() as pid')
+  await earlier.session.sql.query('set default_transaction_read_only = off')
+  await debit(earlier, 'a7')
+  // The reset takes so long that the next branch sends its statements behind it.
+  wire.spoil('close all; set session authorization default;', 'select pg_sleep(0.3); select 1 / 0;')
+  expect(await earlier.commit(commitNote())).toEqual({ kind: 'committed' })
+  wire.spoil('begin isolation')
+  const branch = await opened(resource)
+  await expect(debit(branch, 'a8')).rejects.toThrow()
+  await branch.rollback()
+  const session = `select from pg_stat_activity where pid = ${rows[0]?.pid}`
+  await until(async () => (await testDb.sql(session)).length === 0, 'the end of the session')
+  expect(await testDb.cents('a8')).toBe(100)
 })
 
 test('a setting costs no round trip in its branch or the next one', async () => {

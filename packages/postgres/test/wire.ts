@@ -5,7 +5,8 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 export class Wire implements AsyncDisposable {
   readonly #server: Server
   #cutAfter: string | undefined
-  #spoilt: string | undefined
+  /** What replaces a text in the next message that has it. */
+  readonly #replacements = new Map<string, string>()
   #endedWith: string | undefined
   #isSilent = false
   #turns = 0
@@ -31,10 +32,10 @@ export class Wire implements AsyncDisposable {
           this.#endedWith = undefined
           isEnded = true
         }
-        const spoiltAt = this.#spoilt === undefined ? -1 : bytes.indexOf(this.#spoilt)
-        if (spoiltAt >= 0) {
-          bytes.fill('?', spoiltAt, spoiltAt + (this.#spoilt?.length ?? 0))
-          this.#spoilt = undefined
+        for (const [text, replacement] of this.#replacements) {
+          if (!bytes.includes(text)) continue
+          bytes.write(replacement.padEnd(text.length), bytes.indexOf(text))
+          this.#replacements.delete(text)
         }
         server.write(bytes)
       })
@@ -69,9 +70,9 @@ export class Wire implements AsyncDisposable {
     this.#cutAfter = text
   }
 
-  /** Changes the next message with this text so that the server refuses it. */
-  spoil(text: string): void {
-    this.#spoilt = text
+  /** Changes the next message with this text so that the server refuses it. The replacement is no longer than the text. */
+  spoil(text: string, replacement: string = '?'.repeat(text.length)): void {
+    this.#replacements.set(text, replacement)
   }
 
   /** Ends the connection as a server does that shuts down, in one packet with its reply to the next message with this text. */
