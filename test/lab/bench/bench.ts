@@ -33,6 +33,7 @@ Each system lets so many transfers through before anything is measured (--warm-u
 CPU to it: medians over the rounds, with the least and the greatest, each of two turns that follow each other.
 --mysql and --mariadb measure the transfer and its floor on these servers instead of PostgreSQL.
 --saga also measures what is used without an atomic commit: a saga that requests a step of each service, on a library that keeps its state in PostgreSQL.
+It prints the ratios of rates and of CPU to the saga's.
 --reads also measures transactions that read at one service and write at the other: read-write, which the writer decides alone, and logged, where
 the log decides the same ones; and prints the ratios of rates and of CPU between the two.
 --calls also measures transactions that write at one service: one-phase, and deferring, which also defer a call of that service. It prints the ratios of
@@ -177,6 +178,9 @@ function report(inFlight: number, measured: ReadonlyMap<Row, readonly Figures[]>
   const [before, logged, onePhase] = [measured.get('before'), measured.get('logged'), measured.get('one-phase')]
   const printing = { inFlight, json: values.json }
   if (before !== undefined) reportRatios({ system: 'verdict', ...printing }, measured.get('verdict') ?? [], before)
+  const saga = measured.get('saga')
+  for (const system of ['verdict', 'visible'] as const)
+    if (saga !== undefined) reportRatios({ system, ...printing }, measured.get(system) ?? [], saga, 'saga')
   if (logged !== undefined)
     reportRatios({ system: 'read-write', ...printing }, measured.get('read-write') ?? [], logged, 'logged')
   if (onePhase !== undefined)

@@ -9,14 +9,14 @@ export function programIn(checkout: string, path: string): string {
 }
 
 /** What ratios are called in JSON, by what they refer to. */
-const fields = { before: 'ofBefore', logged: 'ofLogged', 'one-phase': 'ofOnePhase' } as const
+const fields = { before: 'ofBefore', logged: 'ofLogged', 'one-phase': 'ofOnePhase', saga: 'ofSaga' } as const
 
 /** What two systems are compared by. */
 type Compared = Readonly<Record<'perSecond' | 'cpuSecondsPer1000', number>>
 
 /**
  * Prints the ratios of rates and of CPU to those of another system, each of two turns that follow each other: of an older checkout (`before`), of the
- * same transactions where the log decides (`logged`), or of those without a deferred call (`one-phase`).
+ * same transactions where the log decides (`logged`), of those without a deferred call (`one-phase`), or of a saga.
  */
 export function reportRatios(
   { system, inFlight, json }: { readonly system: string; readonly inFlight: number; readonly json: boolean },
