@@ -41,8 +41,8 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'the seed of random() that a branch sets is found by the next one',
     package: 'postgres',
-    code: 'set seed = ',
-    replacement: 'select ',
+    code: 'pg_advisory_unlock_all(), setseed(',
+    replacement: 'pg_advisory_unlock_all(), (',
     caughtBy: session('a clerk'),
   },
   {

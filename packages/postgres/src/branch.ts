@@ -279,7 +279,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   ): Promise<Ended<K>> {
     const { participant, lockTimeoutMs } = this.#context
     const written = rowOf(participant, note, this.#connection, { kind, rowTimeoutMs, lockTimeoutMs })
-    const inserting = attempt(this.#connection.command(written, operations.insertRow))
+    const inserting = attempt(this.#connection.run(written, operations.insertRow))
     const expired = this.#connection.keepsSnapshot ? await this.#endIfExpired(inserting, note.id) : undefined
     if (expired !== undefined) return expired
     const [row, ended] = await Promise.all([inserting, attempt(end())])

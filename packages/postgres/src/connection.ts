@@ -14,11 +14,11 @@ import {
 import type pg from 'pg'
 import { noteTried } from './address.ts'
 import type { ClientFactory, ClientOptions } from './client-factory.ts'
-import { type Command, commandSender, queryClassOf, type SendCommand } from './command.ts'
 import { endpointsOf } from './database-address.ts'
 import { unfit, unflushed } from './durability.ts'
 import { type ExtendedQuery, type ExtendedResult, sendExtended } from './extended-query.ts'
 import { checkReserve, exceededLimit, isOutOfConnections } from './reserved-connections.ts'
+import { queryClassOf, type ResultlessQuery, resultlessSender } from './resultless-query.ts'
 import { isServerError, sqlState } from './server-error.ts'
 import { type ServerTimeline, serverTimeline } from './timeline.ts'
 import { ownTypes } from './type-parsers.ts'
@@ -104,7 +104,7 @@ interface Greeting {
 function resetCommands(): string {
   const seed = (Math.random() * 2 - 1).toFixed(15)
   return `close all; set session authorization default; reset role; reset all; unlisten *; discard temp; discard sequences;
-    set seed = ${seed}; select pg_advisory_unlock_all()`
+    select pg_advisory_unlock_all(), setseed(${seed})`
 }
 
 /** If a BEGIN fails, the next statement must not commit by itself (see `branchSettings`). */
@@ -141,7 +141,7 @@ export class Connection implements PooledConnection {
   readonly parameters: ReadonlyMap<string, string>
   readonly #client: pg.Client
   readonly #extended: (config: Statement) => Promise<unknown>
-  readonly #send: SendCommand
+  readonly #send: (query: ResultlessQuery) => Promise<void>
   /** The statements with which the service's hooks have set up the session. */
   readonly #setup: readonly pg.QueryConfig[]
   readonly #tracing: StatementTracing
@@ -164,7 +164,7 @@ export class Connection implements PooledConnection {
   ) {
     this.#client = client
     this.#extended = extendedQuery(client)
-    this.#send = commandSender(client)
+    this.#send = resultlessSender(client)
     this.#setup = setup
     this.parameters = parameters
     this.#tracing = new StatementTracing({
@@ -365,11 +365,16 @@ export class Connection implements PooledConnection {
     return this.#counted(this.#inTurn(() => sendExtended(this.#client, statement)))
   }
 
-  /** Sends a statement of Verdict's own whose rows are not read, in the fewest messages. Returns the first word of its tag. */
-  command(command: string | Command, operation?: TracedStatement): Promise<string> {
+  /** Sends a command of Verdict's own, without parameters and in the fewest messages. Returns the first word of its tag. */
+  async command(text: string, operation?: TracedStatement): Promise<string> {
     this.#cork()
-    const send = (): Promise<string> => this.#send(typeof command === 'string' ? { text: command } : command)
-    return this.#counted(this.#traced(operation, send))
+    return (await this.#counted(this.#traced(operation, () => this.#client.query(text)))).command
+  }
+
+  /** Sends a statement of Verdict's own of which only a failure matters. */
+  run(statement: ResultlessQuery, operation: TracedStatement): Promise<void> {
+    this.#cork()
+    return this.#counted(this.#traced(operation, () => this.#send(statement)))
   }
 
   /** Sends several commands as one message. The first that fails stops the rest. */
@@ -463,7 +468,8 @@ function extendedQuery(client: pg.Client): (config: Statement) => Promise<unknow
     return (config) => {
       const { text, values = [], name, rowMode, types } = config
       // Values imply that protocol. `pg` takes them faster than an object, which it copies by its descriptors.
-      if (values.length > 0 && (name ?? rowMode ?? types) === undefined) return client.query(text, values as unknown[])
+      if (text && values.length > 0 && (name ?? rowMode ?? types) === undefined)
+        return client.query(text, values as unknown[])
       return client.query({ ...config, queryMode: 'extended' } as unknown as pg.QueryConfig)
     }
   }
