@@ -175,7 +175,8 @@ export function commandCodec<C extends { readonly kind: string }>(
       if (format > newest || !isOf(command.kind, format))
         throw new Error(`Broken invariant: a ${command.kind} is written to a group of format ${format}.`)
       const body = packr.pack(command)
-      const bytes = Buffer.allocUnsafe(body.length + 1)
+      const { buffer, byteOffset, length } = Buffer.allocUnsafe(body.length + 1) // Node's pool is cheaper than memory of its own
+      const bytes = new Uint8Array(buffer, byteOffset, length)
       bytes[0] = format
       bytes.set(body, 1)
       return bytes
