@@ -108,7 +108,7 @@ const config: ViteUserConfig = {
   test: {
     globalSetup: './infra/setup.ts',
     setupFiles: './infra/seeded-properties.ts',
-    reporters: ['default', './infra/file-times.ts', './infra/closing-line.ts'],
+    reporters: ['default', './infra/file-times.ts', './test/mutants/renamed-tests.ts', './infra/closing-line.ts'],
     sequence: { sequencer: OrderOfFiles },
     allowOnly: false,
     testTimeout,

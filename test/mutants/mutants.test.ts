@@ -1,26 +1,13 @@
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
-import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
-import { modelMutants } from '../protocol/model-mutants.ts'
-import { formatMutants } from './format-mutants.ts'
 import { takeOut } from './mutant.ts'
-import { ownBranchMutants } from './own-branch-mutants.ts'
+import { lists } from './mutant-lists.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { rules } from './protocol/rule.ts'
-import { serviceMutants } from './service-mutants.ts'
-import { valueMutants } from './value-mutants.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-const mutants = [
-  ...raftMutants,
-  ...protocolMutants,
-  ...modelMutants,
-  ...formatMutants,
-  ...valueMutants,
-  ...serviceMutants,
-  ...ownBranchMutants,
-]
+const mutants = Object.values(lists).flat()
 
 test.each(mutants)('what is taken out for "$fault" is there', (mutant) => {
   const { whole, mutated } = takeOut(root, mutant)

@@ -4,25 +4,9 @@
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
-import { modelMutants } from '../protocol/model-mutants.ts'
-import { formatMutants } from './format-mutants.ts'
 import { type Catcher, describe, type Mutant } from './mutant.ts'
+import { lists } from './mutant-lists.ts'
 import { MutantRunner } from './mutant-runner.ts'
-import { ownBranchMutants } from './own-branch-mutants.ts'
-import { protocolMutants } from './protocol/protocol-mutants.ts'
-import { serviceMutants } from './service-mutants.ts'
-import { valueMutants } from './value-mutants.ts'
-
-const lists: Readonly<Record<string, readonly Mutant[]>> = {
-  raft: raftMutants,
-  protocol: protocolMutants,
-  model: modelMutants,
-  formats: formatMutants,
-  values: valueMutants,
-  services: serviceMutants,
-  functions: ownBranchMutants,
-}
 
 const { positionals, values } = parseArgs({
   options: { share: { type: 'string', default: '1/1' } },

@@ -23,7 +23,9 @@ export const ownBranchMutants: readonly Mutant[] = [
     package: 'participant',
     code: 'return this.#isCommitted || this.#context.world.clock.nowMs() >= this.#leftUntilMs',
     replacement: 'return true',
-    caughtBy: caught('an error after the operation has returned, while the outcome is open'),
+    caughtBy: caught(
+      'an error after the operation has returned, while the outcome is open, and the transaction aborts',
+    ),
   },
   {
     fault: 'the own branch votes before the function has ended',

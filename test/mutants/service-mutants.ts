@@ -1,7 +1,7 @@
 import { conformance, histories, type Mutant, test } from './mutant.ts'
 
 const pool =
-  'each branch finds what a new connection of its pool finds, whatever those before it did, and however they ended'
+  'each branch finds the state of a new connection of its pool, whatever earlier branches did, and however they ended'
 
 /** The session of a branch is what the service's own pool would make, each time (packages/postgres/test/session-reset.test.ts). */
 function session(how: string): Mutant['caughtBy'] {

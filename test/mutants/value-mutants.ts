@@ -61,7 +61,7 @@ export const valueMutants: readonly Mutant[] = [
     package: 'protocol',
     code: `if (typeof pipe === 'function' && typeof on === 'function')`,
     replacement: 'if (pipe === null && on === null)',
-    caughtBy: [arrives],
+    caughtBy: [test('protocol/value-codec', 'a stream is refused by its place, without its value')],
   },
   {
     fault: 'an entity that refers to itself is named by a path of many levels',

@@ -95,7 +95,7 @@ const pools: readonly (readonly [what: string, user: string, hook: (pool: pg.Poo
     'a hook for each connection',
     'postgres',
     (pool) => {
-      const setUp = "set time zone 'Asia/Tokyo'; create temp table known (what text); listen news"
+      const setUp = "set time zone 'Asia/Tokyo'; create temp table if not exists known (what text); listen news"
       pool.on('connect', (client) => void client.query(setUp))
     },
   ],

@@ -209,13 +209,18 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
   })
 
   test('as a setting whose schema takes longer is what was given', async () => {
-    const schema = z.object({ value: z.array(z.string()) }).refine(async () => true)
-    const setting = client.setting('slow', schema)
-    const value = ['a']
-    const set = setting.set({ value })
-    value.push('b')
-    await set
-    expect((await setting.get())?.value).toEqual({ value: ['a'] })
+    // The first schema makes a copy of the list at once, the second passes it on.
+    for (const list of [z.array(z.string()), z.custom<string[]>()]) {
+      const setting = client.setting(
+        'slow',
+        z.object({ value: list }).refine(async () => true),
+      )
+      const value = ['a']
+      const set = setting.set({ value })
+      value.push('b')
+      await set
+      expect((await setting.get())?.value).toEqual({ value: ['a'] })
+    }
   })
 
   test('in one shot is what was in the list of calls', async () => {

@@ -65,7 +65,9 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'if (this.#failure !== undefined) throw this.#failure.error',
     replacement: '',
-    caughtBy: [test('testing/deferred-calls', 'if an operation defers one to stock, though it ignores the error')],
+    caughtBy: [
+      test('testing/deferred-calls', 'if an operation defers one to a wrong name, though it ignores the error'),
+    ],
   },
   {
     rule: 'R30',
@@ -112,7 +114,12 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: `if (reason !== undefined) return { kind: 'refused', reason }`,
     replacement: '',
-    caughtBy: [test('testing/passing-permission', 'a service that may not begin transactions says so')],
+    caughtBy: [
+      test(
+        'testing/passing-permission',
+        'a service that may not begin transactions says so where it would keep a call for another one',
+      ),
+    ],
   },
   {
     rule: 'R34',

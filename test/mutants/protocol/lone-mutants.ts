@@ -24,7 +24,10 @@ export const loneMutants: readonly ProtocolMutant[] = [
       return [settle(sealed, onePhase, branch.reason)]`,
     replacement: `branch.reason = result.kind === 'exists' ? unknownBranch : uncertain
       return [{ kind: 'tell', asker: onePhase.asker, digest, answer: { kind: 'aborted', reason: branch.reason } }]`,
-    caughtBy: [test('participant/one-phase', 'is committed when the tombstone finds its row'), search('lone')],
+    caughtBy: [
+      test('participant/one-phase', 'is committed when the tombstone finds its row, and its callbacks run'),
+      search('lone'),
+    ],
   },
   {
     rule: 'R9',

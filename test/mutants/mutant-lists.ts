@@ -1,0 +1,19 @@
+import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
+import { modelMutants } from '../protocol/model-mutants.ts'
+import { formatMutants } from './format-mutants.ts'
+import type { Mutant } from './mutant.ts'
+import { ownBranchMutants } from './own-branch-mutants.ts'
+import { protocolMutants } from './protocol/protocol-mutants.ts'
+import { serviceMutants } from './service-mutants.ts'
+import { valueMutants } from './value-mutants.ts'
+
+/** All mutants, by the names that `npm run mutants` takes. */
+export const lists: Readonly<Record<string, readonly Mutant[]>> = {
+  raft: raftMutants,
+  protocol: protocolMutants,
+  model: modelMutants,
+  formats: formatMutants,
+  values: valueMutants,
+  services: serviceMutants,
+  functions: ownBranchMutants,
+}
