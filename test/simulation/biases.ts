@@ -31,12 +31,12 @@ export const biases = {
   'databases that another one replaces until their group has forgotten what it resolved': {
     given: [forgetful, ['switchedAway', 0.7], ['ordersPerSecond', 3], ['lone', 0]],
     from: 100_000,
-    seeds,
+    seeds: 2 * seeds,
   },
   'participants that are away while somebody ends by hand what they had prepared': {
     given: [forgetful, ['away', 0.6], ['endByHand', 0.3], ['lone', 0], ['oneShots', 0.2]],
     from: 10,
-    seeds,
+    seeds: 2 * seeds,
   },
   'databases that come back as a copy of their disk': {
     given: [

@@ -25,11 +25,10 @@ export class EffectChecker {
       this.#revisions.set(name, revision)
       const effects = database.effects()
       const seen = this.#seen.get(name) ?? []
-      const isNewest = seen.length === 0 || effects[seen.length - 1]?.name.id === seen.at(-1)?.name.id
-      const isUnchanged = isNewest && effects.length >= seen.length
-      const known = isUnchanged
-        ? seen.length
-        : seen.findIndex(({ name: { id } }, place) => effects[place]?.name.id !== id)
+      // Another database in this one's place may differ anywhere, also if it ends alike.
+      const differsAt = seen.findIndex(({ name: { id } }, place) => effects[place]?.name.id !== id)
+      const isUnchanged = differsAt === -1
+      const known = isUnchanged ? seen.length : differsAt
       const kept = seen.slice(0, known)
       const fresh = effects.slice(known)
       for (const [place, effect] of fresh.entries()) {

@@ -41,6 +41,10 @@ describe('the whole system, from one seed, under crashes, power cuts, partitions
     for (let seed = 1; seed <= 6; seed += 1) addReached(reached, (await runHistory(seed, { given })).reached)
   })
 
+  test('keeps every promise if a database comes back whose effects end like those of its substitute', async () => {
+    expect((await runHistory(9_108_978)).committed).toBeGreaterThan(0)
+  })
+
   test('comes in these histories to every state of the protocol that is not rare, and to none that the table does not know', () => {
     expect(unreached(reached).filter((state) => !(state in rareStates))).toEqual([])
     expect(unknown(reached)).toEqual([])

@@ -138,6 +138,19 @@ describe('the last call of a branch', () => {
     expect(env.store.effects).toEqual(['a', 'b'])
   })
 
+  test('is waited for by a copy of the request that arrives while it runs', async () => {
+    const env = await TestEnvironment.set()
+    const list = loneList(env.instance(), await env.opened('a'), 2)
+    for (const again of [false, true]) {
+      env.alone(list, { to: env.instance(), lastCall: gated('b'), again })
+      await env.settle()
+    }
+    env.gates.open('b')
+    await env.settle()
+    expect(env.decided).toEqual([committed()])
+    expect(env.store.effects).toEqual(['a', 'b'])
+  })
+
   test('is the last one: while it runs, the branch takes no other', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')

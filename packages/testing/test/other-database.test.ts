@@ -34,7 +34,8 @@ test('R9: a payment is in doubt, and not aborted, while its service is back on a
   await serving.stop()
   serving = await definePayments(memoryResource({ balance: 100 })).serve({ world })
   const other = await connect({ world, owner: 'checkout' })
-  await expect(other.outcome(error.doubt, { budgetMs: 2_000 })).rejects.toBeInstanceOf(InDoubt)
+  // The client turns to another instance after 1 to 2.5 s. Before that it would be in doubt in any case.
+  await expect(other.outcome(error.doubt, { budgetMs: 4_000 })).rejects.toBeInstanceOf(InDoubt)
 
   await serving.stop()
   serving = await definePayments(memoryResource(right)).serve({ world })

@@ -66,7 +66,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
       // The list names`,
     replacement: `if (branch.sealed !== undefined && !isSame) return [busy(sealed, request)]
       // The list names`,
-    caughtBy: [test('participant/one-phase', 'may come with the request: it runs once, and commits with the others')],
+    caughtBy: [test('participant/one-phase', 'is waited for by a copy of the request that arrives while it runs')],
   },
   {
     rule: 'R9',
