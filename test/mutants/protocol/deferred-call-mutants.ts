@@ -146,7 +146,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: `if (committed.kind === 'busy') return undefined`,
     replacement: `if (committed.kind === 'busy') return { kind: 'refused', reason: outOfTime }`,
-    caughtBy: [attack('deferred-calls', 'R30: a call whose COMMIT has no reply takes effect once, seed 1')],
+    caughtBy: [attack('deferred-calls', 'R30: a call whose COMMIT is lost is made again, seed 2')],
   },
   {
     rule: 'R32',

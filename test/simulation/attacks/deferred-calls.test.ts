@@ -66,7 +66,25 @@ test.each([1, 2, 3, 4, 5, 6])('R30: a call whose COMMIT has no reply takes effec
   await stage.rest()
 })
 
-// As in the test before, but of the COMMIT that replaces the refused call by its undo. That is made at another service.
+// The database crashes while the COMMIT is on its way. The call is still in its row, and must not count as refused.
+test.each([1, 2, 3, 4, 5, 6])('R30: a call whose COMMIT is lost is made again, seed %i', async (seed) => {
+  const stage = await Stage.set({ seed })
+  const { database } = stage.beta
+  await give(stage, { delayMs: 5_000 })
+  await stage.pass(2_000)
+  database.setFaults({ flushMs: [300, 300] })
+  await stage.until(() => called(stage) > 0)
+  await stage.pass(20)
+  database.crash()
+  database.setFaults({ flushMs: [1, 1] })
+  database.restart()
+  await stage.until(() => stage.balances()['beta'] !== 100)
+  await stage.pass(2 * longestTryMs)
+  expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
+  await stage.rest()
+})
+
+// As in the tests before, but of the COMMIT that replaces the refused call by its undo. That is made at another service.
 test.each([1, 2, 3, 4, 5, 6])(
   'R30: a refused call is undone once, whatever becomes of the COMMIT, seed %i',
   async (seed) => {
