@@ -31,7 +31,7 @@ export const systemProcess: string = `${hostname()}, pid ${process.pid}`
 // Taken when this module loads, as the timers: what a test puts in their place changes nothing here.
 const [takeBytes, takeFraction] = [randomBytes, Math.random]
 
-/** Random bytes are taken from the system in blocks of this size, since a call costs as much as thousands of bytes. */
+/** Random bytes are taken from the system in blocks of this size, since the call costs more than the few bytes of an id. */
 const blockBytes = 4096
 
 let block: Uint8Array = new Uint8Array(0)

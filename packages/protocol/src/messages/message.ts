@@ -160,8 +160,8 @@ export const message: z.ZodType<Message> = union
 const compiled = new Map<unknown, z.ZodType<Message>>()
 
 /**
- * The schema that checks a received value as `message` does, in a third of the time. That of each type is compiled when the first message of the type
- * arrives, since all together take 0.1 s.
+ * The schema that checks a received value as `message` does, with less CPU. That of each type is compiled when the first message of the type
+ * arrives, since compiling all would delay the start of each process.
  */
 export function schemaFor(value: unknown): z.ZodType<Message> {
   const type = typeof value === 'object' && value !== null && 'type' in value ? value.type : undefined
