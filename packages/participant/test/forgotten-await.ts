@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { operationScope } from '@verdict/protocol'
-import { OperationRun } from '../src/contract/operation-run.ts'
-import { SessionWork } from '../src/contract/session-work.ts'
+import { OperationRun } from '../src/context/operation-run.ts'
+import { SessionWork } from '../src/context/session-work.ts'
 import { id } from './names.ts'
 
 // Its operations give async functions to forEach, and return before these end. With the argument `with another failure`, other code of the

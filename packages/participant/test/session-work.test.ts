@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { operationScope } from '@verdict/protocol'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { OperationRun } from '../src/contract/operation-run.ts'
-import { SessionWork } from '../src/contract/session-work.ts'
+import { OperationRun } from '../src/context/operation-run.ts'
+import { SessionWork } from '../src/context/session-work.ts'
 import { id, idOf } from './names.ts'
 
 const unhandled: unknown[] = []

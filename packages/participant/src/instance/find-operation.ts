@@ -3,7 +3,7 @@ import { decodePayload, nearName, type Operation, type Payload, ProtocolError, r
 import type { AnyOperation } from '../contract/operation.ts'
 import { Refusal } from '../contract/refusal.ts'
 import type { InstanceContext } from './instance-context.ts'
-import { localName } from './local-code.ts'
+import { localName } from '../context/local-code.ts'
 
 /**
  * Finds the definition of a called operation, and checks the input by its schema.

@@ -1,4 +1,4 @@
-import type { DeferredTo } from './model/deferred-call.ts'
+import type { DeferredTo } from '../model/deferred-call.ts'
 
 /** Work that waits for the commit of one attempt of a transaction, or of one branch. */
 export class CommitCallbacks {

@@ -1,6 +1,6 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { operationScope, transactionScope, warnOnce } from '@verdict/protocol'
-import { runningOperation } from '../contract/current-session.ts'
+import { runningOperation } from './current-session.ts'
 
 /** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */
 const channels = ['undici:request:create', 'http.client.request.start']
