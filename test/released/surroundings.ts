@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { systemRandom } from '@verdict/runtime'
+import { type MysqlServer, mariaDbPrograms, startMysql } from '../../infra/mysql.ts'
 import { cleanEnvironment, ended, Guard, lineOf } from '../../infra/process.ts'
 import { runProgram } from '../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../packages/cli/src/requests/connection.ts'
@@ -19,6 +20,17 @@ const replicaProgram = [
 ]
 
 const commandLine = join(import.meta.dirname, '..', '..', 'packages', 'cli', 'src', 'main.ts')
+
+const mariaDb = mariaDbPrograms()
+
+/** Whether this machine can run MariaDB. Programs that need it are skipped otherwise. */
+export const hasMariaDb: boolean = mariaDb !== undefined
+
+/** Starts a MariaDB server. Its URL names no database. */
+export function startMariaDb(): Promise<MysqlServer> {
+  if (mariaDb === undefined) throw new Error('MariaDB is not available on this machine. Check hasMariaDb first.')
+  return startMysql(mariaDb)
+}
 
 export type Environment = Readonly<Record<string, string>>
 
