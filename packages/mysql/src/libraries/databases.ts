@@ -1,17 +1,11 @@
-import { databaseLibrary, ServiceDatabases } from '@verdict/sql'
+import { ServiceDatabases } from '@verdict/sql'
 import { isAddressed } from '../address.ts'
-import { joinPool } from '../branch-pool.ts'
 import { CallerBranch } from '../caller-branch.ts'
 import { corePoolOf, isPool, type PoolSource, type ServicePool } from '../client-factory.ts'
 import { knex } from './knex.ts'
+import { joinServicePool, mysqlPool } from './mysql-pool.ts'
 import { sequelize } from './sequelize.ts'
 import { typeOrm } from './typeorm.ts'
-
-/** A pool of any copy of `mysql2`. Kysely is joined by its pool, too. */
-const mysqlPool = databaseLibrary(isPool, (pool: ServicePool, branch: CallerBranch) => {
-  joinPool(pool, () => branch.session)
-  return async () => async () => pool
-})
 
 const branches = new WeakMap<object, CallerBranch>()
 
@@ -38,6 +32,6 @@ export const databases: ServiceDatabases<PoolSource, CallerBranch, ServicePool> 
   ],
   branchOf,
   isPool,
-  joinPool: (pool, branch) => joinPool(pool, () => branch.session),
+  joinPool: joinServicePool,
   isAddressed,
 })

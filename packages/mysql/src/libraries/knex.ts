@@ -5,12 +5,14 @@ import {
   databaseLibrary,
   isKnex,
   joinKnexClient,
+  joinKnexPool,
   type KnexClient,
   type KnexConfig,
 } from '@verdict/sql'
 import type { Connection, PoolOptions } from 'mysql2'
 import type { CallerBranch } from '../caller-branch.ts'
 import { isPool, type PoolSource, standInPool } from '../client-factory.ts'
+import { joinServicePool } from './mysql-pool.ts'
 
 interface Knex {
   readonly client: KnexClient & {
@@ -27,11 +29,14 @@ export const knex: DatabaseLibrary<PoolSource, CallerBranch> = databaseLibrary(
   ({ client }: Knex, branch: CallerBranch) => {
     if (client.driverName !== 'mysql2')
       throw new ResourceUnfitError(`That is a Knex with the client ${client.driverName}: mysql takes one with mysql2.`)
-    const connectFirst = joinKnexClient(client, branch)
+    const { connectionPool, pool: { afterCreate } = {} } = client.config
+    // A pool of mysql2 that Knex was given has listeners of its own, so it is joined itself.
+    if (isPool(connectionPool)) joinServicePool(connectionPool, branch)
+    else joinKnexPool(client, branch)
+    const checkJoined = joinKnexClient(client, branch)
     return async (): Promise<PoolSource> => {
-      const { connectionPool, pool: { afterCreate } = {} } = client.config
+      await checkJoined()
       if (isPool(connectionPool)) return async () => connectionPool
-      await connectFirst()
       return async () => {
         const { expirationChecker: _, ...computed } = (await client.connectionConfigProvider?.()) ?? {}
         const options = client.connectionConfigProvider ? computed : client.connectionSettings

@@ -22,9 +22,9 @@ export const sequelize: DatabaseLibrary<PoolSource, CallerBranch> = databaseLibr
     const dialect = object.getDialect()
     if (dialect !== 'mysql')
       throw new ResourceUnfitError(`That is a Sequelize with the dialect ${dialect}: mysql takes one with mysql.`)
-    const connectFirst = joinSequelize(object, branch)
+    const checkJoined = joinSequelize(object, branch)
     return async (): Promise<PoolSource> => {
-      await connectFirst()
+      await checkJoined()
       return () => poolLike(object)
     }
   },

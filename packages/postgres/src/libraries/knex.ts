@@ -5,6 +5,7 @@ import {
   type FindSource,
   isKnex,
   joinKnexClient,
+  joinKnexPool,
   type KnexClient,
   type KnexConfig,
 } from '@verdict/sql'
@@ -26,12 +27,12 @@ interface PostgresClient extends KnexClient {
 }
 
 export function joinKnex({ client }: Knex, branch: CallerBranch): FindSource<ClientSource> {
-  const connectFirst = joinKnexClient(client, branch)
+  joinKnexPool(client, branch)
+  const checkJoined = joinKnexClient(client, branch)
   return async () => {
+    await checkJoined()
     const { connectionPool } = client.config
-    if (isPool(connectionPool)) return connectionPool as ClientSource
-    await connectFirst()
-    return sourceOf(client)
+    return isPool(connectionPool) ? (connectionPool as ClientSource) : sourceOf(client)
   }
 }
 

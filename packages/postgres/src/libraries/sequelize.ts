@@ -36,10 +36,10 @@ interface Insert {
 export const sequelize: DatabaseLibrary<ClientSource, CallerBranch> = databaseLibrary(
   isSequelize,
   (object: PostgresSequelize, branch: CallerBranch): FindSource<ClientSource> => {
-    const connectFirst = joinSequelize(object, branch)
+    const checkJoined = joinSequelize(object, branch)
     joinFindOrCreate(object.dialect.queryGenerator)
     return async () => {
-      await connectFirst()
+      await checkJoined()
       return sourceOf(object)
     }
   },
