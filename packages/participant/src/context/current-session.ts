@@ -1,6 +1,6 @@
 import { operationScope } from '@verdict/protocol'
-import { NoSessionError, OperationRun } from './operation-run.ts'
 import type { Resource } from '../contract/resource.ts'
+import { NoSessionError, OperationRun } from './operation-run.ts'
 
 /** The type of what a resource gives to operations: `SessionOf<typeof database>`. */
 export type SessionOf<R> = R extends Resource<infer Session> ? Session : never

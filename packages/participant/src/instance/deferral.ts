@@ -20,11 +20,11 @@ import {
   reasonCodes,
   termsOf,
 } from '@verdict/protocol'
+import { localName } from '../context/local-code.ts'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import { Refusal } from '../contract/refusal.ts'
 import { findOperation } from './find-operation.ts'
 import type { InstanceContext } from './instance-context.ts'
-import { localName } from '../context/local-code.ts'
 import { passingRefusal, plannedUndo } from './undo.ts'
 
 /** How long a new call is left to the instance that keeps it. One that makes no calls leaves it to all. */

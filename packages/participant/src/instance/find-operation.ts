@@ -1,9 +1,9 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { decodePayload, nearName, type Operation, type Payload, ProtocolError, reasonCodes } from '@verdict/protocol'
+import { localName } from '../context/local-code.ts'
 import type { AnyOperation } from '../contract/operation.ts'
 import { Refusal } from '../contract/refusal.ts'
 import type { InstanceContext } from './instance-context.ts'
-import { localName } from '../context/local-code.ts'
 
 /**
  * Finds the definition of a called operation, and checks the input by its schema.

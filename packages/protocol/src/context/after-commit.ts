@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { type CommitCallbacks, runReported } from './commit-callbacks.ts'
 import { describeError } from '../model/describe-error.ts'
 import { kindOf } from '../model/describe-value.ts'
+import { type CommitCallbacks, runReported } from './commit-callbacks.ts'
 import { operationScope } from './nested-call.ts'
 import { outside, transactionScope } from './transaction-scope.ts'
 

@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { CommitCallbacks } from './commit-callbacks.ts'
-import type { LocalBranch } from './local-branch.ts'
 import type { TransactionId } from '../model/id.ts'
 import { reasonCodes } from '../model/reason.ts'
+import type { CommitCallbacks } from './commit-callbacks.ts'
+import type { LocalBranch } from './local-branch.ts'
 
 /** The operation of a participant whose code is running. */
 export interface OperationScope {

@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { CommitCallbacks } from './commit-callbacks.ts'
-import { outsideDatabaseTransactions } from './database-transaction.ts'
-import type { LocalBranch } from './local-branch.ts'
 import { kindOf } from '../model/describe-value.ts'
 import type { TransactionId } from '../model/id.ts'
 import type { LocalParticipant } from '../model/participant-contract.ts'
+import type { CommitCallbacks } from './commit-callbacks.ts'
+import { outsideDatabaseTransactions } from './database-transaction.ts'
+import type { LocalBranch } from './local-branch.ts'
 import { type OperationScope, outsideOperations } from './nested-call.ts'
 
 /** The function of a transaction, as databases see it that take part in it by themselves. */
