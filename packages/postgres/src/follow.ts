@@ -1,6 +1,7 @@
 import type { Resource } from '@verdict/participant'
 import { ambientSessionNow } from '@verdict/participant/internal'
 import { withNote } from '@verdict/sql'
+import { extend, withExtensionsOf } from './libraries/prisma-extensions.ts'
 import { PostgresResource } from './resource.ts'
 
 /** The methods by which postgres.js and Prisma begin a transaction. */
@@ -10,6 +11,8 @@ const beginnings: Readonly<Record<string, string>> = { $transaction: 'prisma.$tr
  * The database object of a service that uses postgres.js or Prisma: `export const sql = follow(database, createSql(url))`, or
  * `follow(database, new PrismaClient({ adapter }))`. In operations and in `tx.local` it stands for the `db` of the branch, elsewhere for `own`.
  *
+ * Extensions of Prisma apply in transactions too: both those of `own`, and those that you add with `follow(…).$extends(…)`.
+ *
  * Use it where it is: a model or method that is kept in a variable belongs to the place where it was taken.
  *
  * @param database made by `postgres({ …, db })`, whose `db` makes the same kind of object
@@ -17,10 +20,36 @@ const beginnings: Readonly<Record<string, string>> = { $transaction: 'prisma.$tr
  */
 export function follow<Db extends object>(database: Resource<{ readonly db: Db }>, own: Db): Db {
   if (database instanceof PostgresResource) database.refuseOthers()
-  const current = (): Db => ambientSessionNow(database)?.db ?? own
+  const isStrict = database instanceof PostgresResource && database.isStrict
+  const ofBranch = (): Db | undefined => ambientSessionNow(database)?.db
+  return switching(
+    own,
+    derived(ofBranch, (db) => withExtensionsOf(own, db, isStrict)),
+  )
+}
+
+/** Derives an object from the `db` of the current branch, once for each branch. */
+function derived<Db extends object>(ofBranch: () => Db | undefined, derive: (db: Db) => Db): () => Db | undefined {
+  const known = new WeakMap<Db, Db>()
+  return () => {
+    const db = ofBranch()
+    if (db && !known.has(db)) known.set(db, derive(db))
+    return db && known.get(db)
+  }
+}
+
+/** A proxy that stands for the object of the current branch, and outside of transactions for `own`. */
+function switching<Db extends object>(own: Db, ofBranch: () => Db | undefined): Db {
+  const current = (): Db => ofBranch() ?? own
+  const extended = (extension: unknown): Db =>
+    switching(
+      extend(own, extension),
+      derived(ofBranch, (db) => extend(db, extension)),
+    )
   return new Proxy(own, {
     apply: (_, self, call) => Reflect.apply(current() as () => unknown, self, call),
     get(_, name) {
+      if (name === '$extends' && name in own) return extended
       // JavaScript itself asks for these, as when the object is awaited or printed.
       const object = typeof name === 'symbol' || name === 'then' ? own : current()
       const member: unknown = Reflect.get(object, name)

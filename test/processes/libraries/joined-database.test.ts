@@ -10,7 +10,7 @@ import { type InProcess, startInProcess } from '@verdict/testing'
 import knex from 'knex'
 import pg from 'pg'
 import createSql from 'postgres'
-import { DataTypes, Sequelize } from 'sequelize'
+import { DataTypes, Sequelize, type UniqueConstraintError } from 'sequelize'
 import { DataSource, EntitySchema } from 'typeorm'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { Pooler } from '../../../packages/postgres/test/pooler.ts'
@@ -323,6 +323,74 @@ test('findOrCreate of Sequelize takes part, also where another transaction has c
     outside(async () => void (await testDb.sql("insert into item (name, n) values ('coffee', 5)", urlOf('reports')))),
   )
   expect(await run('coffee', 2)).toEqual([5, false])
+})
+
+test('findOrCreate of Sequelize reports a duplicate as on the pool, and parallel calls in its transaction keep their rows', async () => {
+  const sequelize = new Sequelize(urlOf('reports'), { logging: false })
+  closing.push(() => sequelize.close())
+  const columns = { name: DataTypes.TEXT, email: { type: DataTypes.TEXT, unique: true } }
+  const User = sequelize.define('user', columns, { timestamps: false })
+  await User.sync()
+  await using _serving = await defineParticipant({ name: 'users', resource: postgres(sequelize) }).serve({
+    world: verdict.world,
+    onEvent() {},
+  })
+  const emails = { bob: 'bob@example.com', eve: 'ann@example.com', joe: 'joe@example.com' }
+  const signUp = () =>
+    sequelize.transaction((transaction) =>
+      Promise.all(
+        Object.entries(emails).map(([name, email]) =>
+          User.findOrCreate({ where: { name }, defaults: { email }, transaction }).then(
+            ([, isNew]) => isNew,
+            ({ name, message, fields, errors }: UniqueConstraintError) => ({
+              name,
+              message,
+              fields,
+              paths: errors.map(({ path }) => path),
+            }),
+          ),
+        ),
+      ),
+    )
+  const resultOf = async (run: () => Promise<unknown>): Promise<unknown> => {
+    await User.truncate()
+    await User.create({ name: 'ann', email: 'ann@example.com' })
+    return [await run(), await User.findAll({ attributes: ['name'], order: ['name'], raw: true })]
+  }
+  const onPool = await resultOf(signUp)
+  expect(onPool).toMatchObject([[true, { fields: { email: 'ann@example.com' } }, true], { length: 3 }])
+  expect(await resultOf(async () => (await client.transaction(signUp)).value)).toEqual(onPool)
+})
+
+test.each(['an operation', "the caller's own branch"])(
+  'a repository of TypeORM locks a row in %s until the outcome',
+  async (place) => {
+    const { id } = await save('a')
+    const lockedByOthers = () =>
+      outside(() => testDb.sql('select from note for update skip locked')).then(({ length }) => length === 0)
+    const work = async (): Promise<boolean> => {
+      await source.getRepository(Note).findOneOrFail({ where: { id }, lock: { mode: 'pessimistic_write' } })
+      return lockedByOthers()
+    }
+    const { value } = await client.transaction((tx) => (place === 'an operation' ? tx.local(shop, work) : work()))
+    expect([value, await lockedByOthers()]).toEqual([true, false])
+  },
+)
+
+test('TypeORM still requires a transaction for a lock outside of branches, and save still rolls back its own part after a lock', async () => {
+  const locked = { where: { text: 'a' }, lock: { mode: 'pessimistic_write' } } as const
+  await save('a')
+  await expect(source.getRepository(Note).findOne(locked)).rejects.toThrow('An open transaction is required')
+  await client.transaction(async () => {
+    const runner = source.createQueryRunner()
+    await runner.manager.findOne(Note, locked)
+    await expect(runner.manager.save(Note, [{ text: 'b' }, { text: 'a' }], { chunk: 1 })).rejects.toThrow(
+      'duplicate key',
+    )
+    await runner.release()
+    await save('c')
+  })
+  expect(await notes()).toBe('a c')
 })
 
 test('a save that the function did not await does not end the process', async () => {
