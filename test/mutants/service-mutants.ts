@@ -116,23 +116,6 @@ export const serviceMutants: readonly Mutant[] = [
   },
   {
     fault:
-      'a branch counts as read-only though it has used a view that was made a moment ago, with a function that writes: the write is lost',
-    package: 'mysql',
-    code: 'forms.every((form) => this.#known.has(form))',
-    replacement: 'forms.length > 0',
-    caughtBy: [
-      test('mysql/hidden-writes', 'a read of another name may use a view that was made since: "select * from a1"'),
-    ],
-  },
-  {
-    fault: 'a view is not seen that only the role of the branch may see',
-    package: 'mysql',
-    code: 'isRecent && role === this.#role',
-    replacement: 'isRecent',
-    caughtBy: [test('mysql/hidden-writes', 'a session with another role may see views that the look has not found')],
-  },
-  {
-    fault:
       'MariaDB gets its session back, and resets it, while a prepared branch is tied to it: the branch can never be committed',
     package: 'mysql',
     code: `this.#isTied = true

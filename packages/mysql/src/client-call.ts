@@ -15,6 +15,8 @@ export interface ClientCall {
   readonly values?: unknown
   /** The text has its values already. The service's option `queryFormat` does not apply to it. */
   readonly isFormatted?: true
+  /** Receives the bytes of each packet of the reply, for the parts that the driver does not parse. */
+  readonly onPacket?: (bytes: Buffer) => void
 }
 
 /** Reads a call in any form that `mysql2` accepts: text or object, with or without values, with or without a callback. */
@@ -41,7 +43,7 @@ export function readCall(
  */
 export function sendCall(
   client: Client,
-  { method, options, values, isFormatted }: ClientCall,
+  { method, options, values, isFormatted, onPacket }: ClientCall,
   onError?: () => void,
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
@@ -51,11 +53,27 @@ export function sendCall(
       return reject(error)
     }
     // With this option the driver would abandon a statement that may still succeed.
-    const send = (): unknown =>
-      Reflect.apply(client[method], client, [{ ...options, timeout: undefined }, values, callback])
+    const send = (): void => {
+      const command = Reflect.apply(client[method], client, [{ ...options, timeout: undefined }, values, callback])
+      if (onPacket) watchPackets(command, onPacket)
+    }
     if (isFormatted) withoutQueryFormat(client.config, send)
     else send()
   })
+}
+
+/** The part of the driver's command object that receives the reply. */
+interface Command {
+  execute?: (packet: { buffer?: unknown; offset?: number; end?: number } | undefined, client: unknown) => unknown
+}
+
+function watchPackets(command: Command | undefined, onPacket: (bytes: Buffer) => void): void {
+  if (typeof command?.execute !== 'function') return
+  const execute = command.execute.bind(command)
+  command.execute = (packet, client) => {
+    if (Buffer.isBuffer(packet?.buffer)) onPacket(Buffer.from(packet.buffer.subarray(packet.offset, packet.end)))
+    return execute(packet, client)
+  }
 }
 
 /** The driver formats a text at once, when it is given. */

@@ -110,7 +110,7 @@ async function untie(connection: Connection, xa: string): Promise<void> {
   }
 }
 
-/** The session to which MariaDB ties a transaction. */
+/** The id of the session that runs an XA transaction, or to which MariaDB ties it. That session holds a lock with the name of the transaction. */
 export async function ownerOf(connection: Connection, xa: string): Promise<number | null> {
   const [found] = await connection.query<{ owner: number | null }>('select is_used_lock(?) as owner', [xa])
   return found?.owner ?? null

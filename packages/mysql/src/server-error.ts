@@ -27,6 +27,8 @@ export const errorNumbers = {
   unknownDatabase: 1049,
   encryptionRequired: 3159,
   tableAccessDenied: 1142,
+  globalVariable: 1229,
+  readOnlyVariable: 1238,
   diskFull: 1021,
   shuttingDown: 1053,
 } as const

@@ -14,6 +14,11 @@ export function changesOnlyRows(text: string): boolean {
   return ['select', 'insert', 'update', 'delete', 'replace', 'with'].includes(firstWord(text))
 }
 
+/** Whether a statement may call a procedure or change the session. Functions and triggers cannot control transactions, so row statements do not count. */
+export function isCommand(text: string): boolean {
+  return !changesOnlyRows(text) && !['savepoint', 'release', 'rollback', 'show'].includes(firstWord(text))
+}
+
 /** A command about the transaction of its connection. */
 export interface TransactionCommand {
   readonly kind: 'begin' | 'commit' | 'roll back' | 'set' | 'release' | 'take back' | 'isolate' | 'xa'
