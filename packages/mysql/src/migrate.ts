@@ -87,7 +87,7 @@ async function attemptToCreate(connection: Connection, table: string): Promise<v
 
 /** Warns of tables whose engine knows no transactions: what operations write there is final at once. */
 export async function warnOfEngines(connection: Connection): Promise<void> {
-  const text = `select table_name as name, engine from information_schema.tables
+  const text = `select table_name as name, engine as engine from information_schema.tables
     where table_schema = database() and table_type = 'BASE TABLE' and engine <> 'InnoDB' order by table_name limit 5`
   for (const { name, engine } of await connection.query<{ name: string; engine: string }>(text))
     warnOnce(

@@ -1,11 +1,15 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Resource, ResourceFacts } from '@verdict/participant'
 import { groupOf, parseId, participantName } from '@verdict/protocol'
+import { raw } from 'mysql2'
 import { createConnection, createPool, type Pool, type PoolOptions, type RowDataPacket } from 'mysql2/promise'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/mysql.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { Wire } from '../../postgres/test/wire.ts'
+import { hasTriedToWrite } from '../src/hidden-writes.ts'
 import { type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
+import type { BranchSession } from '../src/session.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
 
 // What one branch may do, on a server and with a pool as services have them.
@@ -63,6 +67,9 @@ class Started implements TestDatabase {
 }
 
 const insert = `insert into entry values ('a', 'once')`
+
+const putFunction = `set global log_bin_trust_function_creators = 1;
+  create function put() returns int modifies sql data begin ${insert}; return 1; end`
 
 describe.each([
   ['MySQL', mysqlPrograms()],
@@ -146,6 +153,122 @@ describe.each([
     await own.pool.query('create view hidden as select put() as value')
     expect(await read('select * from hidden')).toBe('prepared')
   })
+
+  test('a write that the text of a read does not show is found, however often that text was only a read', async () => {
+    await using own = await Started.on({}, { capacity: 1 }, `${putFunction}; create view shown as select 1 as value`)
+    const voteAfter = async (...statements: readonly (readonly [string, unknown[]?])[]): Promise<unknown> => {
+      const branch = await own.resource.open({ lockTimeoutMs })
+      for (const [text, values] of statements) await branch.session.sql.query(text, values as never)
+      const ended = await branch.endReadOnly?.()
+      await branch.rollback()
+      return ended?.kind
+    }
+    expect(await voteAfter(['select ??()', ['put']])).toBe('written')
+    expect(await voteAfter(['select ?', [raw('1')]])).toBe('read-only')
+    expect(await voteAfter(['select ?', [raw('put()')]])).toBe('written')
+    expect(await voteAfter(['select * from entry ?', [raw('for update')]])).toBe('written')
+    expect(await voteAfter(['select * from shown'])).toBe('read-only')
+    await own.pool.query('create or replace view shown as select put() as value')
+    expect(await voteAfter(['select * from shown'])).toBe('written')
+    expect(await voteAfter(['select * from entry where name = ?', ['update']])).toBe('read-only')
+  })
+
+  test('a hidden write is found by the counters when the server does not report the state again', async () => {
+    const prepare = `${putFunction}; create view hidden as select put() as value`
+    await using own = await Started.on({}, {}, prepare)
+    for (const [table, hasWritten] of [
+      ['entry', false],
+      ['hidden', true],
+    ] as const) {
+      const branch = await own.resource.open({ lockTimeoutMs })
+      const { connection } = branch.session.sql as BranchSession
+      await branch.session.sql.query(`select * from ${table}`)
+      expect([await hasTriedToWrite(connection), await hasTriedToWrite(connection)]).toEqual([hasWritten, hasWritten])
+      await branch.rollback()
+    }
+  })
+
+  test('a reader ends without the slow counters, and leaves no lock on its tables', async () => {
+    await using own = await Started.on()
+    await using wire = await Wire.to(Number(new URL(server.url).port))
+    const resource = mysql({ pool: own.pool, uri: `mysql://root@127.0.0.1:${new URL(wire.url).port}/own_${databases}` })
+    await resource.start(payments)
+    const branch = await resource.open({ lockTimeoutMs })
+    await branch.session.sql.query('select * from entry')
+    wire.spoil('show session status')
+    expect(await branch.prepare(makeNote())).toEqual({ kind: 'read-only' })
+    await own.pool.query('drop table entry')
+    await resource.stop()
+  })
+
+  test('a write to a table without transactions counts as a write behind a view, too', async () => {
+    const prepare = `${putFunction}; create view hidden as select put() as value; alter table entry engine = MyISAM`
+    await using own = await Started.on({}, {}, prepare)
+    const branch = await own.resource.open({ lockTimeoutMs })
+    await branch.session.sql.query('select * from hidden')
+    expect(await branch.endReadOnly?.()).toEqual({ kind: 'written' })
+    await branch.rollback()
+  })
+
+  test.each([
+    ['rollback', false, 'refused', 0],
+    ['commit', false, 'committed', 1],
+    ['start transaction', false, 'committed', 1],
+    ['commit', true, 'refused', 0],
+    ['savepoint a; rollback to savepoint a', true, 'committed', 0],
+  ])('a procedure that hides the errors of %j, with strict %s, is %s', async (command, strict, outcome, warnings) => {
+    const prepare = `create procedure work() begin declare continue handler for sqlexception begin end; ${insert}; ${command}; end`
+    await using own = await Started.on({}, { strict }, prepare)
+    const warned: unknown[] = []
+    const note = (difference: unknown): void => void warned.push(difference)
+    subscribe('verdict:pool-difference', note)
+    onTestFinished(() => void unsubscribe('verdict:pool-difference', note))
+    const branch = await own.resource.open({ lockTimeoutMs })
+    await branch.session.sql.query('call work()')
+    expect((await branch.commit({ ...makeNote(), rowAlways: false })).kind).toBe(outcome)
+    expect(await own.value('a')).toBe(outcome === 'committed' ? 'once' : undefined)
+    expect(warned).toHaveLength(warnings)
+  })
+
+  test('a COMMIT of a listener of the pool is not attributed to a procedure of the branch', async () => {
+    await using own = await Started.on({}, { strict: true }, `create procedure work() ${insert}`)
+    own.pool.on('connection', (connection) => void connection.query('commit'))
+    const branch = await own.resource.open({ lockTimeoutMs })
+    await branch.session.sql.query('call work()')
+    expect(await branch.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'committed' })
+  })
+
+  test.each(['utf8mb4_bin', 'latin1_swedish_ci'])(
+    'each branch begins as a new connection of a pool with the collation %s does',
+    async (charset) => {
+      const user = `user_${charset}`
+      const prepare = `set global log_bin_trust_function_creators = 1; create user ${user}; create role if not exists payroll, clerks;
+        create function promote() returns int sql security invoker begin set role payroll; return 1; end;
+        grant payroll to ${user}; grant clerks to ${user}; set default role clerks ${kind === 'MySQL' ? 'to' : 'for'} ${user};
+        grant all on own_${databases + 1}.* to ${user}; ${kind === 'MySQL' ? `grant xa_recover_admin on *.* to ${user};` : ''}
+        set global init_connect = 'set time_zone = "+09:00", @tenant = "anna", @level = 7, @rate = 1.5e0, @key = 0xff00'`
+      await using own = await Started.on({}, {}, prepare)
+      const pool = createPool({ uri: `${server.url.replace('root@', `${user}@`)}/own_${databases}`, charset })
+      const resource = mysql({ pool, capacity: 1 })
+      try {
+        await resource.start(payments)
+        const state = `select @@time_zone, @@collation_connection, @@sql_mode, current_role(), @tenant, collation(@tenant), @level, @rate, @key, hex('é')`
+        const [expected] = await pool.query(state)
+        expect(expected).toMatchObject([{ '@@time_zone': '+09:00', '@level': 7 }])
+        for (const change of ['set role payroll', 'select promote()', `set names cp1251, @level = 1`, 'select 1']) {
+          const branch = await resource.open({ lockTimeoutMs })
+          const [found] = await branch.session.sql.query(state)
+          await branch.session.sql.query(change)
+          await branch.rollback()
+          expect(found).toEqual(expected)
+        }
+      } finally {
+        await own.pool.query(`set global init_connect = ''`)
+        await resource.stop()
+        await pool.end()
+      }
+    },
+  )
 
   test('what is sent while a branch ends as one that has only read is not run', async () => {
     await using own = await Started.on()
@@ -392,5 +515,23 @@ describe.each([
         expect([await own.value('b'), await own.value('c')]).toEqual([undefined, undefined])
       },
     )
+  })
+
+  test('a branch whose server has restarted does not kill the session that now has its connection id', async () => {
+    await using own = await Started.on()
+    const branch = await own.resource.open({ lockTimeoutMs })
+    await branch.session.sql.query(insert)
+    const { id } = (branch.session.sql as BranchSession).connection
+    await server.restart()
+    await expect.poll(() => own.resource.look(makeNote().id).catch(() => undefined)).toBeDefined()
+    let stranger = await createConnection(server.url)
+    while (stranger.threadId < id) {
+      await stranger.end()
+      stranger = await createConnection(server.url)
+    }
+    expect(stranger.threadId).toBe(id)
+    await branch.rollback()
+    await stranger.query('select 1')
+    await stranger.end()
   })
 })

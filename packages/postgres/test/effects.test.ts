@@ -1,5 +1,7 @@
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Connection } from '../src/connection.ts'
+import { terminable, terminate } from '../src/terminate.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
 
 let testDb: TestDatabase
@@ -18,7 +20,8 @@ beforeAll(async () => {
     create server elsewhere foreign data wrapper postgres_fdw options (host '127.0.0.1', port '${port}', dbname 'postgres');
     create user mapping for postgres server elsewhere options (user 'postgres', password_required 'false');
     create foreign table mailbox (what text) server elsewhere options (table_name 'remote');
-    create function post(what text) returns void language sql volatile as $$ insert into mailbox values (what) $$`)
+    create function post(what text) returns void language sql volatile as $$ insert into mailbox values (what) $$;
+    create view posting as select post('a view')::text as posted`)
   listener = new pg.Client({ connectionString: testDb.server.url })
   listener.on('notification', ({ payload }) => heard.push(payload))
   await listener.connect()
@@ -65,27 +68,53 @@ describe.each([
   })
 })
 
-test.each(["select post('a function')", "insert into mailbox values ('a statement')"])(
-  'a write to a foreign table is never told committed and lost: %s',
-  async (statement) => {
-    await testDb.sql('truncate remote')
-    const resource = await testDb.start()
-    const [alone, together] = [await opened(resource), await opened(resource)]
-    await together.session.sql.query(statement)
-    // No one-phase commit is recommended: the other server commits before this one, which may still fail.
-    expect(await together.prepare(makeNote())).toMatchObject({
-      kind: 'refused',
-      reason: {
-        retryable: false,
-        message: expect.stringMatching(/database a participant of its own\.( Notifications|$)/),
-      },
-    })
-    expect(await remote()).toEqual([])
-    await alone.session.sql.query(statement)
-    expect(await alone.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'committed' })
-    expect(await remote()).toHaveLength(1)
-  },
-)
+test.each([
+  "select post('a function')",
+  "insert into mailbox values ('a statement')",
+  "with sent as (insert into mailbox values ('a CTE') returning what) select what from sent",
+  'select * from posting',
+])('a write to a foreign table is never told committed and lost: %s', async (statement) => {
+  await testDb.sql('truncate remote')
+  const resource = await testDb.start()
+  const [alone, together] = [await opened(resource), await opened(resource)]
+  await together.session.sql.query(statement)
+  // No one-phase commit is recommended: the other server commits before this one, which may still fail.
+  expect(await together.prepare(makeNote())).toMatchObject({
+    kind: 'refused',
+    reason: {
+      retryable: false,
+      message: expect.stringMatching(/database a participant of its own\.( Notifications|$)/),
+    },
+  })
+  expect(await remote()).toEqual([])
+  await alone.session.sql.query(statement)
+  expect(await alone.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'committed' })
+  expect(await remote()).toHaveLength(1)
+})
+
+test('a branch that only reads a foreign table is read-only', async () => {
+  const branch = await opened(await testDb.start())
+  await branch.session.sql.query('select * from mailbox')
+  expect(await branch.prepare(makeNote())).toEqual({ kind: 'read-only' })
+})
+
+test.each([
+  ['terminates the session of a branch', { isReused: false, history: 'first' }, 0],
+  ['spares a younger session with the same process id', { isReused: true, history: 'first' }, 1],
+  ['spares a session with the same process id on another timeline', { isReused: false, history: 'second' }, 1],
+])('terminate %s', async (_, { isReused, history }, sessionsLeft) => {
+  const query = async ({ text, values }: pg.QueryConfig): Promise<unknown> => listener.query(text, values)
+  const open = async (): Promise<Connection> => ({ query, history: 'first' }) as unknown as Connection
+  const connector = terminable({ open, isOutOfConnections: () => false })
+  const earlier = await connector.open(false)
+  const client = new pg.Client({ connectionString: testDb.server.url }).on('error', () => undefined)
+  await client.connect()
+  const [{ pid }] = (await client.query('select pg_backend_pid() as pid')).rows
+  const victim = Object.assign(isReused ? earlier : await connector.open(false), { pid })
+  await terminate({ query, history } as unknown as Connection, victim)
+  expect(await testDb.sql(`select from pg_stat_activity where pid = ${pid}`)).toHaveLength(sessionsLeft)
+  await client.end()
+})
 
 test('a notification that no statement shows is sent in a one-phase commit', async () => {
   const branch = await opened(await testDb.start())

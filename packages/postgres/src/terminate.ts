@@ -1,0 +1,38 @@
+import type { Connector } from '@verdict/sql'
+import type { Connection } from './connection.ts'
+
+const terminateTimeoutMs = 2_000 // a statement notices at its next interrupt; none of PostgreSQL's own takes longer
+
+/** For each session, a time of the server's clock at which the session existed, in seconds since 1970. */
+const aliveAt = new WeakMap<Connection, string>()
+
+/** Returns a connector whose sessions `terminate` can identify. */
+export function terminable(connector: Connector<Connection>): Connector<Connection> {
+  const open = async (isSpare: boolean): Promise<Connection> => {
+    const connection = await connector.open(isSpare)
+    try {
+      const text = 'select extract(epoch from clock_timestamp())::text as now'
+      const [found] = (await connection.query<{ now: string }>({ text })).rows
+      if (found !== undefined) aliveAt.set(connection, found.now)
+      return connection
+    } catch (error) {
+      connection.destroy()
+      throw error
+    }
+  }
+  return { ...connector, open }
+}
+
+/**
+ * Terminates the session of an open branch at the server, which releases its locks. The server does not notice a closed socket while a statement runs.
+ *
+ * A process id can belong to another client by now. After a failover the server has another timeline, and after a restart the process is younger than the
+ * branch's session. In both cases nothing is terminated.
+ */
+export async function terminate(looker: Connection, victim: Connection): Promise<void> {
+  if (looker.history !== victim.history) return
+  // The server hides the start of a session from some roles.
+  const text = `select pg_terminate_backend(pid, $2) from pg_stat_get_activity($1)
+    where extract(epoch from coalesce(backend_start, pg_postmaster_start_time())) <= $3::numeric`
+  await looker.query({ text, values: [victim.pid, terminateTimeoutMs, aliveAt.get(victim)] })
+}
