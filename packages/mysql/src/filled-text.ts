@@ -13,7 +13,11 @@ export function filledText(client: Client, { method, options, values = options.v
   if (method === 'execute' || values === undefined) return sql
   const hasOnlyLiterals = !client.config.queryFormat && !sql.includes('??') && isLiteral(values)
   if (hasOnlyLiterals) return sql
-  const filled: string = Reflect.apply(client.format, client, [sql, values as SqlValue, namedPlaceholders])
+  const filled: string = Reflect.apply(client.format.bind(client), undefined, [
+    sql,
+    values as SqlValue,
+    namedPlaceholders,
+  ])
   return filled.replaceAll(quoted, (_, kept: string | undefined) => kept ?? "''")
 }
 

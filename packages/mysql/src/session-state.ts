@@ -46,8 +46,11 @@ export async function readInitialState(session: NewSession): Promise<InitialStat
   return { assignments: [...assignments, ...userVariables], ...roles }
 }
 
-async function rowsOf(session: NewSession, text: string): Promise<readonly Readonly<Record<string, unknown>>[]> {
-  return (await session.query(text))[0] as Record<string, unknown>[]
+/** Text arrives as bytes if the session has no character set for results. */
+type Row = Readonly<Record<string, string | number | Buffer | null>>
+
+async function rowsOf(session: NewSession, text: string): Promise<readonly Row[]> {
+  return (await session.query(text))[0] as Row[]
 }
 
 async function readRoles(session: NewSession): Promise<Omit<InitialState, 'assignments'>> {
@@ -114,11 +117,11 @@ async function readUserVariable(session: NewSession, variable: string): Promise<
   const [rows, fields] = await session.query(
     `select ${variable} as value, hex(concat(${variable})) as hex, charset(${variable}) as charset, collation(${variable}) as collation`,
   )
-  const [{ hex, charset, collation } = {}] = rows as Record<string, unknown>[]
+  const [{ hex, charset, collation } = {}] = rows as Row[]
   if (hex === null) return undefined
   const type = (fields as FieldPacket[])[0]?.columnType
   const text = Buffer.from(String(hex), 'hex').toString()
   if (type === columnTypes.integer || type === columnTypes.decimal) return text
   if (type === columnTypes.double) return text.includes('e') ? text : `${text}e0`
-  return `_${charset} x'${hex}' collate ${escapeId(String(collation))}`
+  return `_${String(charset)} x'${String(hex)}' collate ${escapeId(String(collation))}`
 }
