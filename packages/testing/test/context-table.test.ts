@@ -1,0 +1,123 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { afterCommit, outside, type Transaction } from '@verdict/client'
+import { currentSession, defineParticipant } from '@verdict/participant'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { startInProcess } from '../src/in-process.ts'
+import { AmbientStore } from './ambient-store.ts'
+
+/** Called by the code under test while it runs. */
+let inside: () => Promise<void>
+
+const store = new AmbientStore()
+const write = async (): Promise<void> => {
+  await store.add('rows')
+  await inside()
+}
+const shop = defineParticipant({ name: 'shop', resource: store.resource, operations: { write } })
+const other = new AmbientStore()
+const stock = defineParticipant({
+  name: 'stock',
+  resource: other.resource,
+  operations: { write: () => other.add('rows') },
+})
+
+type Tx = Transaction<{ shop: typeof shop; stock: typeof stock }>
+let verdict: Awaited<ReturnType<typeof start>>
+const start = () => startInProcess({ participants: { shop, stock } })
+beforeAll(async () => {
+  vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  vi.spyOn(console, 'error').mockImplementation(() => undefined)
+  verdict = await start()
+})
+afterAll(async () => {
+  await verdict.stop()
+  vi.restoreAllMocks()
+})
+
+const kinds = {
+  callback: write,
+  operation: (tx: Tx) => tx.on('shop').write(),
+  local: (tx: Tx) => tx.local(shop, write),
+  outside: () => outside(inside),
+}
+
+/** Each action returns what became of it. If it throws, the answer is the code of the error. */
+const actions: readonly ((tx: Tx) => Promise<string> | string)[] = [
+  async function query() {
+    await store.add('probe')
+    return store.alone.splice(0).length === 0 ? 'joins' : 'alone'
+  },
+  function callback() {
+    let hasRun = false
+    afterCommit(() => {
+      hasRun = true
+    })
+    return hasRun ? 'at once' : 'kept'
+  },
+  async function transaction() {
+    await verdict.client.transaction(() => undefined)
+    return 'begins'
+  },
+  async function call(tx) {
+    await tx.on('stock').write()
+    return 'joins'
+  },
+  function session() {
+    currentSession(store.resource)
+    return 'given'
+  },
+]
+
+/** `returned`: the code has returned, and the branches vote. */
+type Moment = 'running' | 'returned' | 'committed' | 'aborted'
+
+/** Runs a transaction, and the action in the asynchronous context of one kind of code in it. */
+async function answerOf(kind: keyof typeof kinds, moment: Moment, action: (typeof actions)[number]): Promise<string> {
+  let tx: Tx
+  let here: ReturnType<typeof AsyncLocalStorage.snapshot>
+  let answer = 'not tried'
+  const tryAt = async (now: Moment): Promise<void> => {
+    if (now !== moment) return
+    answer = await here(async () => await action(tx)).catch((error: { readonly code: string }) => error.code)
+  }
+  inside = () => {
+    here = AsyncLocalStorage.snapshot()
+    return tryAt('running')
+  }
+  other.on.ending = () => tryAt('returned')
+  const ended = verdict.client.transaction(async (given) => {
+    tx = given
+    await kinds[kind](tx)
+    await tx.on('stock').write()
+    if (moment === 'aborted') tx.abort()
+  })
+  const outcome = await ended.then(
+    () => 'committed' as const,
+    () => 'aborted' as const,
+  )
+  await verdict.idle()
+  await tryAt(outcome)
+  return answer
+}
+
+// The columns: a query, afterCommit, a new transaction, a call by the old `tx`, currentSession.
+test.each<[keyof typeof kinds, Moment, string]>([
+  ['callback', 'running', 'joins, kept, nested-transaction, joins, no-session'],
+  ['callback', 'returned', 'transaction-over, kept, begins, transaction-over, no-session'],
+  ['callback', 'committed', 'alone, at once, begins, transaction-over, no-session'],
+  ['callback', 'aborted', 'transaction-aborted, kept, begins, transaction-aborted, no-session'],
+  ['operation', 'running', 'joins, kept, nested-call, nested-call, given'],
+  ['operation', 'returned', 'unawaited-work, kept, begins, transaction-over, no-session'],
+  ['operation', 'committed', 'alone, at once, begins, transaction-over, no-session'],
+  ['operation', 'aborted', 'unawaited-work, kept, begins, transaction-aborted, no-session'],
+  ['local', 'running', 'joins, kept, nested-call, joins, given'],
+  ['local', 'returned', 'unawaited-work, kept, begins, transaction-over, no-session'],
+  ['local', 'committed', 'alone, at once, begins, transaction-over, no-session'],
+  ['local', 'aborted', 'unawaited-work, kept, begins, transaction-aborted, no-session'],
+  ['outside', 'running', 'alone, at once, begins, joins, no-session'],
+  ['outside', 'aborted', 'alone, at once, begins, transaction-aborted, no-session'],
+])('code of kind %s, when its transaction is %s, gets: %s', async (kind, moment, expected) => {
+  const answers: string[] = []
+  for (const action of actions) answers.push(await answerOf(kind, moment, action))
+  expect(answers.join(', ')).toBe(expected)
+})
