@@ -45,6 +45,13 @@ const rules: readonly Rule[] = [
     example: { text: 'setTimeout(resend, 100)' },
   },
   {
+    rule: 'only protocol/context reads the scopes of operations and transactions: other code calls currentContext()',
+    files: 'packages/*/src/**/*.ts',
+    except: /^packages\/protocol\/src\/context\//,
+    broken: ({ text }) => /\b(operation|transaction)Scope\s*\.getStore\b/.test(withoutComments(text)),
+    example: { text: 'const operation = operationScope.getStore()' },
+  },
+  {
     rule: 'the type checker and the linters are not switched off',
     files: typescript,
     broken: ({ text, path }) =>

@@ -26,7 +26,7 @@ let verdict: Awaited<ReturnType<typeof start>>
 const start = () => startInProcess({ participants: { shop, stock } })
 beforeAll(async () => {
   vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  vi.spyOn(console, 'error').mockImplementation(() => undefined)
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true) // the participant logs each late query
   verdict = await start()
 })
 afterAll(async () => {

@@ -1,4 +1,4 @@
-import { operationScope } from '@verdict/protocol'
+import { currentContext } from '@verdict/protocol/internal'
 import type { Resource } from '../contract/resource.ts'
 import { NoSessionError, OperationRun } from './operation-run.ts'
 
@@ -17,7 +17,7 @@ export type SessionOf<R> = R extends Resource<infer Session> ? Session : never
  * @throws NoSessionError outside of an operation, after it has returned, and in one that works on another resource
  */
 export function currentSession<Session extends object>(resource: Resource<Session>): Session {
-  const run = operationScope.getStore()
+  const run = currentContext().operation
   if (!(run instanceof OperationRun)) {
     throw new NoSessionError(
       'currentSession was called outside of any operation. Call it in code that an operation awaits; elsewhere use a connection of your own.',
@@ -37,10 +37,14 @@ export function currentSession<Session extends object>(resource: Resource<Sessio
   return run.target.session as Session
 }
 
-/** The operation whose code is running now. Undefined outside of operations, and in work that an operation left behind. */
+/**
+ * The operation whose code is running now. Undefined outside of operations, and in work that an operation left behind when it returned. The work of an
+ * operation that threw still counts, although its phase is `closed`, because it is part of what is rolled back.
+ */
 export function runningOperation(): OperationRun | undefined {
-  const run = operationScope.getStore()
-  return run instanceof OperationRun && !run.hasReturned ? run : undefined
+  const { kind, operation } = currentContext()
+  if (kind === 'none' || kind === 'callback') return undefined
+  return operation instanceof OperationRun && !operation.hasReturned ? operation : undefined
 }
 
 const mark: unique symbol = Symbol('verdict.resource')

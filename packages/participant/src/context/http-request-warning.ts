@@ -1,5 +1,6 @@
 import { subscribe } from 'node:diagnostics_channel'
-import { operationScope, transactionScope, warnOnce } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol'
+import { currentContext } from '@verdict/protocol/internal'
 import { runningOperation } from './current-session.ts'
 
 /** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */
@@ -31,6 +32,6 @@ function runningCode(): string | undefined {
   const run = runningOperation()
   if (run?.isDeferred) return undefined // it runs after the commit that it waited for
   if (run !== undefined) return `${run.participant}.${run.operation}`
-  const isInFunction = operationScope.getStore() === undefined && transactionScope.getStore()?.hasReturned === false
-  return isInFunction ? 'The function of a transaction' : undefined
+  const { kind, phase } = currentContext()
+  return kind === 'callback' && phase === 'running' ? 'The function of a transaction' : undefined
 }

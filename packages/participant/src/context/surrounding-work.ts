@@ -1,10 +1,5 @@
-import {
-  hasAmbientDatabase,
-  operationScope,
-  type TransactionId,
-  type TransactionScope,
-  transactionScope,
-} from '@verdict/protocol'
+import { hasAmbientDatabase, type TransactionId, type TransactionScope } from '@verdict/protocol'
+import { currentContext } from '@verdict/protocol/internal'
 import { OperationRun } from './operation-run.ts'
 import { surviveRejectionsOf } from './unhandled-rejections.ts'
 
@@ -33,8 +28,9 @@ export type SurroundingWork = OperationWork | FunctionWork
 
 /** The operation, or the function of a transaction, whose code is running, or has left the running code behind. Undefined outside of transactions. */
 export function surroundingWork(): SurroundingWork | undefined {
-  const operation = operationScope.getStore()
-  if (operation instanceof OperationRun && !operation.isOver) {
+  const { kind, operation, transaction } = currentContext()
+  if (kind === 'none') return undefined
+  if (kind !== 'callback' && operation instanceof OperationRun) {
     return {
       what: `${operation.participant}.${operation.operation}`,
       id: operation.id,
@@ -46,8 +42,7 @@ export function surroundingWork(): SurroundingWork | undefined {
       },
     }
   }
-  const transaction = transactionScope.getStore()
-  if (transaction === undefined || transaction.isOver) return undefined
+  if (transaction === undefined) return undefined
   return {
     what: 'The function of the transaction',
     id: transaction.transactionId,
@@ -71,11 +66,14 @@ export function workOfAnother(id: TransactionId): SurroundingWork | undefined {
   return mayBeQueue ? undefined : work
 }
 
-/** The operation in whose name the running code asks: its own, or the one that keeps the branch of the transaction's function open. */
+/**
+ * The operation in whose name the running code sends statements: its own, or the one that keeps the branch of the transaction callback open. It is
+ * returned after the end of the transaction, too, so that a session that the code has kept rejects the statement.
+ */
 export function askingOperation(): OperationRun | undefined {
-  const operation = operationScope.getStore()
+  const { operation, transaction } = currentContext()
   if (operation !== undefined) return operation instanceof OperationRun ? operation : undefined
-  const own = transactionScope.getStore()?.ownOperation
+  const own = transaction?.ownOperation
   if (!(own instanceof OperationRun)) return undefined
   own.isOfFunction = true
   return own

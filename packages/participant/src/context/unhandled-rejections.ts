@@ -1,4 +1,4 @@
-import { operationScope, transactionScope } from '@verdict/protocol'
+import { currentContext } from '@verdict/protocol/internal'
 
 /** Operations, and functions of transactions, that have ended, and whose late rejections are ignored. */
 const ended = new WeakSet<object>()
@@ -18,9 +18,8 @@ export function surviveRejectionsOf(operation: object): void {
 
 const isKnown = (): boolean => {
   // Node calls listeners in the context of the promise.
-  return [operationScope.getStore(), transactionScope.getStore()].some(
-    (scope) => scope !== undefined && ended.has(scope),
-  )
+  const { operation, transaction } = currentContext()
+  return [operation, transaction].some((scope) => scope !== undefined && ended.has(scope))
 }
 
 const listener = Object.assign(

@@ -9,7 +9,6 @@ import {
   maxDeferredBytes,
   maxDeferredInputBytes,
   maxOwnerNameLength,
-  operationScope,
   type ParticipantName,
   type PassedCall,
   type Payload,
@@ -17,6 +16,7 @@ import {
   type Reason,
   reasonCodes,
 } from '@verdict/protocol'
+import { currentContext } from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import {
@@ -226,7 +226,7 @@ export class CallPasser implements CallsForOthers {
     let count = 0
     let isMore = false
     const take = async (): Promise<readonly PassedCall[]> => {
-      const session = operationScope.getStore()?.branch?.session
+      const session = currentContext().operation?.branch?.session
       if (session === undefined || this.#store === undefined)
         throw new Error('Broken invariant: calls are passed on outside of a branch.')
       const calls = await this.#store.take(session, { ...to, limit, skip, maxBytes: maxDeferredBytes })

@@ -2,8 +2,8 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { describeError } from '../model/describe-error.ts'
 import { kindOf } from '../model/describe-value.ts'
 import { type CommitCallbacks, runReported } from './commit-callbacks.ts'
-import { operationScope } from './nested-call.ts'
-import { outside, transactionScope } from './transaction-scope.ts'
+import { currentContext, currentTransaction } from './current.ts'
+import { outside } from './transaction-scope.ts'
 
 /**
  * Runs work after the commit of the transaction in which it is called, and never after an abort: `afterCommit(() => this.events.emit('placed', order))`.
@@ -38,12 +38,9 @@ export function commitCallbackSavepoint(): () => void {
 }
 
 function currentCallbacks(): CommitCallbacks | undefined {
-  const operation = operationScope.getStore()
-  // Code that the client itself runs as an operation belongs to its function.
-  if (operation?.callbacks !== undefined && !operation.isOver && operation.localTo === undefined)
-    return operation.callbacks
-  const scope = transactionScope.getStore()
-  return scope === undefined || scope.isOver ? undefined : scope.callbacks
+  const { kind, operation } = currentContext()
+  // The callbacks of `tx.local` belong to the transaction, like those of the code around it.
+  return (kind === 'operation' ? operation.callbacks : undefined) ?? currentTransaction()?.callbacks
 }
 
 /** Warns of work that failed where no participant reports it. */

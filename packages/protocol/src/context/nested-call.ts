@@ -1,32 +1,8 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
+import type { AsyncLocalStorage } from 'node:async_hooks'
 import type { TransactionId } from '../model/id.ts'
 import { reasonCodes } from '../model/reason.ts'
-import type { CommitCallbacks } from './commit-callbacks.ts'
-import type { LocalBranch } from './local-branch.ts'
-
-/** The operation of a participant whose code is running. */
-export interface OperationScope {
-  readonly participant: string
-  readonly operation: string
-  /** The transaction whose client runs this code as an operation: the code may call other participants in it. */
-  readonly localTo?: TransactionId | undefined
-  /** The operation has returned or thrown. Code that it left running counts as outside. */
-  readonly hasEnded?: boolean
-  /** The operation has ended, and its transaction too. Code that it left running may use the database by itself. */
-  readonly isOver?: boolean
-  /** Work that waits for the commit of the branch. */
-  readonly callbacks?: CommitCallbacks | undefined
-  /** Whether the operation is run after the commit that it waited for: what it requests elsewhere is not undone by an abort. */
-  readonly isDeferred?: boolean
-  /** The branch in which code of the client's own process runs. */
-  readonly branch?: LocalBranch | undefined
-}
-
-/**
- * Set while the code of an operation runs inside a branch, in everything that it calls. Clients check it before they begin or call anything: a
- * transaction inside a branch would wait for locks that the branch holds.
- */
-export const operationScope: AsyncLocalStorage<OperationScope> = new AsyncLocalStorage()
+import { currentContext } from './current.ts'
+import { type OperationScope, operationScope } from './scopes.ts'
 
 /** Code of an operation tried to begin, call or commit a transaction from inside its branch. */
 export class NestedCallError extends Error {
@@ -48,9 +24,9 @@ export class NestedCallError extends Error {
  * @throws NestedCallError
  */
 export function forbidNested(attempted: string, id?: TransactionId): void {
-  const scope = operationScope.getStore()
-  if (scope === undefined || scope.hasEnded || (id !== undefined && scope.localTo === id)) return
-  throw new NestedCallError(attempted, scope)
+  const { kind, phase, operation } = currentContext()
+  if (kind === 'none' || kind === 'callback' || phase !== 'running') return
+  if (id === undefined || operation.localTo !== id) throw new NestedCallError(attempted, operation)
 }
 
 /** Runs code outside the scope of the surrounding operation. */

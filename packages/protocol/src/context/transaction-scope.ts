@@ -1,37 +1,7 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
 import { kindOf } from '../model/describe-value.ts'
-import type { TransactionId } from '../model/id.ts'
-import type { LocalParticipant } from '../model/participant-contract.ts'
-import type { CommitCallbacks } from './commit-callbacks.ts'
 import { outsideDatabaseTransactions } from './database-transaction.ts'
-import type { LocalBranch } from './local-branch.ts'
-import { type OperationScope, outsideOperations } from './nested-call.ts'
-
-/** The function of a transaction, as databases see it that take part in it by themselves. */
-export interface TransactionScope {
-  readonly transactionId: TransactionId
-  /** Whether the function has returned or thrown. What it left behind has no caller that could handle its errors. */
-  readonly hasReturned: boolean
-  /** Whether the branch list is sealed, or the transaction was given up: nothing can join it any more. */
-  readonly isSealed: boolean
-  /** Whether code that the function left behind counts as outside of the transaction. */
-  readonly isOver: boolean
-  /** What became of it, as its client knows. Undefined until it has ended. */
-  readonly outcome: 'committed' | 'aborted' | 'in-doubt' | undefined
-  /** The operation that keeps the caller's own branch open. What the function asks of its database counts as asked by that operation. */
-  readonly ownOperation: OperationScope | undefined
-  readonly callbacks: CommitCallbacks
-  /**
-   * The caller's own branch at a participant of this process. It is opened when it is first needed, and ends with the function.
-   * @throws if nothing can join the transaction any more
-   */
-  ownBranch(participant: LocalParticipant<object>): LocalBranch | Promise<LocalBranch>
-  /** Makes the transaction roll back, whatever its function does. */
-  refuse(message: string): void
-}
-
-/** Set while the function of a transaction runs, in everything that it calls. */
-export const transactionScope: AsyncLocalStorage<TransactionScope | undefined> = new AsyncLocalStorage()
+import { outsideOperations } from './nested-call.ts'
+import { type TransactionScope, transactionScope } from './scopes.ts'
 
 /**
  * Runs code that is no part of the transaction in which it is called: `await outside(() => this.attempts.save(attempt))`. What it writes stays, whatever
