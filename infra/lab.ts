@@ -18,6 +18,12 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
       what: 'takes rules out of the sources, and sees that a test misses each; some, or all',
     },
   ],
+  'Whether code in a transaction behaves as it does on a pool': [
+    {
+      run: 'differential -- --seeds 870',
+      what: '20,000 generated programs for all libraries and servers, each compared with a plain pool',
+    },
+  ],
   'Real processes under load': [
     { run: 'chaos -- --calls 10', what: 'everything killed, paused, filled and cut off at random, then an audit' },
     {

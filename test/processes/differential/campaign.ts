@@ -1,0 +1,101 @@
+import type { Server } from './database.ts'
+import { generate, shrink } from './generator.ts'
+import { type Finding, type Judgement, judge, passes } from './judge.ts'
+import { librariesOf } from './libraries.ts'
+import { type Program, show } from './programs.ts'
+import { type Mode, openSubject, type Subject } from './subject.ts'
+
+/** A range of seeds for one library in one mode. */
+export interface Campaign {
+  readonly server: Server
+  readonly library: string
+  readonly mode: Mode
+  readonly from: number
+  readonly seeds: number
+  /** How many failures of each finding are shrunk and described. */
+  readonly examples: number
+  readonly onProgram?: (line: string) => void
+}
+
+export interface Report {
+  readonly counts: Partial<Record<Finding, number>>
+  /** Descriptions of failures, with their seeds and shrunk programs. Empty if all programs passed. */
+  readonly failures: readonly string[]
+}
+
+/** A program takes milliseconds, or a few lock timeouts. This is less than the budget of a transaction, so a hang cannot pass as a refusal. */
+const hangMs = 8_000
+/** A campaign ends after this many hangs, because each takes seconds and leaves its connections open. */
+const maxHangs = 3
+/** After this time the shrinker reports the smallest program that it has found. */
+const shrinkMs = 15_000
+
+/** Generates and judges programs. Only one campaign may run in a process at a time, because warnings do not say where they come from. */
+export async function runCampaign(campaign: Campaign): Promise<Report> {
+  const { server, library, mode, from, seeds, examples, onProgram } = campaign
+  const open = librariesOf(server.name)[library]
+  if (open === undefined) throw new Error(`There is no library ${library} for ${server.name}.`)
+  let subject = await openSubject(server, open, mode)
+
+  const judgeSafely = async (program: Program): Promise<Judgement> => {
+    const { judgement, isUsable } = await judgeWithin(hangMs, subject, program)
+    // The old subject is abandoned: its code may still hold locks and clients, so closing it could hang too.
+    if (!isUsable) subject = await openSubject(server, open, mode)
+    return judgement
+  }
+
+  const describe = async (program: Program, first: Judgement): Promise<string> => {
+    const endMs = performance.now() + shrinkMs
+    let { detail } = first
+    const smallest = await shrink(program, async (simpler) => {
+      if (performance.now() > endMs) return false
+      const judgement = await judgeSafely(simpler)
+      if (judgement.finding === first.finding) detail = judgement.detail
+      return judgement.finding === first.finding
+    })
+    return `${show(smallest)}${detail === undefined ? '' : `\n    ${detail}`}`
+  }
+
+  const counts: Report['counts'] = {}
+  const failures: string[] = []
+  for (let seed = from; seed < from + seeds && counts.hang !== maxHangs; seed += 1) {
+    const program = generate(`${server.name} ${library} ${seed}`, subject.traits)
+    const judgement = await judgeSafely(program)
+    const { finding } = judgement
+    const count = (counts[finding] ?? 0) + 1
+    counts[finding] = count
+    onProgram?.(`seed ${seed}, ${finding}: ${show(program)}`)
+    if (count <= examples && !passes.some((pass) => pass === finding))
+      failures.push(`${finding}, seed ${seed}: ${await describe(program, judgement)}`)
+  }
+  await subject.close()
+  return { counts, failures }
+}
+
+/** Also reports a hang, and an error that the judge or a callback throws. After these the state of the subject is unknown. */
+async function judgeWithin(
+  limitMs: number,
+  subject: Subject,
+  program: Program,
+): Promise<{ readonly judgement: Judgement; readonly isUsable: boolean }> {
+  const broken = Promise.withResolvers<Judgement>()
+  const onError = (error: unknown): void =>
+    broken.resolve({ finding: 'unexpected error', detail: String(error instanceof Error ? error.stack : error) })
+  const timer = setTimeout(() => broken.resolve({ finding: 'hang' }), limitMs)
+  process.on('uncaughtException', onError)
+  try {
+    return await Promise.race([
+      broken.promise.then((judgement) => ({ judgement, isUsable: false })),
+      judge(subject, program).then(
+        (judgement) => ({ judgement, isUsable: true }),
+        async (error: unknown) => {
+          onError(error)
+          return { judgement: await broken.promise, isUsable: false }
+        },
+      ),
+    ])
+  } finally {
+    clearTimeout(timer)
+    process.off('uncaughtException', onError)
+  }
+}

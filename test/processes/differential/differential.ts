@@ -1,0 +1,91 @@
+// The command for long runs of the differential test. CONTRIBUTING.md explains the test.
+
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { parseArgs } from 'node:util'
+import { runCampaign } from './campaign.ts'
+import { isAvailable, type ServerName, serverNames, startServer } from './database.ts'
+import { librariesOf } from './libraries.ts'
+import type { Mode } from './subject.ts'
+
+const libraryNames = [...new Set(serverNames.flatMap((name) => Object.keys(librariesOf(name))))]
+
+const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--mode strict|default] [--examples 2] [--verbose]
+
+Runs generated programs in a branch and on a plain pool, and compares the results. It prints counts for each pair of server and library,
+and exits with 1 if a program failed. Each server has its own process.
+
+--server    ${serverNames.join(', ')}. Default: all
+--library   ${libraryNames.join(', ')}. Default: all
+--seeds     the number of programs for each pair. There are 23 pairs, so 870 gives 20,000 programs
+--from      the first seed
+--mode      whether the resource has the option strict. Default: strict
+--examples  how many failures of each kind are shrunk and printed for each pair
+--verbose   prints every program with its finding
+`
+
+const { values } = parseArgs({
+  options: {
+    server: { type: 'string' },
+    library: { type: 'string' },
+    seeds: { type: 'string', default: '100' },
+    from: { type: 'string', default: '1' },
+    mode: { type: 'string', default: 'strict' },
+    examples: { type: 'string', default: '2' },
+    verbose: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+})
+
+function fail(problem: string): never {
+  console.error(`${problem}\n\n${usage}`)
+  process.exit(2)
+}
+
+function positiveNumber(name: 'seeds' | 'from' | 'examples'): number {
+  return /^[1-9]\d*$/.test(values[name]) ? Number(values[name]) : fail(`--${name} must be a whole number, 1 or more.`)
+}
+
+function chosenLibraries(server: ServerName): string[] {
+  return Object.keys(librariesOf(server)).filter((name) => name === (values.library ?? name))
+}
+
+/** Returns whether all programs passed. */
+async function testServer(name: ServerName): Promise<boolean> {
+  const server = await startServer(name)
+  console.warn = () => undefined // Sequelize logs each rollback that fails in a refused branch
+  let hasPassed = true
+  for (const library of chosenLibraries(name)) {
+    const startMs = performance.now()
+    const pair = `${name}, ${library}`
+    const onProgram = (line: string): void => void (values.verbose && console.log(`${pair}, ${line}`))
+    const { counts, failures } = await runCampaign({ server, library, mode, ...range, onProgram })
+    const summary = Object.entries(counts).map(([finding, count]) => `${count} ${finding}`)
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
+    console.log([`${pair}, ${mode}: ${summary.join(', ')} (${seconds} s)`, ...failures].join('\n  '))
+    hasPassed &&= failures.length === 0
+  }
+  // Connections that a hang has left open report the end of the server.
+  if (!hasPassed) process.on('uncaughtException', () => undefined)
+  await server.stop()
+  return hasPassed
+}
+
+async function testInChild(name: ServerName): Promise<boolean> {
+  const [code] = await once(fork(import.meta.filename, [...process.argv.slice(2), '--server', name]), 'exit')
+  return code === 0
+}
+
+if (values.help) {
+  console.log(usage)
+  process.exit(0)
+}
+const mode: Mode =
+  values.mode === 'strict' || values.mode === 'default' ? values.mode : fail('--mode must be strict or default.')
+const range = { seeds: positiveNumber('seeds'), from: positiveNumber('from'), examples: positiveNumber('examples') }
+const servers = serverNames.filter((name) => name === (values.server ?? name) && chosenLibraries(name).length > 0)
+if (servers.length === 0) fail('No supported pair has this server and this library.')
+for (const name of servers) if (!isAvailable(name)) fail(`${name} is not installed. Choose another with --server.`)
+
+const results = await Promise.all(servers.map(servers.length === 1 ? testServer : testInChild))
+process.exit(results.every(Boolean) ? 0 : 1)
