@@ -4,6 +4,7 @@ import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
 import { query } from '../../../infra/query.ts'
 import { fingerprintOf } from '../../../packages/participant/src/core/instance-id.ts'
 import { readGid } from '../../../packages/postgres/src/gid.ts'
+import { checkCallsAndSchedule } from './deferred-calls.ts'
 import { type RecordedRows, Recording } from './recording.ts'
 import { noteOf, payments } from './samples.ts'
 
@@ -26,15 +27,16 @@ async function restored(recording: Recording): Promise<string> {
 const isEnded = ({ state }: { readonly state: string }): boolean => state !== 'prepared'
 
 describe.each(Recording.all().filter((each) => each.has('journal.sql')))('a journal of $version', (recording) => {
-  const { rows, floors = {}, gids } = recording.readJson<RecordedRows>('journal.json')
+  const { rows, floors = {}, gids, hasCalls } = recording.readJson<RecordedRows>('journal.json')
 
   test('is brought up to date, has its rows, and is written on', async () => {
     const resource = postgres({ connectionString: await restored(recording) })
-    await resource.start({ participant: payments })
+    const facts = await resource.start({ participant: payments })
     for (const [number, row] of Object.entries(rows).filter(([, each]) => isEnded(each))) {
       expect(await resource.look(noteOf(Number(number), payments).id)).toMatchObject(row)
     }
     expect(Object.fromEntries(await resource.floors())).toEqual(floors)
+    if (hasCalls) await checkCallsAndSchedule(facts, payments, () => resource.open({ lockTimeoutMs: 1_000 }))
     const write = async (number: number) => {
       const branch = await resource.open({ lockTimeoutMs: 1_000 })
       await branch.session.sql.query('insert into account values ($1, 1)', [number])

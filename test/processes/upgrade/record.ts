@@ -7,25 +7,35 @@ import { join } from 'node:path'
 import { groupIdOf, type Manifest, makeManifest } from '@verdict/coordinator'
 import { type Command, encodeCommand, newestFormat } from '@verdict/coordinator/internal'
 import { lmdb } from '@verdict/lmdb'
-import type { OpenBranch, Resource } from '@verdict/participant'
+import { mysql } from '@verdict/mysql'
+import type { OpenBranch, Resource, ResourceFacts } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
 import { type Epoch, encodePacket, type Message, type ParticipantName } from '@verdict/protocol'
 import { initLmdbStore } from '@verdict/raft'
 import fc from 'fast-check'
+import { createConnection } from 'mysql2/promise'
 import pg from 'pg'
+import { mariaDbPrograms } from '../../../infra/mysql.ts'
+import { startMysqlDatabase } from '../../../infra/mysql-database.ts'
 import { startPostgres } from '../../../infra/postgres.ts'
 import { group } from '../../../packages/coordinator/test/samples.ts'
 import { message as messageSchema } from '../../../packages/protocol/src/messages/message.ts'
 import { messages } from '../../../packages/protocol/test/messages.ts'
 import { SchemaCoverage } from '../../../packages/protocol/test/schema-coverage.ts'
 import { encodeMessage } from '../../../packages/raft/src/core/leader/codec.ts'
+import { committedCalls, passOneCallOn, preparedCalls, writeStatesAndSchedule } from './deferred-calls.ts'
 import { journalText } from './journal-text.ts'
+import { mysqlJournalText } from './mysql-journal-text.ts'
 import { raftMessages } from './raft-messages.ts'
 import { hexOf, type RecordedMessages, type RecordedRows, Recording, recordedLog } from './recording.ts'
 import { LoneReplica } from './replica.ts'
 import { commands, everyKind, filler, inventory, noteOf, otherGroup, payments, replica } from './samples.ts'
 import { atTheEnd } from './working-group.ts'
 
+type Consensus = keyof typeof prefixes
+
+/** How the names of a replica's files begin. */
+const prefixes = { raft: '', paxos: 'paxos-' }
 const fillers = 24
 const retainedEntries = 8
 /** Of each type of message. Those are recorded that have something which the shorter ones before them lack. */
@@ -44,11 +54,14 @@ try {
   mkdirSync(recording.path, { recursive: true })
   // As `verdict group init` makes one, and the same each time.
   const manifest = makeManifest('main', [replica], { bytes: (length) => new Uint8Array(length), fraction: () => 0 })
-  await recordReplica(manifest)
-  await recordKilledReplica(manifest)
+  for (const consensus of ['raft', 'paxos'] as const) {
+    await recordReplica(manifest, consensus)
+    await recordKilledReplica(manifest, consensus)
+  }
   recordMessages()
   await recordInventory()
   await recordJournal()
+  await recordMysqlJournal()
 } catch (error) {
   rmSync(recording.path, { recursive: true })
   throw error
@@ -57,21 +70,23 @@ try {
 }
 
 /** Log and store of a replica that was stopped: the log begins behind what has been compacted, its end is applied in the space. */
-async function recordReplica(manifest: Manifest): Promise<void> {
-  const path = await emptyStore('replica', manifest)
+async function recordReplica(manifest: Manifest, consensus: Consensus): Promise<void> {
+  const prefix = prefixes[consensus]
+  const path = await emptyStore(`${prefix}replica`, manifest, consensus)
   const log: readonly Command[] = Object.values(commands).flat()
   {
     await using lone = await LoneReplica.start(path, group, retainedEntries)
     for (const command of log) await lone.propose(command)
     for (let number = 0; number < fillers; number += 1) await lone.propose(filler)
-    recording.writeJson('log.json', recordedLog(JSON.stringify(manifest), lone.space, log))
+    recording.writeJson(`${prefix}log.json`, recordedLog(JSON.stringify(manifest), lone.space, log))
   }
-  recording.writeStore('replica', path)
+  recording.writeStore(`${prefix}replica`, path)
 }
 
 /** The same of one that was killed: the end of its log is in a redo log beside the store. */
-async function recordKilledReplica(manifest: Manifest): Promise<void> {
-  const path = await emptyStore('killed-replica', manifest)
+async function recordKilledReplica(manifest: Manifest, consensus: Consensus): Promise<void> {
+  const prefix = prefixes[consensus]
+  const path = await emptyStore(`${prefix}killed-replica`, manifest, consensus)
   const program = join(import.meta.dirname, 'killed-replica.ts')
   const noted = `${path}.json`
   const run = spawnSync(
@@ -83,16 +98,18 @@ async function recordKilledReplica(manifest: Manifest): Promise<void> {
   const [stored, redo] = ['data.mdb', 'redo'].map((file) => readFileSync(join(path, file)))
   for (const command of atTheEnd) {
     const bytes = Buffer.from(encodeCommand(command, newestFormat))
-    if (stored?.includes(bytes) || !redo?.includes(bytes))
+    // The checksum of a sector of the redo log may split a command, but not both of its halves.
+    const halves = [bytes.subarray(0, bytes.length >> 1), bytes.subarray(bytes.length >> 1)]
+    if (stored?.includes(bytes) || !halves.some((half) => redo?.includes(half)))
       throw new Error(`${command.kind} is not in the redo log alone.`)
   }
-  recording.writeJson('killed-log.json', JSON.parse(readFileSync(noted, 'utf8')))
-  recording.writeStore('killed-replica', path)
+  recording.writeJson(`${prefix}killed-log.json`, JSON.parse(readFileSync(noted, 'utf8')))
+  recording.writeStore(`${prefix}killed-replica`, path)
 }
 
-async function emptyStore(name: string, manifest: Manifest): Promise<string> {
+async function emptyStore(name: string, manifest: Manifest, consensus: Consensus): Promise<string> {
   const path = join(draft, name)
-  await initLmdbStore({ path, group: groupIdOf(manifest), replica, members: manifest.replicas })
+  await initLmdbStore({ path, group: groupIdOf(manifest), replica, members: manifest.replicas, consensus })
   return path
 }
 
@@ -119,14 +136,14 @@ async function recordInventory(): Promise<void> {
   const path = join(draft, 'inventory')
   mkdirSync(path)
   const resource = lmdb({ path, durability: 'weak' })
-  const { store } = await resource.start({ participant: inventory })
+  const facts = await resource.start({ participant: inventory })
   const write = async ({ session }: Awaited<ReturnType<typeof resource.open>>, number: number): Promise<void> => {
     await session.store.put(`item/${number}`, { left: number })
     if (number === 1) await session.store.put('kinds', everyKind)
   }
-  const rows = await writeRows(resource, inventory, write)
+  const rows = await writeRows(resource, facts, inventory, write)
   await resource.stop()
-  recording.writeJson<RecordedRows>('inventory.json', { ...rows, lineage: store?.lineage })
+  recording.writeJson<RecordedRows>('inventory.json', { ...rows, lineage: facts.store?.lineage })
   recording.writeStore('inventory', path)
 }
 
@@ -137,11 +154,11 @@ async function recordJournal(): Promise<void> {
   await client.connect()
   await client.query('create table account (id integer primary key, cents integer)')
   const resource = postgres({ connectionString: server.url })
-  await resource.start({ participant: payments })
+  const facts = await resource.start({ participant: payments })
   const write = async ({ session }: Awaited<ReturnType<typeof resource.open>>, number: number): Promise<void> => {
     await session.sql.query('insert into account values ($1, 100)', [number])
   }
-  const rows = await writeRows(resource, payments, write)
+  const rows = await writeRows(resource, facts, payments, write)
   const gids = (await client.query<{ gid: string }>('select gid from pg_prepared_xacts')).rows.map(({ gid }) => gid)
   recording.writeJson<RecordedRows>('journal.json', { ...rows, gids })
   recording.writeText('journal.sql', await journalText(client))
@@ -149,8 +166,30 @@ async function recordJournal(): Promise<void> {
   await client.end()
 }
 
+/** The tables in MariaDB, which are the same in MySQL, and the branch that is prepared there. */
+async function recordMysqlJournal(): Promise<void> {
+  const programs = mariaDbPrograms()
+  if (programs === undefined) throw new Error('Recording needs MariaDB, which was not found. Install it.')
+  const database = await startMysqlDatabase(programs, 'payments')
+  try {
+    const connection = await createConnection({ uri: database.url, dateStrings: true })
+    await connection.query('create table account (id integer primary key, cents integer)')
+    const resource = mysql({ uri: database.url })
+    const facts = await resource.start({ participant: payments })
+    const rows = await writeRows(resource, facts, payments, async ({ session }, number) => {
+      await session.sql.query('insert into account values (?, 100)', [number])
+    })
+    recording.writeJson('mysql-journal.json', { ...rows, ...(await mysqlJournalText(connection)) })
+    await resource.stop()
+    await connection.end()
+  } finally {
+    await database.stop()
+  }
+}
+
 async function writeRows<Session extends object>(
   resource: Resource<Session>,
+  facts: ResourceFacts,
   participant: ParticipantName,
   write: (branch: OpenBranch<Session>, number: number) => Promise<void>,
 ): Promise<RecordedRows> {
@@ -162,9 +201,10 @@ async function writeRows<Session extends object>(
       continue
     }
     const branch = await resource.open({ lockTimeoutMs: 1_000 })
+    if (note === prepared) await passOneCallOn(facts, branch.session)
     await write(branch, place + 1)
-    if (note === lone) await branch.commit({ ...note, rowAlways: true })
-    else await branch.prepare(note)
+    if (note === lone) await branch.commit({ ...note, calls: committedCalls, rowAlways: true })
+    else await branch.prepare(note === prepared ? { ...note, calls: preparedCalls } : note)
     if (note === logged) await resource.finish(note, 'committed')
     if (note === rolledBack) await resource.finish(note, 'aborted')
   }
@@ -175,6 +215,12 @@ async function writeRows<Session extends object>(
     const { state, mode, digest, token } = { mode: undefined, digest: undefined, token: undefined, ...row }
     return [place + 1, { state, ...(mode && { mode }), ...(digest && { digest }), ...(token && { token }) }]
   })
+  await writeStatesAndSchedule(facts, participant)
   await resource.raiseFloor(otherGroup, floor)
-  return { rows: Object.fromEntries(rows), floors: Object.fromEntries(await resource.floors()), gids: [] }
+  return {
+    rows: Object.fromEntries(rows),
+    floors: Object.fromEntries(await resource.floors()),
+    gids: [],
+    hasCalls: true,
+  }
 }

@@ -11,6 +11,7 @@ import { Unpackr } from 'msgpackr'
 import { afterAll, describe, expect, test } from 'vitest'
 import { MemorySpace } from '../../../packages/coordinator/test/memory-space.ts'
 import { calledList, decision, id, p, q } from '../../../packages/coordinator/test/samples.ts'
+import { callsOfPreparedBranch, checkCallsAndSchedule } from './deferred-calls.ts'
 import { type RecordedLog, type RecordedMessages, type RecordedRows, Recording, valuesOf } from './recording.ts'
 import { LoneReplica } from './replica.ts'
 import { everyKind, filler, inventory, noteOf } from './samples.ts'
@@ -55,6 +56,8 @@ function readable(values: Readonly<Record<string, string>>): object {
 const replicas = [
   { how: 'was stopped', file: 'log.json', name: 'replica' },
   { how: 'was killed', file: 'killed-log.json', name: 'killed-replica' },
+  { how: 'was stopped on Paxos', file: 'paxos-log.json', name: 'paxos-replica' },
+  { how: 'was killed on Paxos', file: 'paxos-killed-log.json', name: 'paxos-killed-replica' },
 ].flatMap(({ how, file, name }) =>
   recordings
     .filter((each) => each.has(file))
@@ -166,7 +169,7 @@ describe.each(replicas.filter(({ name }) => name === 'killed-replica'))(
 )
 
 describe.each(recordings.filter((each) => each.has('inventory.json')))('an embedded store of $version', (recording) => {
-  const { rows, floors = {}, lineage } = recording.readJson<RecordedRows>('inventory.json')
+  const { rows, floors = {}, lineage, hasCalls } = recording.readJson<RecordedRows>('inventory.json')
   const start = async (path: string): Promise<LmdbResource> => {
     const resource = lmdb({ path, durability: 'weak' })
     const { store } = await resource.start({ participant: inventory })
@@ -205,6 +208,19 @@ describe.each(recordings.filter((each) => each.has('inventory.json')))('an embed
     expect(again.read('item/1')).toEqual({ left: 1 })
     await again.stop()
   })
+
+  test.runIf(hasCalls)(
+    'opens with its deferred calls and its schedule, and commits the calls of its prepared branch',
+    async () => {
+      const resource = lmdb({ path: restored(recording, 'inventory'), durability: 'weak' })
+      const facts = await resource.start({ participant: inventory })
+      expect(await callsOfPreparedBranch(facts)).toEqual(['printer.print'])
+      expect(await resource.finish(noteOf(5, inventory), 'committed')).toBe('done')
+      expect(await callsOfPreparedBranch(facts)).toEqual(['publish'])
+      await checkCallsAndSchedule(facts, inventory, () => resource.open({ lockTimeoutMs: 1_000 }))
+      await resource.stop()
+    },
+  )
 })
 
 describe.each(recordings.filter((each) => each.has('messages.json')))('messages of $version', (recording) => {

@@ -66,6 +66,8 @@ export interface RecordedRows {
   readonly lineage?: string | undefined
   /** Names of what was prepared, where the resource gives it a name. */
   readonly gids: readonly string[]
+  /** Whether the store has deferred calls and a schedule. 0.2.0 and earlier had neither. */
+  readonly hasCalls?: boolean
 }
 
 /** Messages in hexadecimal digits, by their type or kind. */
