@@ -32,6 +32,11 @@ export function startMariaDb(): Promise<MysqlServer> {
   return startMysql(mariaDb)
 }
 
+/** Loads a generated Prisma client that has the model `account`. */
+export function loadPrisma(): Promise<typeof import('../processes/libraries/programs/generated/prisma/client.ts')> {
+  return import('../processes/libraries/programs/generated/prisma/client.ts')
+}
+
 export type Environment = Readonly<Record<string, string>>
 
 /** A folder that is removed in the end. */

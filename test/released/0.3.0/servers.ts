@@ -27,9 +27,8 @@ export async function startServer(dialect: Dialect): Promise<Server> {
       const connection = opened.adopt(await createConnection(url), (each) => each.end())
       return { url, query: async (text) => (await connection.query(text))[0] as Rows }
     }
-    const client = opened.adopt(new pg.Client(url), (each) => each.end())
-    await client.connect()
-    return { url, query: async (text) => (await client.query<Rows[number]>(text)).rows }
+    const pool = opened.adopt(new pg.Pool({ connectionString: url, max: 1 }), (each) => each.end())
+    return { url, query: async (text) => (await pool.query<Rows[number]>(text)).rows }
   }
   const admin = await open(server.url)
   return {

@@ -1,0 +1,18 @@
+export type {
+  AddedReplica,
+  ChangedGroup,
+  DoctorReport,
+  GroupStatus,
+  HazardList,
+  InDoubtList,
+  InDoubtTransaction,
+  MadeGroup,
+  ReplicaStatus,
+  RestoredReplica,
+  RunningDev,
+  SavedGroup,
+  ShownStore,
+  ShownTransaction,
+  UnaccountedTransactions,
+  UpgradedGroup,
+} from 'verdict/cli'

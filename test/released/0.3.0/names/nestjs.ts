@@ -1,0 +1,2 @@
+export type { VerdictModuleAsyncOptions, VerdictModuleOptions } from 'verdict/nestjs'
+export { getVerdictToken, InjectVerdict, VerdictModule } from 'verdict/nestjs'
