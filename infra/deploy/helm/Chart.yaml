@@ -1,4 +1,4 @@
 apiVersion: v2
 name: verdict
 description: A group of Verdict's coordinators.
-version: 0.3.0
+version: 0.4.0
