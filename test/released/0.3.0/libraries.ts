@@ -186,7 +186,10 @@ const typeorm: Open = async (dialect, url) => {
       await runner.startTransaction()
       return {
         query: (text) => runner.manager.query(text),
-        commit: () => runner.commitTransaction().finally(() => runner.release()),
+        async commit() {
+          await runner.commitTransaction()
+          await runner.release()
+        },
       }
     },
     close: () => source.destroy(),

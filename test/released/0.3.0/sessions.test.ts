@@ -286,7 +286,9 @@ describe.each(dialects)('on %s', (dialect) => {
 
       expect(value).toEqual(program.value)
       const stored = async () => ({
-        notes: (await database.query(`select text from note where run = ${run}`)).map(({ text }) => text).toSorted(),
+        notes: (await database.query(`select text from note where run = ${run}`))
+          .map(({ text }) => String(text))
+          .toSorted(),
         accounts: await database.query(sql.balance),
       })
       await expect
