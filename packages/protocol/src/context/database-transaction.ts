@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { keepContext } from './lazy-query.ts'
 
 /** A transaction that a library has begun in the service's own database, while its callback runs. */
 export interface DatabaseTransaction {
@@ -12,7 +13,7 @@ const surrounding = new AsyncLocalStorage<DatabaseTransaction | undefined>()
 
 /** Runs the callback of a library's transaction, so that a transaction of Verdict that is begun in it can be refused. */
 export function inDatabaseTransaction<T>(transaction: DatabaseTransaction, work: () => T): T {
-  return surrounding.run(transaction, work)
+  return surrounding.run(transaction, () => keepContext(work()))
 }
 
 /** The same for a callback whose end is that of the library's transaction. */

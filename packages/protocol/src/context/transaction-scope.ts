@@ -1,5 +1,6 @@
 import { kindOf } from '../model/describe-value.ts'
 import { outsideDatabaseTransactions } from './database-transaction.ts'
+import { keepContext } from './lazy-query.ts'
 import { outsideOperations } from './nested-call.ts'
 import { type TransactionScope, transactionScope } from './scopes.ts'
 
@@ -7,11 +8,13 @@ import { type TransactionScope, transactionScope } from './scopes.ts'
  * Runs code that is no part of the transaction in which it is called: `await outside(() => this.attempts.save(attempt))`. What it writes stays, whatever
  * becomes of the transaction. It must not change rows that the transaction has changed: it would wait for locks of its own caller. A transaction that is
  * begun in it takes a second branch of the database, for which callers wait for each other at full `capacity`: begin it afterwards.
+ *
+ * A query that `work` returns without `await` runs outside, too, when it is awaited.
  */
 export function outside<T>(work: () => T): T {
   if (typeof work !== 'function')
     throw new TypeError(`outside was given ${kindOf(work)}: expected a function, as in outside(() => audit.save(row)).`)
-  return outsideDatabaseTransactions(() => inFunction(undefined, work))
+  return outsideDatabaseTransactions(() => inFunction(undefined, () => keepContext(work())))
 }
 
 /**
