@@ -26,10 +26,13 @@ interface FunctionWork extends Work {
 /** The part of a transaction to which the running code belongs: an operation, or the function of the transaction. */
 export type SurroundingWork = OperationWork | FunctionWork
 
-/** The operation, or the function of a transaction, whose code is running, or has left the running code behind. Undefined outside of transactions. */
+/**
+ * The operation, or the function of a transaction, whose code is running, or has left the running code behind. Undefined outside of transactions, and after
+ * the end of a branch that has only read.
+ */
 export function surroundingWork(): SurroundingWork | undefined {
-  const { kind, operation, transaction } = currentContext()
-  if (kind === 'none') return undefined
+  const { kind, phase, operation, transaction } = currentContext()
+  if (kind === 'none' || phase === 'detached') return undefined
   if (kind !== 'callback' && operation instanceof OperationRun) {
     return {
       what: `${operation.participant}.${operation.operation}`,

@@ -10,6 +10,7 @@ import {
   type TransactionId,
   transactionOfCall,
 } from '@verdict/protocol'
+import { leftBehindMs } from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime'
 import type { CallTry, DeferredCallStore, DueOptions, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
 import { ResourceRefusal } from '../contract/resource.ts'
@@ -350,7 +351,17 @@ export class DeferredCalls {
     // No other branch waits for the end of this one.
     const finish = async () => ({ kind: 'written' }) as const
     const deferred: NewCall[] = []
-    const branch = { isOver: false, ended: ended.promise, callbacks: new CommitCallbacks(), finish, deferred }
+    const leftUntilMs = world.clock.nowMs() + leftMs + leftBehindMs
+    let isCommitted = false
+    const branch = {
+      get isOver() {
+        return isCommitted || world.clock.nowMs() >= leftUntilMs
+      },
+      ended: ended.promise,
+      callbacks: new CommitCallbacks(),
+      finish,
+      deferred,
+    }
     try {
       const { calls: undo, refusal } = decodeUndoNote(open.undo)
       const dueAt = dueTimeOf(of.key)
@@ -382,7 +393,7 @@ export class DeferredCalls {
       const committed = await open.commit(deferred)
       if (committed.kind === 'refused') return { kind: 'failed', reason: committed.reason }
       if (committed.kind === 'busy') return undefined
-      branch.isOver = true
+      isCommitted = true
       this.#kept(group, deferred)
       // A callback that never ends must not keep the instance from stopping.
       await Promise.race([

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { describeError } from '../model/describe-error.ts'
 import { kindOf } from '../model/describe-value.ts'
+import { warnOnce } from '../warning.ts'
 import { type CommitCallbacks, runReported } from './commit-callbacks.ts'
 import { currentContext, currentTransaction } from './current.ts'
 import { outside } from './transaction-scope.ts'
@@ -24,6 +25,7 @@ export function afterCommit(work: () => unknown): void {
     void runReported(work, warnOfFailure)
     return
   }
+  warnIfDetached()
   const here = AsyncLocalStorage.snapshot()
   callbacks.keep(() => here(() => outside(work)))
 }
@@ -41,6 +43,16 @@ function currentCallbacks(): CommitCallbacks | undefined {
   const { kind, operation } = currentContext()
   // The callbacks of `tx.local` belong to the transaction, like those of the code around it.
   return (kind === 'operation' ? operation.callbacks : undefined) ?? currentTransaction()?.callbacks
+}
+
+/** The callback must not run after an abort, so it is dropped where the outcome will never be known. */
+function warnIfDetached(): void {
+  const { phase, operation } = currentContext()
+  if (phase !== 'detached' || operation === undefined) return
+  warnOnce(
+    `afterCommit was called by code that ${operation.participant}.${operation.operation} left running, and the callback will not run, because a branch that has only read does not learn the outcome. Call afterCommit before the operation returns.`,
+    { code: 'VERDICT_AFTER_COMMIT' },
+  )
 }
 
 /** Warns of work that failed where no participant reports it. */

@@ -12,8 +12,9 @@ export const leftBehindMs = 60_000
  * - `running`: it has not returned or thrown yet.
  * - `draining`: the callback has returned, and the transaction waits for its calls. Operations do not have this phase.
  * - `closed`: nothing can join the transaction any more. Either the outcome is not known yet, or it is an abort.
+ * - `detached`: the branch of the operation has only read and has ended, so this process will never learn the outcome.
  */
-export type Phase = 'running' | 'draining' | 'closed'
+export type Phase = 'running' | 'draining' | 'closed' | 'detached'
 
 /** The operation and the transaction callback that started the running code. They stay in its context after they have ended. */
 interface Origin {
@@ -45,7 +46,7 @@ export function currentContext(): Current {
   if (operation !== undefined && !operation.isOver) {
     const phase = operation.hasEnded ? 'closed' : 'running'
     if (operation.localTo === undefined || operation.localTo !== transaction?.transactionId)
-      return { kind: 'operation', phase, operation, transaction }
+      return { kind: 'operation', phase: operation.isDetached ? 'detached' : phase, operation, transaction }
     // The client knows the outcome even if the branch does not.
     if (phase === 'running' || !transaction.isOver) return { kind: 'local', phase, operation, transaction }
   }
