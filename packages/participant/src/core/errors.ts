@@ -20,6 +20,8 @@ export type ParticipantErrorCode =
    * docs/reference/resources.md#logins-that-change.
    */
   | 'other-role'
+  /** The JavaScript runtime does not carry the context of `AsyncLocalStorage` everywhere. Use a supported version of Node.js. */
+  | 'unsupported-runtime'
 
 /** A participant that cannot be served as it is defined or used. The message says what to change. */
 export class ParticipantError extends Error {

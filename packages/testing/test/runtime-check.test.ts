@@ -1,0 +1,66 @@
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import { setTimeout as delay } from 'node:timers/promises'
+import { inRootContext } from '@verdict/runtime'
+import { afterEach, expect, test, vi } from 'vitest'
+import { startInProcess } from '../src/in-process.ts'
+import { memoryResource } from '../src/index.ts'
+
+afterEach(() => {
+  vi.useRealTimers()
+  vi.restoreAllMocks()
+})
+
+/** Loads the check again, because a process runs it only once. Returns its result after all probes have ended. */
+async function faultWith(timers: Partial<typeof globalThis>, during = (): unknown => undefined) {
+  vi.resetModules()
+  const { faultInRuntime } = await import('@verdict/protocol/internal')
+  const all = { setTimeout, setImmediate, ...timers }
+  during()
+  faultInRuntime(all)
+  vi.restoreAllMocks()
+  if (vi.isFakeTimers()) vi.runAllTimers()
+  vi.useRealTimers()
+  await delay(1) // timers run in the order in which they were set
+  await new Promise(setImmediate)
+  return faultInRuntime(all)
+}
+
+/** Returns a timer function whose callbacks have no context. */
+function losing<Name extends 'setTimeout' | 'setImmediate'>(name: Name): Pick<typeof globalThis, Name> {
+  const real = globalThis[name]
+  return { [name]: (...given: unknown[]) => inRootContext(() => Reflect.apply(real, undefined, given)) } as never
+}
+
+const breakSnapshot = () => vi.spyOn(AsyncLocalStorage, 'snapshot').mockReturnValue((work, ...given) => work(...given))
+
+test('this runtime passes the check', async () => {
+  expect(await faultWith({})).toBeUndefined()
+})
+
+test('fake timers that were installed before Verdict was loaded pass the check', async () => {
+  vi.useFakeTimers()
+  expect(await faultWith({})).toBeUndefined()
+})
+
+test('the check names the pattern in which the context is lost', async () => {
+  expect(await faultWith(losing('setTimeout'))).toContain('in a timer')
+  expect(await faultWith(losing('setImmediate'))).toContain('in an immediate callback')
+  expect(await faultWith({}, breakSnapshot)).toContain('AsyncLocalStorage.snapshot()')
+  const breakBind = () => vi.spyOn(AsyncResource, 'bind').mockImplementation((work) => work)
+  expect(await faultWith({}, breakBind)).toMatch(/snapshot\(\)|bind\(\)/) // Node 22 builds one on the other
+})
+
+test.each(['connect', 'serve'])('%s refuses a runtime that loses the context in promises', async (role) => {
+  await using verdict = await startInProcess()
+  const { world } = verdict
+  vi.resetModules()
+  const { connect } = await import('@verdict/client')
+  const { defineParticipant } = await import('@verdict/participant')
+  const shop = defineParticipant({ name: 'shop', resource: memoryResource() })
+  const lost = vi.spyOn(AsyncLocalStorage.prototype, 'getStore')
+  queueMicrotask(() => lost.mockReturnValue(undefined))
+  await expect(role === 'serve' ? shop.serve({ world }) : connect({ world, owner: 'shop' })).rejects.toMatchObject({
+    code: 'unsupported-runtime',
+    message: expect.stringContaining('after await'),
+  })
+})
