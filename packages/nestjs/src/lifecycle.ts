@@ -1,27 +1,27 @@
 import type { OnApplicationBootstrap } from '@nestjs/common'
 import type { Verdict } from '@verdict/client'
-import type { Serving } from '@verdict/participant'
+import type { Startup } from './startup.ts'
 
 /** The client and the participant of an application, from its start to its end. */
 export class Lifecycle implements OnApplicationBootstrap {
   readonly #verdict: Verdict
-  readonly #serve: () => Promise<Serving | undefined>
-  #serving: Serving | undefined
+  readonly #startup: Startup | null
 
-  constructor(verdict: Verdict, serve: () => Promise<Serving | undefined>) {
+  /** @param startup null if the application has no participant */
+  constructor(verdict: Verdict, startup: Startup | null) {
     this.#verdict = verdict
-    this.#serve = serve
+    this.#startup = startup
   }
 
   async onApplicationBootstrap(): Promise<void> {
-    this.#serving = await this.#serve()
+    await this.#startup?.finish()
   }
 
   async end(): Promise<void> {
     try {
       await this.#verdict.close() // waits for its transactions, in which the participant may take part
     } finally {
-      await this.#serving?.stop()
+      await this.#startup?.stop()
     }
   }
 }

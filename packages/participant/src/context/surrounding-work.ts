@@ -18,7 +18,7 @@ export interface OperationWork extends Work {
   readonly transaction?: never
 }
 
-interface FunctionWork extends Work {
+export interface FunctionWork extends Work {
   readonly operation?: never
   readonly transaction: TransactionScope
 }
