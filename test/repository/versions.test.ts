@@ -35,6 +35,11 @@ describe.each(names)('%s', (name) => {
   })
 })
 
+test('protocol has its version as a constant, by which copies in one process recognize each other', () => {
+  const { version } = JSON.parse(sources('packages/protocol/package.json')[0]?.text ?? '{}') as { version: string }
+  expect(sources('packages/protocol/src/version.ts')[0]?.text).toContain(`export const version = '${version}'`)
+})
+
 test('client and log are among them', () => {
   expect(names).toEqual(expect.arrayContaining(['client', 'raft']))
 })

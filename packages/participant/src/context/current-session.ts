@@ -1,4 +1,4 @@
-import { currentContext } from '@verdict/protocol/internal'
+import { currentContext, sharedSymbol } from '@verdict/protocol/internal'
 import type { Resource } from '../contract/resource.ts'
 import { NoSessionError, OperationRun } from './operation-run.ts'
 
@@ -47,10 +47,10 @@ export function runningOperation(): OperationRun | undefined {
   return operation instanceof OperationRun && !operation.hasReturned ? operation : undefined
 }
 
-const mark: unique symbol = Symbol('verdict.resource')
+const mark = sharedSymbol('resource')
 
 /** The same object for a resource and for wrappers of it, such as the crash kit's. */
-export function identityOf(resource: object & { readonly [mark]?: object }): object {
+export function identityOf(resource: object): object {
   Reflect.defineProperty(resource, mark, { value: resource }) // has an effect only the first time
-  return resource[mark] ?? resource
+  return Reflect.get(resource, mark) ?? resource
 }

@@ -1,20 +1,20 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { warnOnce } from '@verdict/protocol'
-import { currentContext } from '@verdict/protocol/internal'
+import { currentContext, sharedValue } from '@verdict/protocol/internal'
 import { runningOperation } from './current-session.ts'
 
 /** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */
 const channels = ['undici:request:create', 'http.client.request.start']
 
-let isWatching = false
+const subscription = sharedValue('HTTP request warning', () => ({ isActive: false }))
 
 /**
  * Warns once for each operation that sends an HTTP request, and once for functions of transactions. Such a request is not undone by an abort, and is sent
  * again if the code runs again. It is not refused, since it may only read.
  */
 export function warnOfHttpRequests(): void {
-  if (isWatching) return
-  isWatching = true
+  if (subscription.isActive) return
+  subscription.isActive = true
   for (const channel of channels) subscribe(channel, noteRequest)
 }
 

@@ -4,6 +4,7 @@ import { kindOf } from '../model/describe-value.ts'
 import { warnOnce } from '../warning.ts'
 import { type CommitCallbacks, runReported } from './commit-callbacks.ts'
 import { currentContext, currentTransaction } from './current.ts'
+import { refuseInOtherVersion } from './other-versions.ts'
 import { outside } from './transaction-scope.ts'
 
 /**
@@ -22,6 +23,8 @@ export function afterCommit(work: () => unknown): void {
   }
   const callbacks = currentCallbacks()
   if (callbacks === undefined) {
+    const refusal = refuseInOtherVersion('afterCommit')
+    if (refusal !== undefined) throw new Error(refusal)
     void runReported(work, warnOfFailure)
     return
   }

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { sharedValue } from './copies.ts'
 import { keepContext } from './lazy-query.ts'
 
 /** A transaction that a library has begun in the service's own database, while its callback runs. */
@@ -9,7 +10,7 @@ export interface DatabaseTransaction {
   readonly isOver: boolean
 }
 
-const surrounding = new AsyncLocalStorage<DatabaseTransaction | undefined>()
+const surrounding = sharedValue('database transaction', () => new AsyncLocalStorage<DatabaseTransaction | undefined>())
 
 /** Runs the callback of a library's transaction, so that a transaction of Verdict that is begun in it can be refused. */
 export function inDatabaseTransaction<T>(transaction: DatabaseTransaction, work: () => T): T {

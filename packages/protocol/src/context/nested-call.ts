@@ -1,6 +1,7 @@
 import type { AsyncLocalStorage } from 'node:async_hooks'
 import type { TransactionId } from '../model/id.ts'
 import { reasonCodes } from '../model/reason.ts'
+import { shareInstanceOf } from './copies.ts'
 import { currentContext } from './current.ts'
 import { type OperationScope, operationScope } from './scopes.ts'
 
@@ -17,6 +18,7 @@ export class NestedCallError extends Error {
     )
   }
 }
+shareInstanceOf(NestedCallError, 'NestedCallError')
 
 /**
  * Refuses `attempted` (for example `a call to inventory.reserve`) if the code of an operation requests it.

@@ -2,6 +2,7 @@ import { kindOf } from '../model/describe-value.ts'
 import { outsideDatabaseTransactions } from './database-transaction.ts'
 import { keepContext } from './lazy-query.ts'
 import { outsideOperations } from './nested-call.ts'
+import { announceVersion, outsideAllVersions } from './other-versions.ts'
 import { type TransactionScope, transactionScope } from './scopes.ts'
 
 /**
@@ -14,8 +15,10 @@ import { type TransactionScope, transactionScope } from './scopes.ts'
 export function outside<T>(work: () => T): T {
   if (typeof work !== 'function')
     throw new TypeError(`outside was given ${kindOf(work)}: expected a function, as in outside(() => audit.save(row)).`)
-  return outsideDatabaseTransactions(() => inFunction(undefined, () => keepContext(work())))
+  return outsideAllVersions(() => keepContext(work()))
 }
+
+announceVersion((work) => outsideDatabaseTransactions(() => inFunction(undefined, work)))
 
 /**
  * Runs code as the function of a transaction, or outside of any. An operation around it counts no more: it has ended, and left the code behind, or `outside`

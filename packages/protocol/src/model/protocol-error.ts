@@ -1,3 +1,4 @@
+import { shareInstanceOf } from '../context/copies.ts'
 /** Every code of `ProtocolError`, with `retryable`: whether the same request may succeed later without any change by the caller. */
 export const protocolErrors = {
   /**
@@ -47,6 +48,7 @@ export class ProtocolError extends Error {
     this.limit = options?.limit
   }
 }
+shareInstanceOf(ProtocolError, 'ProtocolError')
 
 /** The error for bytes on the bus that are no message of this protocol. */
 export function foreignMessage(): WireError {
