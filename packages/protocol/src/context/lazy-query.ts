@@ -26,7 +26,8 @@ function mayBeLazy(value: unknown): value is PromiseLike<unknown> {
 }
 
 function bound(query: PromiseLike<unknown>, inContext: Snapshot): PromiseLike<unknown> {
-  const start = (): Promise<unknown> => new Promise((resolve, reject) => inContext(() => query.then(resolve, reject)))
+  const start = (): Promise<unknown> =>
+    new Promise((resolve, reject) => void inContext(() => query.then(resolve, reject)))
   if (Object.isFrozen(query)) return start() // a proxy cannot replace the methods of a frozen object
   const proxy: PromiseLike<unknown> = new Proxy(query, {
     get(_, name) {
