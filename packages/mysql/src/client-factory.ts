@@ -1,7 +1,7 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import { messageOf } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
-import { endpointsOf } from '@verdict/sql'
+import { endpointsOf, type ListenersOf } from '@verdict/sql'
 import {
   type Connection as Client,
   type ConnectionOptions,
@@ -85,6 +85,10 @@ export class ClientFactory {
     const { host, port, database } = this.#optionsOfPool()
     return this.#pool ? endpointsOf({ host, port, database, stream: undefined }) : []
   }
+
+  /** The pool's listeners of each checkout. */
+  readonly listenersOf: ListenersOf = (event) =>
+    (this.#pool?.rawListeners(event) ?? []).map((listener) => (client) => Reflect.apply(listener, this.#pool, [client]))
 
   /** Begins to connect. */
   make(): Client {

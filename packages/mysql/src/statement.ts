@@ -91,6 +91,21 @@ export function takesSharedLock(text: string): boolean {
   return /\block\s+in\s+share\s+mode\b|\bfor\s+share\b/i.test(text)
 }
 
+/** Whether a statement locks the rows that it reads. */
+export function takesRowLock(text: string): boolean {
+  return /\bfor\s+update\b/i.test(text) || takesSharedLock(text)
+}
+
+/** Whether a statement is a query that may read tables, also in a function. */
+export function readsTables(text: string): boolean {
+  return reads.test(text.replace(leading, '')) && /\bfrom\b|\(/i.test(text)
+}
+
+/** Whether a statement changes a variable, the role or the database of its session. */
+export function changesSession(text: string): boolean {
+  return ['set', 'use'].includes(firstWord(text))
+}
+
 const maxLabelLength = 60
 
 /** A label of a statement for people: its beginning, up to the first literal, and without numbers. */

@@ -27,8 +27,6 @@ export class Backend extends EventEmitter {
   #values: readonly (string | null)[] = []
   /** After an error, messages are skipped up to the next Sync. */
   #hasFailed = false
-  /** Identifies the transaction that is open here, or is opened next. */
-  #client: object = {}
   #isWorking = false
   #isClosed = false
   /**
@@ -169,7 +167,7 @@ export class Backend extends EventEmitter {
 
   #run(statement: ExtendedQuery): Promise<Partial<ExtendedResult>> {
     if (copiesToClient(statement.text)) throw new BranchMisuseError(noCopies)
-    return this.#session.extended(statement, this.#client)
+    return this.#session.extended(statement, this)
   }
 
   #greet(): readonly Buffer[] {
@@ -185,11 +183,8 @@ export class Backend extends EventEmitter {
   }
 
   #ready(): Buffer {
-    const status = this.#session.statusFor(this.#client)
-    if (status === 'I') {
-      this.#session.release(this.#client)
-      this.#client = {}
-    }
+    const status = this.#session.statusFor(this)
+    if (status === 'I') this.#session.endTurn(this)
     return say.ready(status)
   }
 }

@@ -1,6 +1,6 @@
 import { ResourceUnfitError, SessionWork } from '@verdict/participant'
 import { timers } from '@verdict/runtime'
-import { computed } from '@verdict/sql'
+import { computed, type ListenersOf } from '@verdict/sql'
 import pg from 'pg'
 import { type ClientSource, saidBy, withOptions } from './address.ts'
 import { readCall } from './client-call.ts'
@@ -47,8 +47,14 @@ export class ClientFactory {
     return computed(source.currentOptions())
   }
 
+  /** The pool's listeners of each checkout. */
+  readonly listenersOf: ListenersOf = (event) =>
+    this.#listeners(event).map(
+      (listener) => (client, error) => (event === 'acquire' ? listener(client) : listener(error, client)),
+    )
+
   /** The pool's listeners for an event of a client. */
-  listeners(event: 'connect' | 'acquire' | 'release'): readonly Listener[] {
+  #listeners(event: 'connect' | 'acquire' | 'release'): readonly Listener[] {
     return (this.#source.rawListeners?.(event) ?? []).map(
       (listener) =>
         (...given) =>
@@ -63,7 +69,7 @@ export class ClientFactory {
    */
   async runConnectHooks(client: pg.Client): Promise<readonly pg.QueryConfig[]> {
     const { onConnect, verify } = this.#source.options
-    const listeners = this.listeners('connect')
+    const listeners = this.#listeners('connect')
     const hasHooks = onConnect !== undefined || verify !== undefined || this.#source.setUp !== undefined
     if (!hasHooks && listeners.length === 0) return []
     client.once('end', () => this.#source.emit?.('remove', client))

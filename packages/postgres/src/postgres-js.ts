@@ -1,4 +1,4 @@
-import { BranchMisuseError, parallelTransactions } from '@verdict/sql'
+import { BranchMisuseError, inTransactionCallback, parallelTransactions } from '@verdict/sql'
 import type pg from 'pg'
 import { Backend } from './backend.ts'
 import { sessionBehind } from './branch-pool.ts'
@@ -83,7 +83,9 @@ function guarded<Sql extends object>(sql: Sql, session: BranchSession, isPart = 
     }
   }
   const guard = (one: unknown): unknown =>
-    typeof one === 'function' ? (inner: object) => (one as Member)(guarded(inner, session, true)) : one
+    typeof one === 'function'
+      ? (inner: object) => inTransactionCallback(() => (one as Member)(guarded(inner, session, true)))
+      : one
   return new Proxy(sql, {
     apply(target, self, call) {
       session.refuseStrangers()

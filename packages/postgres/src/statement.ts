@@ -132,6 +132,31 @@ export function isRead(text: string): boolean {
   return readingWords.has(firstWords(text, 1)[0])
 }
 
+const rowLock = /\bfor\s+(?:update|share|no\s+key\s+update|key\s+share)\b/i
+const writingClause = /\b(?:insert|update|delete|merge|into)\b/i
+
+/** Whether a statement may write or lock rows by itself. The functions that it calls are not considered. */
+export function writesOrLocks(text: string): boolean {
+  const [first = 'select'] = firstWords(text, 1) // only a query begins with a parenthesis
+  if (first === 'with' || first === 'explain') return writingClause.test(text) || rowLock.test(text)
+  return readingWords.has(first) ? rowLock.test(text) : first !== 'set' && first !== 'reset'
+}
+
+/** Whether a statement sets the role of its session. */
+export function setsRole(text: string): boolean {
+  return /^set (session )?role\b/.test(firstWords(text, 3).join(' '))
+}
+
+/** Whether a statement reads the value that its session has last taken from a sequence. */
+export function readsLastValue(text: string): boolean {
+  return /\b(?:lastval|currval)\s*\(/i.test(text)
+}
+
+/** Whether a statement releases an advisory lock of its session. */
+export function releasesAdvisoryLock(text: string): boolean {
+  return /\bpg_advisory_unlock\w*\s*\(/i.test(text)
+}
+
 /** The server's function that changes a setting. It also stands for SET. */
 export const setConfig = 'set_config'
 
@@ -178,7 +203,7 @@ const call = /((?<![\w$\u0080-\uffff])[a-z_\u0080-\uffff][\w$\u0080-\uffff]*|"[^
 
 // Common words before a parenthesis that have no effects, and need no look-up.
 const harmless: ReadonlySet<string> = new Set(
-  `all any array as avg cast coalesce count date_trunc exists extract filter from greatest in json_agg json_build_object jsonb_agg
+  `all any array as avg cast coalesce count current_setting date_trunc exists extract filter from greatest in json_agg json_build_object jsonb_agg
   jsonb_build_object least length lower max min not now nullif on or and over row round select some string_agg sum to_char union upper
   using values when where`.split(/\s+/),
 )

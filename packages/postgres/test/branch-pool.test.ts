@@ -69,10 +69,13 @@ test('statements before a transaction has begun, or after its rollback, are not 
   const ended = client.query('rollback')
   await expect(client.query(debit)).rejects.toThrow(/has not begun, or was rolled back: update account/)
   await ended
-  await expect(client.query(debit)).rejects.toMatchObject({ code: 'branch-misused' })
   await client.query('begin')
   await client.query(debit)
   await client.query('commit')
+  await client.query('begin')
+  await client.query('rollback')
+  client.release()
+  await expect(client.query(debit)).rejects.toMatchObject({ code: 'branch-misused' })
   expect((await pool.query("select cents from account where id = 'a1'")).rows).toEqual([{ cents: 99 }])
 })
 
@@ -158,36 +161,28 @@ test('savepoints of parallel clients keep their names, and are not confused', as
 })
 
 describe('a COMMIT beside a statement that fails', () => {
-  /** Commits one transaction while a statement of the other one is about to fail. */
-  async function commitBeside(one: pg.PoolClient, other: pg.PoolClient): Promise<unknown> {
-    const slow = other.query('select pg_sleep(0.05)')
-    const committing = one.query('commit').catch((error: unknown) => error)
-    await expect(other.query('select 1/0')).rejects.toThrow('division by zero')
-    await slow
-    const committed = await committing
-    await other.query('rollback')
-    return committed
-  }
-
-  test('succeeds if its transaction had done its work before the other one began', async () => {
+  test('succeeds if it comes first, and its transaction had done its work before the other one began', async () => {
     const [one, other] = [await pool.connect(), await pool.connect()]
     for (const text of ['begin', debit]) await one.query(text)
     await other.query('begin')
-    expect(await commitBeside(one, other)).toMatchObject({ command: 'COMMIT' })
+    expect(await one.query('commit')).toMatchObject({ command: 'COMMIT' })
+    await expect(other.query('select 1/0')).rejects.toThrow('division by zero')
+    await other.query('rollback')
     const before = Number(await testDb.cents('a1'))
     expect(await branch.commit(commitNote())).toEqual({ kind: 'committed' })
     expect(await testDb.cents('a1')).toBe(before - 1)
   })
 
-  test('fails if it was begun last, and the branch is refused', async () => {
+  test('fails if it comes afterwards, and the branch is refused', async () => {
     const [one, other] = [await pool.connect(), await pool.connect()]
     for (const client of [other, one]) await client.query('begin')
     await one.query(debit)
-    expect(await commitBeside(one, other)).toMatchObject({ cause: { message: 'division by zero' } })
-    expect(await one.query('rollback')).toMatchObject({ command: 'ROLLBACK' })
+    await expect(other.query('select 1/0')).rejects.toThrow('division by zero')
+    await expect(one.query('commit')).rejects.toMatchObject({ cause: { message: 'division by zero' } })
+    for (const client of [other, one]) expect(await client.query('rollback')).toMatchObject({ command: 'ROLLBACK' })
     expect(await branch.commit(commitNote())).toMatchObject({
       kind: 'refused',
-      reason: { message: expect.stringContaining('could not be taken back alone') },
+      reason: { message: expect.stringContaining('others had worked in the same branch') },
     })
   })
 })
@@ -266,26 +261,35 @@ describe('a setting of a transaction', () => {
       create function greet(name text) returns text language plpgsql as $$ begin update payment set owner = name where false; return name; end $$`)
   })
 
-  const pay = async (name: string, how = tenant): Promise<void> => {
+  const pay = async (name: string, how = tenant, meanwhile?: () => Promise<unknown>): Promise<void> => {
     const client = await pool.connect()
     await client.query('begin')
     await client.query(how, [name])
+    await meanwhile?.()
     await client.query(add, [name])
     await client.query('commit')
     client.release()
   }
 
-  test.each([tenant, ...['enter', 'pass', 'set_by_text'].map((name) => `select ${name}($1)`)])(
-    'refuses the branch where others worked beside it: %s',
-    async (how) => {
-      await Promise.all(['anna', 'ben'].map((name) => pay(name, how)))
-      expect(await branch.commit(commitNote())).toMatchObject({
-        kind: 'refused',
-        reason: { code: 'operation-failed', message: expect.stringContaining('row-level security') },
-      })
-      expect(await testDb.sql('select * from payment')).toEqual([])
-    },
-  )
+  const ways = [tenant, ...['enter', 'pass', 'set_by_text'].map((name) => `select ${name}($1)`)]
+
+  test.each(ways)('is not seen by a parallel transaction that makes its own: %s', async (how) => {
+    await Promise.all(['anna', 'ben'].map((name) => pay(name, how)))
+    expect(await branch.commit(commitNote())).toEqual({ kind: 'committed' })
+    expect(await testDb.sql('delete from payment returning tenant, owner')).toEqual([
+      { tenant: 'anna', owner: 'anna' },
+      { tenant: 'ben', owner: 'ben' },
+    ])
+  })
+
+  test.each(ways)('refuses the branch if another transaction runs inside it: %s', async (how) => {
+    await pay('anna', how, () => pay('ben', how))
+    expect(await branch.commit(commitNote())).toMatchObject({
+      kind: 'refused',
+      reason: { code: 'operation-failed', message: expect.stringContaining('row-level security') },
+    })
+    expect(await testDb.sql('select * from payment')).toEqual([])
+  })
 
   test('is its own if transactions follow each other, and if it was set for all', async () => {
     for (const name of ['anna', 'ben']) await pay(name)

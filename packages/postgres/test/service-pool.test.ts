@@ -336,7 +336,7 @@ describe('two tenants at once, each restricted to its own rows,', () => {
     })
   })
 
-  test('set by listeners for two at once in the same branch, which is refused', async () => {
+  test('set by listeners for two in the same branch, which take turns, and are refused if one runs inside the other', async () => {
     await sql(rows)
     const pool = poolOf({ connectionString: url.replace('postgres@', 'clerk@') })
     pool.on(
@@ -344,11 +344,23 @@ describe('two tenants at once, each restricted to its own rows,', () => {
       (client) => void client.query("select set_config('app.tenant', $1, false)", [tenants.getStore()]),
     )
     const resource = await started(pool)
-    const both = inBranch(resource, ({ db }) =>
+    const nested = inBranch(resource, async ({ db }) => {
+      const client = await tenants.run('anna', () => db.connect())
+      await client.query('begin')
+      await tenants.run('ben', () => inside(db, [add, ['of ben']]))
+      await client.query(add, ['of anna'])
+      await client.query('commit')
+      client.release()
+    })
+    await expect(nested).rejects.toThrow('as the tenant of row-level security')
+    expect(await sql('select * from note')).toEqual([])
+    await inBranch(resource, ({ db }) =>
       Promise.all(['anna', 'ben'].map((tenant) => tenants.run(tenant, () => inside(db, [add, [`of ${tenant}`]])))),
     )
-    await expect(both).rejects.toThrow('as the tenant of row-level security')
-    expect(await sql('select * from note')).toEqual([])
+    expect(await sql('select * from note')).toEqual([
+      { tenant: 'anna', text: 'of anna' },
+      { tenant: 'ben', text: 'of ben' },
+    ])
   })
 })
 

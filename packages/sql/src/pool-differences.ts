@@ -36,3 +36,32 @@ export function warnOfDifference(difference: PoolDifference, where: string | und
   const message = `${difference.problem} ${difference.remedy}`
   warnOnce(where === undefined ? message : `${where}: ${message}`, { code: 'VERDICT_DIFFERS_FROM_POOL' })
 }
+
+/** The differences that arise because all clients of a branch use one session. docs/libraries.md lists them. */
+export const differences: Readonly<
+  Record<'guestWrite' | 'stall' | 'callInRollback' | 'callbackInRollback', PoolDifference>
+> = {
+  guestWrite: {
+    problem:
+      "Code wrote or locked rows through the pool, or in a second transaction, while a transaction of the database library was open. In a Verdict transaction both use one connection, so the write does not wait for the open transaction's locks and cannot commit independently of it.",
+    remedy:
+      'Pass the open transaction to the query, or run the query after that transaction has ended. Use outside(() => …) for a write that must commit by itself.',
+  },
+  stall: {
+    problem:
+      'A query waited too long for a client that had an open transaction or its own settings, and was sending nothing. In a Verdict transaction both use one connection, so the query can only continue inside the transaction of that client, and shares its locks and settings.',
+    remedy:
+      'Do not wait for timers or the network while a transaction of the database library is open, pass that transaction to the queries inside it, and release each client promptly.',
+  },
+  callInRollback: {
+    problem:
+      'Another service was called inside a transaction of the database library, which was then rolled back. That rollback does not undo the call, which commits with the Verdict transaction.',
+    remedy:
+      'Let the error abort the Verdict transaction, or make the call before or after the transaction of the library.',
+  },
+  callbackInRollback: {
+    problem:
+      'afterCommit was called while a transaction of the database library was open, and that transaction was then rolled back. Verdict cannot tell whether the callback belongs to it, and drops the callback.',
+    remedy: 'Call afterCommit after the transaction of the library has committed.',
+  },
+}

@@ -14,7 +14,7 @@ type Construct = (site: Site, program: Program, traits: Traits) => boolean
 
 const transactions: readonly Kind[] = ['transaction', 'manual', 'own']
 const waits: readonly Kind[] = ['pause', 'call', 'deposit', 'audit']
-const plainReads: readonly Kind[] = ['read', 'peek', 'balance']
+const plainReads: readonly Kind[] = ['read', 'peek', 'balance', 'book'] // the function of `book` is called by a SELECT
 const writes: readonly Kind[] = [
   ...(['lock', 'add', 'invoice', 'note', 'receipt', 'duplicate'] as const),
   ...(['book', 'procedure', 'declined', 'callback'] as const),
@@ -27,6 +27,12 @@ const writes: readonly Kind[] = [
 const constructs: Readonly<Record<string, Construct>> = {
   'a write or a transaction through the pool inside a transaction': ({ step, around }) =>
     usesPool(step) && around.some(isTransaction) && contains(step.steps, [...writes, 'transaction']),
+
+  'a use of the pool inside a transaction that is rolled back': ({ step, around }) =>
+    usesPool(step) && around.some(rollsBack),
+
+  'a use of the pool inside a transaction that has changed a setting': ({ step, around }) =>
+    usesPool(step) && around.some((outer) => isTransaction(outer) && contains(outer.steps, ['setLocal'])),
 
   'a checkout whose hook changes a setting while another client is in use': ({ step }, { hasHooks }) =>
     usesPool(step) && hasHooks,

@@ -124,8 +124,8 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
           await add('a')
           await Promise.allSettled([transaction((put) => put('a')), transaction((put) => put('b'))])
         },
-        'aborted',
-        '',
+        'committed',
+        'a b',
       ],
       'a part of a transaction that is rolled back': [
         async () => {

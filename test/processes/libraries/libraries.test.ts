@@ -112,14 +112,14 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     expect(await Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))).toEqual([98, 100])
   })
 
-  test('is refused as a whole where one of two transactions side by side fails', async () => {
+  test('keeps the work of parallel transactions if one of them fails', async () => {
     await Promise.allSettled([
       shop.inside((inner) => inner.take('a1')),
       shop.inside((inner) => inner.add('a2')),
       shop.inside((inner) => inner.take('a3')),
     ])
-    expect(await branch.commit(commitNote())).toMatchObject({ kind: 'refused' })
-    expect(await Promise.all(['a1', 'a3'].map((id) => testDb.cents(id)))).toEqual([100, 100])
+    expect(await branch.commit(commitNote())).toEqual({ kind: 'committed' })
+    expect(await Promise.all(['a1', 'a3'].map((id) => testDb.cents(id)))).toEqual([99, 99])
   })
 
   test('gets the isolation that its transaction asks for, or is told why not', async () => {

@@ -42,7 +42,8 @@ export function commitCallbackSavepoint(): () => void {
   return currentCallbacks()?.savepoint() ?? (() => undefined)
 }
 
-function currentCallbacks(): CommitCallbacks | undefined {
+/** The callbacks of the transaction or branch to which the running code belongs. */
+export function currentCallbacks(): CommitCallbacks | undefined {
   const { kind, operation } = currentContext()
   // The callbacks of `tx.local` belong to the transaction, like those of the code around it.
   return (kind === 'operation' ? operation.callbacks : undefined) ?? currentTransaction()?.callbacks

@@ -1,8 +1,35 @@
 import type { DeferredTo } from '../model/deferred-call.ts'
 
+/** What a rollback to a savepoint could not undo with certainty. */
+export interface RollbackDoubts {
+  /** Another service was called since the savepoint, and that call stays. */
+  readonly hasCall: boolean
+  /** A callback was dropped that may belong to code which ran in parallel. */
+  readonly hasForeignCallback: boolean
+}
+
+/** Follows a savepoint of a database, until it is released. */
+export interface CallbackSavepoint {
+  /** Drops the callbacks that the code of the savepoint has kept. The savepoint stays open. */
+  rollBack(): RollbackDoubts
+  release(): void
+}
+
+interface Kept {
+  readonly work: () => unknown
+}
+
+interface OpenSavepoint {
+  readonly ownsRunningCode: () => boolean | undefined
+  readonly kept: Kept[]
+  hasCall: boolean
+  hasForeignCallback: boolean
+}
+
 /** Work that waits for the commit of one attempt of a transaction, or of one branch. */
 export class CommitCallbacks {
-  readonly #kept: (() => unknown)[] = []
+  readonly #kept = new Set<Kept>()
+  readonly #savepoints = new Set<OpenSavepoint>()
   readonly #without: string | undefined
   /** Calls that participants keep until the commit. */
   readonly deferred: DeferredTo[] = []
@@ -18,12 +45,18 @@ export class CommitCallbacks {
   }
 
   get isEmpty(): boolean {
-    return this.#kept.length === 0
+    return this.#kept.size === 0
   }
 
   keep(work: () => unknown): void {
     this.#check('afterCommit')
-    this.#kept.push(work)
+    const kept = { work }
+    this.#kept.add(kept)
+    for (const savepoint of this.#savepoints) {
+      const isOwned = savepoint.ownsRunningCode()
+      if (isOwned !== false) savepoint.kept.push(kept)
+      if (isOwned === undefined) savepoint.hasForeignCallback = true
+    }
   }
 
   defer(call: DeferredTo): void {
@@ -31,13 +64,33 @@ export class CommitCallbacks {
     this.deferred.push(call)
   }
 
-  /** Returns a function that drops what is kept from now on. */
-  savepoint(): () => void {
-    const [kept, deferred] = [this.#kept.length, this.deferred.length]
-    return () => {
-      this.#kept.splice(kept)
-      this.ambiguous ??= this.deferred[deferred]
+  /** Records that the running code calls another service. */
+  noteCall(): void {
+    for (const savepoint of this.#savepoints) savepoint.hasCall ||= savepoint.ownsRunningCode() !== false
+  }
+
+  /** @param ownsRunningCode tells whether the running code works inside the savepoint. Undefined means that this is unknown. */
+  openSavepoint(ownsRunningCode: () => boolean | undefined): CallbackSavepoint {
+    const noDoubts = { hasCall: false, hasForeignCallback: false }
+    const savepoint: OpenSavepoint = { ownsRunningCode, kept: [], ...noDoubts }
+    const deferred = this.deferred.length
+    this.#savepoints.add(savepoint)
+    return {
+      rollBack: () => {
+        const { hasCall, hasForeignCallback } = savepoint
+        Object.assign(savepoint, noDoubts)
+        for (const kept of savepoint.kept.splice(0)) this.#kept.delete(kept)
+        this.ambiguous ??= this.deferred[deferred]
+        return { hasCall, hasForeignCallback }
+      },
+      release: () => void this.#savepoints.delete(savepoint),
     }
+  }
+
+  /** Returns a function that drops what any code keeps from now on. */
+  savepoint(): () => void {
+    const savepoint = this.openSavepoint(() => true)
+    return () => void savepoint.rollBack()
   }
 
   #check(what: string): void {
@@ -49,7 +102,9 @@ export class CommitCallbacks {
 
   /** Runs all, one after another. Never rejects. */
   async run(report: (error: unknown) => void): Promise<void> {
-    for (const work of this.#kept.splice(0)) await runReported(work, report)
+    const all = [...this.#kept]
+    this.#kept.clear()
+    for (const { work } of all) await runReported(work, report)
   }
 }
 

@@ -1,0 +1,73 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+
+/** Returns the listeners of the service's pool for an event. Each takes the client, and the error with which the client was released. */
+export type ListenersOf = (event: 'acquire' | 'release') => readonly ((client: object, error: unknown) => unknown)[]
+
+/** One event for one client, while its listeners run. */
+export interface ListenerCall {
+  readonly client: object
+  /** The client in whose turn the statements of the listeners are sent. */
+  readonly turnOf: object
+  readonly replies: Promise<unknown>[]
+  isDone: boolean
+}
+
+const running = new AsyncLocalStorage<ListenerCall>()
+
+/** Calls the `acquire` and `release` listeners of the service's pool for the clients of a branch. Many services choose the tenant there. */
+export class PoolListeners {
+  readonly #listenersOf: ListenersOf
+  /** The clients for which `acquire` was emitted, each with the guests that it still has to emit `release` for. */
+  readonly #acquired = new WeakMap<object, (readonly [client: object, error: unknown])[]>()
+
+  constructor(listenersOf: ListenersOf) {
+    this.#listenersOf = listenersOf
+  }
+
+  get exist(): boolean {
+    return this.#listenersOf('acquire').length > 0 || this.#listenersOf('release').length > 0
+  }
+
+  /** The call that the running code belongs to, if that code is a listener for this client. */
+  callFor(client: object | undefined): ListenerCall | undefined {
+    const call = running.getStore()
+    return call !== undefined && call.client === client && !call.isDone ? call : undefined
+  }
+
+  /** Resolves when the listeners have returned. As on a pool, statements that they did not await are queued on the client. */
+  async acquire(client: object): Promise<void> {
+    if (!this.exist) return
+    this.#acquired.set(client, [])
+    await this.#emit('acquire', client, client)
+  }
+
+  /**
+   * Calls the listeners at once, and resolves when their statements have replies. It never rejects, because the branch knows which statements have failed.
+   * @param host the holder whose guest the client is. The listeners then run when the host is released, because they may reset a setting that it needs.
+   */
+  async release(client: object, error: unknown, host: object | undefined): Promise<void> {
+    const guests = this.#acquired.get(client)
+    if (guests === undefined) return
+    this.#acquired.delete(client)
+    const due = [...guests, [client, error] as const]
+    const later = host && this.#acquired.get(host)
+    if (later) later.push(...due)
+    else
+      await Promise.allSettled(due.map(async (one) => Promise.all(await this.#emit('release', one[0], client, one[1]))))
+  }
+
+  async #emit(
+    event: 'acquire' | 'release',
+    client: object,
+    turnOf: object,
+    error?: unknown,
+  ): Promise<readonly Promise<unknown>[]> {
+    const call: ListenerCall = { client, turnOf, replies: [], isDone: false }
+    try {
+      await running.run(call, () => Promise.all(this.#listenersOf(event).map((listener) => listener(client, error))))
+      return call.replies
+    } finally {
+      call.isDone = true
+    }
+  }
+}
