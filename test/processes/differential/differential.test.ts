@@ -1,0 +1,27 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { runCampaign } from './campaign.ts'
+import { isAvailable, type Server, serverNames, startServer } from './database.ts'
+import { librariesOf } from './libraries.ts'
+
+/** Seeds for each pair of server and library. `npm run differential` runs more, and replays one that fails here. */
+const ranges = [
+  { mode: 'strict', from: 1, seeds: 20 },
+  { mode: 'default', from: 21, seeds: 8 },
+] as const
+
+describe.each(serverNames)('on %s', (name) => {
+  describe.skipIf(!isAvailable(name))('generated programs behave as on a plain pool', () => {
+    let server: Server
+    beforeAll(async () => {
+      server = await startServer(name)
+    })
+    afterAll(() => server.stop())
+
+    const cases = Object.keys(librariesOf(name)).flatMap((library) => ranges.map((range) => ({ library, ...range })))
+    test.each(cases)('with $library in $mode mode', async (range) => {
+      const { counts, failures } = await runCampaign({ server, examples: 1, ...range })
+      expect(failures).toEqual([])
+      expect(counts.equal).toBeGreaterThan(0)
+    })
+  })
+})
