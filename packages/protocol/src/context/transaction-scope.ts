@@ -3,6 +3,7 @@ import { outsideDatabaseTransactions } from './database-transaction.ts'
 import { keepContext } from './lazy-query.ts'
 import { outsideOperations } from './nested-call.ts'
 import { announceVersion, outsideAllVersions } from './other-versions.ts'
+import { outsideOuterTransactions } from './outer-transaction.ts'
 import { type TransactionScope, transactionScope } from './scopes.ts'
 
 /**
@@ -18,7 +19,9 @@ export function outside<T>(work: () => T): T {
   return outsideAllVersions(() => keepContext(work()))
 }
 
-announceVersion((work) => outsideDatabaseTransactions(() => inFunction(undefined, work)))
+announceVersion((work) =>
+  outsideDatabaseTransactions(() => outsideOuterTransactions(() => inFunction(undefined, work))),
+)
 
 /**
  * Runs code as the function of a transaction, or outside of any. An operation around it counts no more: it has ended, and left the code behind, or `outside`
