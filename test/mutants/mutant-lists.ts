@@ -5,6 +5,7 @@ import type { Mutant } from './mutant.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
+import { sessionMutants } from './session-mutants.ts'
 import { valueMutants } from './value-mutants.ts'
 
 /** All mutants, by the names that `npm run mutants` takes. */
@@ -15,5 +16,6 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   formats: formatMutants,
   values: valueMutants,
   services: serviceMutants,
+  sessions: sessionMutants,
   functions: ownBranchMutants,
 }

@@ -54,8 +54,8 @@ export const serviceMutants: readonly Mutant[] = [
   },
   {
     fault: 'a branch works for the tenant of another one, since no listener is told of its clients',
-    package: 'postgres',
-    code: "this.#factory.listeners('acquire').length > 0 || ",
+    package: 'sql',
+    code: "this.#listenersOf('acquire').length > 0 || ",
     replacement: '',
     caughtBy: session('a hook for each client'),
   },

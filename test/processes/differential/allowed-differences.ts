@@ -43,6 +43,17 @@ const constructs: Readonly<Record<string, Construct>> = {
   "the last generated id after another client's insert": ({ step, around }) =>
     usesPool(step) && around.some(({ kind }) => kind === 'invoice') && contains(step.steps, writes),
 
+  // A client without a transaction does not keep parallel strands waiting, and PostgreSQL cannot restore what `lastval` returns.
+  'on PostgreSQL, the last generated id outside of a transaction, while a parallel strand writes': (
+    { step, around, strand },
+    { strands },
+    { isPostgres },
+  ) =>
+    isPostgres &&
+    step.kind === 'invoice' &&
+    !around.some(isTransaction) &&
+    contains(strands.toSpliced(strand, 1).flat(), writes),
+
   'two transactions that are used alternately': ({ step }) => step.kind === 'alternate' && step.steps.length > 1,
 
   'a call to another service in a transaction or savepoint that is rolled back': ({ step, around }) =>

@@ -1,0 +1,108 @@
+import { type Catcher, type Mutant, test } from './mutant.ts'
+
+/** A test of the clients that share the session of a branch. */
+function shared(server: 'PostgreSQL' | 'MariaDB', name: string): readonly Catcher[] {
+  return [{ kind: 'test', file: 'test/processes/libraries/shared-session.test.ts', name: `on ${server} > ${name}` }]
+}
+
+/** The rules that make the one connection of a branch behave like a pool. */
+export const sessionMutants: readonly Mutant[] = [
+  {
+    fault: 'parallel transactions share their row locks',
+    package: 'sql',
+    code: 'hasTransaction(client) || this.#overlaps.hasSettings(client)',
+    replacement: 'this.#overlaps.hasSettings(client)',
+    caughtBy: shared('PostgreSQL', 'parallel transactions that lock a row and pause run one after another'),
+  },
+  {
+    fault: 'a parallel client replaces the tenant that a hook has set',
+    package: 'sql',
+    code: ' || this.#overlaps.hasSettings(client)',
+    replacement: '',
+    caughtBy: shared(
+      'MariaDB',
+      'with mysql2 > the listeners of each checkout run for connections and for queries of the pool',
+    ),
+  },
+  {
+    fault: 'a transaction that uses the pool waits for itself',
+    package: 'sql',
+    code: 'resumed.by = owner',
+    replacement: '',
+    caughtBy: shared(
+      'PostgreSQL',
+      'a transaction can read through the pool without waiting for itself, also after a pause in its callback',
+    ),
+  },
+  {
+    fault: 'a write inside the transaction of another client goes unnoticed',
+    package: 'sql',
+    code: '(hasWorked || isInTransaction)',
+    replacement: 'isInTransaction',
+    caughtBy: shared('MariaDB', 'a write through the pool inside a transaction: aborts in strict mode'),
+  },
+  {
+    fault: 'an independent transaction inside another one goes unnoticed',
+    package: 'sql',
+    code: '(hasWorked || isInTransaction)',
+    replacement: 'hasWorked',
+    caughtBy: shared('PostgreSQL', 'an independent transaction inside another one: aborts in strict mode'),
+  },
+  {
+    fault: 'a statement that has waited too long is sent without a report',
+    package: 'sql',
+    code: 'onStall: () => this.report(differences.stall)',
+    replacement: 'onStall: () => undefined',
+    caughtBy: shared('PostgreSQL', 'a query of unknown origin while a transaction pauses: aborts in strict mode'),
+  },
+  {
+    fault: 'every stall of a loop takes the whole lock timeout',
+    package: 'sql',
+    code: 'this.#longestWaitMs /= stallDivisor',
+    replacement: '',
+    caughtBy: [
+      test('sql/turns', 'the waits of a loop that stalls in every round add up to little more than the first'),
+    ],
+  },
+  {
+    fault: 'a call to another service in a savepoint that is rolled back goes unnoticed',
+    package: 'client',
+    code: 'this.callbacks.noteCall()',
+    replacement: 'void 0',
+    caughtBy: shared(
+      'PostgreSQL',
+      'a call to another service in a transaction that is rolled back: aborts in strict mode',
+    ),
+  },
+  {
+    fault: 'a rollback drops the afterCommit callbacks of parallel code',
+    package: 'protocol',
+    code: 'if (isOwned !== false) savepoint.kept.push(kept)',
+    replacement: 'savepoint.kept.push(kept)',
+    caughtBy: shared(
+      'PostgreSQL',
+      'a rollback drops the afterCommit callbacks of its own code, and keeps those of parallel code',
+    ),
+  },
+  {
+    fault: "a connection reads another client's LAST_INSERT_ID()",
+    package: 'mysql',
+    code: 'if (switching.length > 0)',
+    replacement: 'if (false)',
+    caughtBy: shared('MariaDB', "with mysql2 > a connection has the driver's helpers, and its own LAST_INSERT_ID()"),
+  },
+  {
+    fault: 'renewing the snapshot undoes a write behind a view',
+    package: 'mysql',
+    code: '(await hasTriedToWrite(this.#connection)) || this.#ended',
+    replacement: 'this.#ended',
+    caughtBy: shared('MariaDB', 'with mysql2 > a write behind a view is not lost when a later transaction locks a row'),
+  },
+  {
+    fault: 'renewing the snapshot undoes a write that is sent meanwhile',
+    package: 'mysql',
+    code: 'while (this.#renewing) await this.#renewing',
+    replacement: '',
+    caughtBy: shared('MariaDB', 'with mysql2 > a write that is sent together with the lock is not lost'),
+  },
+]
