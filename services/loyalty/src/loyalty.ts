@@ -22,7 +22,7 @@ const earn = z.object({
 export function defineLoyalty(uri: string) {
   return defineParticipant({
     name: 'loyalty',
-    resource: mysql({ uri }),
+    resource: mysql({ uri, strict: true }),
     operations: {
       earn: {
         input: earn,

@@ -22,7 +22,7 @@ const place = z.object({
 export function defineOrders(connectionString: string) {
   return defineParticipant({
     name: 'orders',
-    resource: postgres({ connectionString }),
+    resource: postgres({ connectionString, strict: true }),
     operations: {
       place: {
         input: place,

@@ -18,7 +18,7 @@ const charge = z.object({
 export function definePayments(connectionString: string) {
   return defineParticipant({
     name: 'payments',
-    resource: postgres({ connectionString }),
+    resource: postgres({ connectionString, strict: true }),
     operations: {
       charge: {
         input: charge,

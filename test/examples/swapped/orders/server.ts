@@ -9,7 +9,7 @@ import { postgres } from 'verdict/postgres'
 import type { Stock } from '../stock/stock.module.js'
 import { Order, sequelize } from './order.js'
 
-const resource = postgres(sequelize)
+const resource = postgres(sequelize, { strict: true })
 const orders = defineParticipant({ name: 'orders', resource })
 await orders.serve({ until: 'SIGTERM' })
 const verdict = await connect<{ stock: Stock }>({ owner: 'orders' })

@@ -10,7 +10,7 @@ import { ItemsService, type Reservation } from './items.service.js'
 const defineStock = (source: DataSource, items: ItemsService) =>
   defineParticipant({
     name: 'stock',
-    resource: postgres(source),
+    resource: postgres(source, { strict: true }),
     operations: { reserve: (sent: Reservation) => items.reserve(sent) },
     refusals: HttpException,
   })
