@@ -10,14 +10,14 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'parallel transactions share their row locks',
     package: 'sql',
-    code: 'hasTransaction(client) || this.#overlaps.hasSettings(client)',
-    replacement: 'this.#overlaps.hasSettings(client)',
+    code: 'hasTransaction(client) || this.#overlaps.hasLastingState(client)',
+    replacement: 'this.#overlaps.hasLastingState(client)',
     caughtBy: shared('PostgreSQL', 'parallel transactions that lock a row and pause run one after another'),
   },
   {
     fault: 'a parallel client replaces the tenant that a hook has set',
     package: 'sql',
-    code: ' || this.#overlaps.hasSettings(client)',
+    code: ' || this.#overlaps.hasLastingState(client)',
     replacement: '',
     caughtBy: shared(
       'MariaDB',

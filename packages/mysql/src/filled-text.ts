@@ -10,15 +10,19 @@ const quoted = /(`[^`]*`|"[^"\\]*(?:\\[\s\S][^"\\]*)*"|\/\*[\s\S]*?\*\/|(?:--\s|
  */
 export function filledText(client: Client, { method, options, values = options.values }: ClientCall): string {
   const { sql, namedPlaceholders } = options
-  if (method === 'execute' || values === undefined) return sql
+  if (method === 'execute' || values === undefined) return withoutLiterals(sql)
   const hasOnlyLiterals = !client.config.queryFormat && !sql.includes('??') && isLiteral(values)
-  if (hasOnlyLiterals) return sql
+  if (hasOnlyLiterals) return withoutLiterals(sql)
   const filled: string = Reflect.apply(client.format.bind(client), undefined, [
     sql,
     values as SqlValue,
     namedPlaceholders,
   ])
-  return filled.replaceAll(quoted, (_, kept: string | undefined) => kept ?? "''")
+  return withoutLiterals(filled)
+}
+
+function withoutLiterals(text: string): string {
+  return text.includes("'") ? text.replaceAll(quoted, (_, kept: string | undefined) => kept ?? "''") : text
 }
 
 function isLiteral(value: unknown): boolean {

@@ -1,5 +1,5 @@
 import type { PoolDifference } from '@verdict/sql'
-import { readsTables, type TransactionCommand, takesRowLock } from './statement.ts'
+import { firstWord, readsTables, type TransactionCommand, tablesIn, takesRowLock } from './statement.ts'
 
 export const oldSnapshot: PoolDifference = {
   problem:
@@ -15,6 +15,8 @@ interface TransactionView {
   hasRead: boolean
   /** Whether it has taken a lock after the snapshot of the branch, and would have a newer snapshot on a pool. */
   isAheadOfSnapshot: boolean
+  /** The tables that it has updated. ORMs read such rows back, and those are current in any snapshot. */
+  readonly updated: Set<string>
 }
 
 /**
@@ -24,7 +26,7 @@ interface TransactionView {
 export class Snapshot {
   #exists = false
   readonly #wantsReadCommitted = new WeakSet<object>()
-  readonly #views = new WeakMap<object, TransactionView>()
+  readonly #views = new Map<object, TransactionView>()
 
   /** Records a command of a client about its transaction. */
   noteCommand(client: object, { kind, name }: TransactionCommand): void {
@@ -32,7 +34,7 @@ export class Snapshot {
     if (kind === 'commit' || kind === 'roll back') this.#views.delete(client)
     if (kind !== 'begin') return
     const isReadCommitted = this.#wantsReadCommitted.delete(client)
-    this.#views.set(client, { isReadCommitted, hasRead: false, isAheadOfSnapshot: false })
+    this.#views.set(client, { isReadCommitted, hasRead: false, isAheadOfSnapshot: false, updated: new Set() })
   }
 
   /**
@@ -41,15 +43,21 @@ export class Snapshot {
    */
   noteStatement(client: object | undefined, text: string): 'renew' | 'stale' | undefined {
     const view = client && this.#views.get(client)
-    if (takesRowLock(text)) {
+    const first = firstWord(text)
+    if (takesRowLock(text) || first === 'update' || first === 'delete') {
       if (view === undefined || !this.#exists || (view.hasRead && !view.isReadCommitted)) return undefined
+      if (first === 'update') for (const table of tablesIn(text).slice(0, 1)) view.updated.add(table)
       view.isAheadOfSnapshot = true
       return 'renew'
     }
     if (!readsTables(text)) return undefined
     this.#exists = true
     if (view) view.hasRead = true
-    return view?.isAheadOfSnapshot ? 'stale' : undefined
+    // A read through the pool counts too, because the code of an open transaction may have sent it.
+    const ahead = [...this.#views.values()].find(({ isAheadOfSnapshot }) => isAheadOfSnapshot)
+    if (ahead === undefined) return undefined
+    const tables = tablesIn(text)
+    return tables.length > 0 && tables.every((table) => ahead.updated.has(table)) ? undefined : 'stale'
   }
 
   /** The transaction of the branch has begun again, before the lock of this client. */

@@ -64,6 +64,8 @@ const harmless: ReadonlySet<string> = new Set(
   date_format date_sub datediff day distinct else exists extract floor from from_unixtime greatest group_concat hour if ifnull in interval is isnull join
   json_arrayagg json_contains json_extract json_object json_objectagg json_unquote least left length like locate lower lpad max min minute mod month not now
   nullif on or over pow quarter right round row_number rtrim second select sign some sqrt substr substring sum then time timestampdiff trim truncate union
+  bin_to_uuid char dense_rank elt field find_in_set format found_rows hex instr json_array json_length json_set json_value lag last_insert_id lead md5 rand
+  rank rpad sha2 str_to_date substring_index unhex uuid uuid_to_bin
   unix_timestamp upper using utc_timestamp values weekday when where year`.split(/\s+/),
 )
 
@@ -98,12 +100,28 @@ export function takesRowLock(text: string): boolean {
 
 /** Whether a statement is a query that may read tables, also in a function. */
 export function readsTables(text: string): boolean {
-  return reads.test(text.replace(leading, '')) && /\bfrom\b|\(/i.test(text)
+  return reads.test(text.replace(leading, '')) && (/\bfrom\b/i.test(text) || !isPlainRead(text))
 }
 
-/** Whether a statement changes a variable, the role or the database of its session. */
-export function changesSession(text: string): boolean {
+/** The names that follow UPDATE, FROM and JOIN in a statement, without quotes and schema. */
+export function tablesIn(text: string): readonly string[] {
+  const names = text.matchAll(/\b(?:(?<!for\s)update|from|join)\s+(?:[\w$`]+\.)?`?([\w$]+)/gi)
+  return [...names].map(([, name = '']) => name.toLowerCase())
+}
+
+/** Whether a statement only changes a variable, the role or the database of its session. */
+export function isSetting(text: string): boolean {
   return ['set', 'use'].includes(firstWord(text))
+}
+
+/** Whether a statement leaves a value in its session for a later statement: in a variable, or for FOUND_ROWS(). */
+export function leavesValue(text: string): boolean {
+  return /:=|\binto\s+@|\bsql_calc_found_rows\b/i.test(text) || (firstWord(text) === 'call' && text.includes('@'))
+}
+
+/** Whether a statement switches `autocommit` on, and does nothing else. */
+export function enablesAutocommit(text: string): boolean {
+  return /^\s*set\s+(?:session\s+|@@(?:session\.)?)?autocommit\s*=\s*(?:1|on|true)[\s;]*$/i.test(text)
 }
 
 const maxLabelLength = 60

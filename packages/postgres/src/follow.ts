@@ -1,6 +1,6 @@
 import type { Resource } from '@verdict/participant'
 import { ambientSessionNow } from '@verdict/participant/internal'
-import { inTransactionCallback, withNote } from '@verdict/sql'
+import { asTransactionCallback, withNote } from '@verdict/sql'
 import { extend, withExtensionsOf } from './libraries/prisma-extensions.ts'
 import { PostgresResource } from './resource.ts'
 
@@ -56,7 +56,8 @@ function switching<Db extends object>(own: Db, ofBranch: () => Db | undefined): 
       if (typeof member !== 'function') return member
       const begins = beginnings[String(name)]
       if (begins === undefined) return member.bind(object)
-      const wrap = (given: unknown): unknown => (object === own ? withNote(allOf(given), begins) : inBranch(given))
+      const wrap = (given: unknown): unknown =>
+        object === own ? withNote(allOf(given), begins) : asTransactionCallback(given)
       return (...call: readonly unknown[]) => Reflect.apply(member, object, call.map(wrap))
     },
   })
@@ -69,10 +70,4 @@ function allOf(given: unknown): unknown {
     const result: unknown = Reflect.apply(given, undefined, own)
     return Array.isArray(result) ? Promise.all(result) : result
   }
-}
-
-/** The callback of a transaction in a branch, whose queries through the pool must not wait for that transaction. Anything else as it is. */
-function inBranch(given: unknown): unknown {
-  if (typeof given !== 'function') return given
-  return (...own: readonly unknown[]): unknown => inTransactionCallback(() => Reflect.apply(given, undefined, own))
 }

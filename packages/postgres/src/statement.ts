@@ -142,6 +142,23 @@ export function writesOrLocks(text: string): boolean {
   return readingWords.has(first) ? rowLock.test(text) : first !== 'set' && first !== 'reset'
 }
 
+/** Whether a statement changes a setting for the rest of its session. A function that it calls may do so too. */
+export function setsSession(text: string): boolean {
+  const [first, second] = firstWords(text, 2)
+  if (first === 'set') return second !== 'local' && second !== 'transaction' && second !== 'constraints'
+  return text.includes(setConfig) && /,\s*false\s*\)/i.test(text)
+}
+
+/** Whether a statement takes or releases an advisory lock that belongs to its session. */
+export function usesSessionLock(text: string): boolean {
+  return /\bpg_(?:try_)?advisory_(?:un)?lock/i.test(text)
+}
+
+/** Whether a statement takes a value from a sequence by itself. */
+export function takesNextValue(text: string): boolean {
+  return /\bnextval\s*\(/i.test(text)
+}
+
 /** Whether a statement sets the role of its session. */
 export function setsRole(text: string): boolean {
   return /^set (session )?role\b/.test(firstWords(text, 3).join(' '))

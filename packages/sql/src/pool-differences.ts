@@ -49,9 +49,9 @@ export const differences: Readonly<
   },
   stall: {
     problem:
-      'A query waited too long for a client that had an open transaction or its own settings, and was sending nothing. In a Verdict transaction both use one connection, so the query can only continue inside the transaction of that client, and shares its locks and settings.',
+      'A query waited too long for its turn (see settings.lockTimeoutMs). A Verdict transaction has one connection, and another client kept it for an open transaction or for its settings while waiting for something else. The query can only continue by sharing the locks and settings of that client.',
     remedy:
-      'Do not wait for timers or the network while a transaction of the database library is open, pass that transaction to the queries inside it, and release each client promptly.',
+      'If the query belongs to the open transaction, pass that transaction to it. Otherwise move waits for timers, the network and earlier queries out of the transaction, or await one transaction before you begin the next.',
   },
   callInRollback: {
     problem:

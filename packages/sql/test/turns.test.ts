@@ -9,7 +9,8 @@ function session(limits: { longestWaitMs: number; totalWaitMs: number }) {
   const stalls: number[] = []
   const turns = new Turns({
     ...limits,
-    needsSession: (client) => open.has(client),
+    holdsSession: (client) => open.has(client),
+    blocksOthers: (client) => open.has(client),
     onStall: () => void stalls.push(performance.now()),
   })
   const send = (client: object | undefined, text: string) =>
@@ -50,6 +51,16 @@ test('a client without a transaction does not keep others waiting while it pause
   await pause(1)
   await send(undefined, 'of the pool')
   expect(sent).toHaveLength(2)
+})
+
+test('a client that polls without a pause lets a waiting statement pass', async () => {
+  const { send, sent } = session(patient)
+  const poller = {}
+  const poll = async () => {
+    while (!sent.includes('awaited') && sent.length < 1_000) await send(poller, 'poll')
+  }
+  await Promise.all([poll(), send(undefined, 'awaited')])
+  expect(sent.length).toBeLessThan(1_000)
 })
 
 test('the waits of a loop that stalls in every round add up to little more than the first', async () => {

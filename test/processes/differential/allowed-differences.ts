@@ -31,8 +31,17 @@ const constructs: Readonly<Record<string, Construct>> = {
   'a use of the pool inside a transaction that is rolled back': ({ step, around }) =>
     usesPool(step) && around.some(rollsBack),
 
-  'a use of the pool inside a transaction that has changed a setting': ({ step, around }) =>
-    usesPool(step) && around.some((outer) => isTransaction(outer) && contains(outer.steps, ['setLocal'])),
+  'a use of the pool by code whose client has changed a setting': ({ step, around }) =>
+    usesPool(step) && around.some((outer) => contains(outer.steps, ['setLocal', 'variable'])),
+
+  'a setting on a reserved connection of postgres.js, whose release Verdict cannot see': (
+    { step },
+    { strands },
+    traits,
+  ) =>
+    step.kind === 'variable' &&
+    !traits.seesReleases &&
+    everyStep(strands.flat()).some((other) => other !== step && other.kind === 'variable'),
 
   'a checkout whose hook changes a setting while another client is in use': ({ step }, { hasHooks }) =>
     usesPool(step) && hasHooks,
@@ -82,7 +91,7 @@ const constructs: Readonly<Record<string, Construct>> = {
   ) => {
     if (isPostgres || !isTransaction(step)) return false
     const inner = everyStep(step.steps)
-    const firstLock = inner.findIndex(({ kind }) => kind === 'lock')
+    const firstLock = inner.findIndex(({ kind }) => kind === 'lock' || kind === 'add')
     if (firstLock === -1 || !contains(inner.slice(firstLock), plainReads)) return false
     const earlier = strands.flatMap((units, at) => (at === strand ? units.slice(0, units.indexOf(step)) : units))
     return contains(earlier, plainReads) && contains(earlier, writes)

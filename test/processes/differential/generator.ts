@@ -29,11 +29,12 @@ const innerSteps: Partial<Record<Kind, Choice>> = {
   transaction: inTransaction,
   manual: inTransaction,
   savepoint: choice(1, 2, ...statements),
-  client: choice(1, 3, 'invoice', 'invoice', 'own', 'own', 'note', 'tenant', 'pause'),
+  client: choice(1, 3, 'invoice', 'invoice', 'variable', 'own', 'own', 'note', 'tenant', 'pause'),
   own: choice(1, 2, 'note', 'receipt', 'duplicate', 'notify', 'pause'),
   alternate: choice(2, 2, 'manual'),
   lock: choice(0, 2, 'pause', 'pool', 'spawn', 'tenant', 'balance'),
   invoice: choice(0, 2, 'pause', 'pause', 'pool', 'tenant'),
+  variable: choice(0, 1, 'pause'),
   setLocal: choice(0, 1, 'pause', 'pool'),
   // What a transaction awaits on the pool must not need its locks, or the program would never end on a pool either.
   pool: choice(1, 1, 'note', 'receipt', 'peek', 'peek', 'tenant', 'stranger', 'transaction'),
@@ -44,7 +45,7 @@ const throwing: readonly Kind[] = ['transaction', 'manual', 'savepoint', 'own']
 
 /** Each program leaves out about half of these kinds, so that the remaining kinds meet often. */
 const optional: readonly Kind[] = [
-  ...(['lock', 'add', 'read', 'invoice', 'setLocal', 'tenant', 'pause', 'notify', 'duplicate'] as const),
+  ...(['lock', 'add', 'read', 'invoice', 'setLocal', 'variable', 'tenant', 'pause', 'notify', 'duplicate'] as const),
   ...(['savepoint', 'manual', 'client', 'pool', 'call', 'audit', 'callback', 'book', 'procedure'] as const),
 ]
 

@@ -187,6 +187,14 @@ export class Interpreter {
       await this.#runInner(step, scope)
       return this.#select(scope, "select current_setting('app.step') as v")
     },
+    variable: async (step, scope) => {
+      const [store, stored] = this.#isPostgres
+        ? [`select set_config('app.variable', '${step.id}', false)`, "current_setting('app.variable')"]
+        : [`select ${step.id} into @variable`, '@variable']
+      await this.#send(scope, store)
+      await this.#runInner(step, scope)
+      return this.#select(scope, `select ${stored} as v`)
+    },
 
     add: ({ id, cell }, scope) => this.#send(scope, `update cell set v = v + ${id} where id = ${cell}`),
     read: ({ cell }, scope) => this.#select(scope, `select v from cell where id = ${cell}`),

@@ -13,6 +13,7 @@ export type Kind =
   | 'lock' // SELECT FOR UPDATE, then a write of a value that is computed from the result
   | 'invoice' // an insert, then an insert that refers to its generated id
   | 'setLocal' // SET LOCAL, then a read of the setting
+  | 'variable' // stores a value in the session without a plain SET, then reads it
   // Single statements.
   | 'add' // updates a cell
   | 'read' // reads a cell
@@ -71,6 +72,8 @@ export interface Traits {
   readonly joinsCallback: boolean
   /** Whether Verdict sees the callback of the library's transactions. It does not if it is only given a pool. */
   readonly showsCallbacks: boolean
+  /** Whether Verdict sees the release of a client. */
+  readonly seesReleases: boolean
 }
 
 /** These steps and all their inner steps, in the order of the text. */

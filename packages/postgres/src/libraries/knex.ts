@@ -47,6 +47,7 @@ function sourceOf(client: PostgresClient): ClientSource {
     async setUp(connection) {
       const driver = withConnected(client.driver, connection)
       await (Object.create(client, { driver: { value: driver } }) as PostgresClient).acquireRawConnection()
+      Object.assign(connection, { __knexUid: 'branch' }) // Knex names each connection before it calls the hook
       if (afterCreate) await promisify(afterCreate)(connection)
     },
   }

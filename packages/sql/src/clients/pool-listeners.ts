@@ -34,11 +34,11 @@ export class PoolListeners {
     return call !== undefined && call.client === client && !call.isDone ? call : undefined
   }
 
-  /** Resolves when the listeners have returned. As on a pool, statements that they did not await are queued on the client. */
-  async acquire(client: object): Promise<void> {
-    if (!this.exist) return
+  /** Resolves when the listeners have returned, with the replies to their statements. */
+  async acquire(client: object): Promise<readonly Promise<unknown>[]> {
+    if (!this.exist) return []
     this.#acquired.set(client, [])
-    await this.#emit('acquire', client, client)
+    return await this.#emit('acquire', client, client)
   }
 
   /**

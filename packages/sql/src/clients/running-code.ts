@@ -50,3 +50,9 @@ export function inTransactionCallback<T>(callback: () => T): T {
 export function ownersOfRunningCode(): readonly CodeOwner[] {
   return [resumed.by, surroundedBy.getStore()].flatMap((owner) => (owner ? [owner, ...owner.hosts] : []))
 }
+
+/** Whether the running code is inside the callback of this checkout's transaction, or of one of its guests. */
+export function isInCallbackOf(owner: CodeOwner): boolean {
+  const surrounding = surroundedBy.getStore()
+  return surrounding === owner || surrounding?.hosts.includes(owner) === true
+}
