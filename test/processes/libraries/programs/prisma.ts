@@ -5,7 +5,11 @@ import { z } from 'zod'
 import { PrismaClient } from './generated/prisma/client.ts'
 
 const connectionString = process.env['DATABASE_URL']
-const database = postgres({ connectionString, db: (pool) => new PrismaClient({ adapter: new PrismaPg(pool) }) })
+const database = postgres({
+  connectionString,
+  strict: true,
+  db: (pool) => new PrismaClient({ adapter: new PrismaPg(pool) }),
+})
 const prisma = follow(database, new PrismaClient({ adapter: new PrismaPg({ connectionString }) }))
 
 export const payments = defineParticipant({

@@ -7,7 +7,7 @@ const mails = createTransport(process.env['SMTP_URL'])
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
 const orders = defineParticipant({
   name: 'orders',
-  resource: postgres(pool),
+  resource: postgres(pool, { strict: true }),
   operations: {
     async confirm({ to, order }: { to: string; order: number }, { key }) {
       const mail = { from: 'shop@example.com', subject: `Your order ${order}`, text: 'Thank you.' }

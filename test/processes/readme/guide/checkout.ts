@@ -5,7 +5,7 @@ import type { Inventory } from './inventory.ts'
 import type { Payments } from './payments.ts'
 
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
-const checkout = defineParticipant({ name: 'checkout', resource: postgres(pool) })
+const checkout = defineParticipant({ name: 'checkout', resource: postgres(pool, { strict: true }) })
 const serving = await checkout.serve()
 const verdict = await connect<{ inventory: Inventory; payments: Payments }>({ owner: 'checkout' })
 try {

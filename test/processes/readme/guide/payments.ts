@@ -7,7 +7,7 @@ const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
 const pay = 'update account set cents = cents - $2 where id = $1 and cents >= $2'
 const payments = defineParticipant({
   name: 'payments',
-  resource: postgres(pool),
+  resource: postgres(pool, { strict: true }),
   operations: {
     charge: {
       input: z.object({ account: z.string(), cents: z.number().int().positive() }),
