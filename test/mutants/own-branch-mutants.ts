@@ -109,8 +109,8 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a transaction begins inside one of a library, whose writes stay or go without it',
     package: 'client',
-    code: 'if (around === undefined) return',
-    replacement: 'return',
+    code: 'const around = surroundingDatabaseTransaction()',
+    replacement: 'const around = undefined',
     caughtBy: caught('that a library has begun, whose writes would stay or go without it'),
   },
   {
