@@ -35,7 +35,7 @@ CPU to it: medians over the rounds, with the least and the greatest, each of two
 --saga also measures what is used without an atomic commit: a saga that requests a step of each service, on a library that keeps its state in PostgreSQL.
 It prints the ratios of rates and of CPU to the saga's.
 --reads also measures transactions that read at one service and write at the other: read-write, which the writer decides alone, and logged, where
-the log decides the same ones; and prints the ratios of rates and of CPU between the two.
+the log decides the same ones; and prints the ratios of rates and of CPU between the two. With --before it also compares read-write with the older checkout.
 --calls also measures transactions that write at one service: one-phase, and deferring, which also defer a call of that service. It prints the ratios of
 rates and of CPU between the two, what it costs to keep a call until the next day, and the median time from a commit to the end of a call,
 there and at the other service.
@@ -79,6 +79,7 @@ const headings =
 const loads = {
   visible: { wait: 'visible' },
   'read-write': { wait: 'visible', work: 'read-write' },
+  'old reads': { wait: 'visible', work: 'read-write' }, // measured on the older checkout
   logged: { wait: 'visible', work: 'logged' },
   'one-phase': { work: 'one-phase' },
   deferring: { work: 'deferring' },
@@ -104,7 +105,7 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
   await using servers = new AsyncDisposableStack()
   const start = async (name: Name, checkout?: string): Promise<void> => {
     const nats = servers.use(await startNats())
-    const options = checkout === undefined ? { store } : { checkout: resolve(checkout) }
+    const options = checkout === undefined ? { store } : { store, checkout: resolve(checkout) }
     systems.set(name, await System.start(name === 'before' ? 'verdict' : name, nats, folder, options))
   }
   try {
@@ -122,7 +123,16 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
     ]
     for (const work of asked) await ours.warmUp(Number(values['warm-up']), { work })
     const chosen: readonly Load[] = ['visible', ...asked]
-    const rows = [...systems, ...chosen.map((load) => [load, ours] as const)] satisfies (readonly [Row, System])[]
+    const rows: (readonly [Row, System])[] = [...systems, ...chosen.map((load) => [load, ours] as const)]
+    const older = values.reads ? systems.get('before') : undefined
+    if (older !== undefined) {
+      await older.warmUp(Number(values['warm-up']), { work: 'read-write' })
+      rows.splice(
+        rows.findIndex(([name]) => name === 'read-write'),
+        0,
+        ['old reads', older],
+      )
+    }
     const medians = new Map<Row, Map<number, Figures>>(rows.map(([name]) => [name, new Map()]))
     for (const inFlight of levels) {
       const measured = new Map<Row, Figures[]>(rows.map(([name]) => [name, []]))
@@ -157,10 +167,10 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
 }
 
 /** @throws Error if there is no such server, or for measurements that are of PostgreSQL alone */
-function storeOf({ mysql, mariadb, before, saga, reads, calls }: typeof values): BankStore {
+function storeOf({ mysql, mariadb, saga, calls }: typeof values): BankStore {
   if (!mysql && !mariadb) return postgresStore
-  if (before !== undefined || saga || reads || calls || (mysql && mariadb))
-    throw new Error('--mysql and --mariadb go alone: without each other, --before, --saga, --reads and --calls.')
+  if (saga || calls || (mysql && mariadb))
+    throw new Error('--mysql and --mariadb cannot be combined with each other, with --saga or with --calls.')
   return mysqlStore(mysqlOrMariaDb(mysql ? 'MySQL' : 'MariaDB'))
 }
 
@@ -178,6 +188,9 @@ function report(inFlight: number, measured: ReadonlyMap<Row, readonly Figures[]>
   const [before, logged, onePhase] = [measured.get('before'), measured.get('logged'), measured.get('one-phase')]
   const printing = { inFlight, json: values.json }
   if (before !== undefined) reportRatios({ system: 'verdict', ...printing }, measured.get('verdict') ?? [], before)
+  const oldReads = measured.get('old reads')
+  if (oldReads !== undefined)
+    reportRatios({ system: 'read-write', ...printing }, measured.get('read-write') ?? [], oldReads)
   const saga = measured.get('saga')
   for (const system of ['verdict', 'visible'] as const)
     if (saga !== undefined) reportRatios({ system, ...printing }, measured.get(system) ?? [], saga, 'saga')

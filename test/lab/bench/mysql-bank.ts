@@ -13,12 +13,19 @@ const maxConnections = 400
 /** More than a round writes, so that no checkpoint holds up some of them. */
 const logSize = '256M'
 
-/** A bank whose money is in MySQL or MariaDB. It has the operation of a transfer alone. */
+/** A bank whose money is in MySQL or MariaDB. It has the operations of a transfer and of a read. */
 export function defineMysqlBank(name: BankName, uri: string) {
   return defineParticipant({
     name,
     resource: mysql({ uri, capacity, idleSessionMs }),
     operations: {
+      balance: {
+        input: z.object({ account: z.number().int() }),
+        async run({ account }, { sql }) {
+          const [[found]] = await sql.query<RowDataPacket[]>('select cents from account where id = ?', [account])
+          return Number(found?.['cents'])
+        },
+      },
       move: {
         input: z.object({ account: z.number().int(), cents: z.number().int() }),
         async run({ account, cents }, { sql }) {
