@@ -77,11 +77,21 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a rollback drops the afterCommit callbacks of parallel code',
     package: 'protocol',
-    code: 'if (isOwned !== false) savepoint.kept.push(kept)',
-    replacement: 'savepoint.kept.push(kept)',
+    code: 'isInside() !== false && this.#kept.delete(kept)',
+    replacement: 'this.#kept.delete(kept)',
     caughtBy: shared(
       'PostgreSQL',
       'a rollback drops the afterCommit callbacks of its own code, and keeps those of parallel code',
+    ),
+  },
+  {
+    fault: 'the callback of a savepoint is taken for that of its whole transaction',
+    package: 'sql',
+    code: 'isAtBegin && result instanceof Promise',
+    replacement: 'result instanceof Promise',
+    caughtBy: shared(
+      'PostgreSQL',
+      'the callback of a savepoint does not identify the code of the transaction around it',
     ),
   },
   {

@@ -94,7 +94,10 @@ const constructs: Readonly<Record<string, Construct>> = {
     const firstLock = inner.findIndex(({ kind }) => kind === 'lock' || kind === 'add')
     if (firstLock === -1 || !contains(inner.slice(firstLock), plainReads)) return false
     const earlier = strands.flatMap((units, at) => (at === strand ? units.slice(0, units.indexOf(step)) : units))
-    return contains(earlier, plainReads) && contains(earlier, writes)
+    const lastLock = inner.findLastIndex(({ kind }) => kind === 'lock' || kind === 'add')
+    const before = [...earlier, ...inner.slice(0, lastLock)]
+    // By its text, the SELECT INTO of `variable` may read and may write.
+    return contains(before, [...plainReads, 'variable']) && contains(before, [...writes, 'variable'])
   },
 }
 

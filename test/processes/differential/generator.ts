@@ -100,6 +100,9 @@ export function generate(seed: string, traits: Traits): Program {
   // A stale snapshot needs three steps in the right order, which chance alone would rarely produce.
   if (hasWriter && oneIn(2))
     strands[0]?.push(make('balance'), make('deposit'), make('transaction', [make('lock', [make('balance')])]))
+  // So does code that follows the callback of a savepoint, in a transaction that has no callback.
+  if (traits.hasManualTransactions && oneIn(30))
+    strands[0]?.push({ ...make('manual', [make('savepoint'), make('pause'), make('notify')]), throws: true })
   return { ...frame, strands }
 }
 

@@ -19,11 +19,13 @@ interface Kept {
   readonly work: () => unknown
 }
 
+/** Tells whether some code has worked inside a savepoint. Undefined means that this is unknown. */
+type IsInside = () => boolean | undefined
+
 interface OpenSavepoint {
-  readonly ownsRunningCode: () => boolean | undefined
-  readonly kept: Kept[]
-  hasCall: boolean
-  hasForeignCallback: boolean
+  readonly examine: () => IsInside
+  readonly kept: (readonly [Kept, IsInside])[]
+  readonly calls: IsInside[]
 }
 
 /** Work that waits for the commit of one attempt of a transaction, or of one branch. */
@@ -52,11 +54,7 @@ export class CommitCallbacks {
     this.#check('afterCommit')
     const kept = { work }
     this.#kept.add(kept)
-    for (const savepoint of this.#savepoints) {
-      const isOwned = savepoint.ownsRunningCode()
-      if (isOwned !== false) savepoint.kept.push(kept)
-      if (isOwned === undefined) savepoint.hasForeignCallback = true
-    }
+    for (const savepoint of this.#savepoints) savepoint.kept.push([kept, savepoint.examine()])
   }
 
   defer(call: DeferredTo): void {
@@ -66,20 +64,21 @@ export class CommitCallbacks {
 
   /** Records that the running code calls another service. */
   noteCall(): void {
-    for (const savepoint of this.#savepoints) savepoint.hasCall ||= savepoint.ownsRunningCode() !== false
+    for (const savepoint of this.#savepoints) savepoint.calls.push(savepoint.examine())
   }
 
-  /** @param ownsRunningCode tells whether the running code works inside the savepoint. Undefined means that this is unknown. */
-  openSavepoint(ownsRunningCode: () => boolean | undefined): CallbackSavepoint {
-    const noDoubts = { hasCall: false, hasForeignCallback: false }
-    const savepoint: OpenSavepoint = { ownsRunningCode, kept: [], ...noDoubts }
+  /** @param examine is called by the code that keeps a callback or makes a call. Its result is consulted at a rollback. */
+  openSavepoint(examine: () => IsInside): CallbackSavepoint {
+    const savepoint: OpenSavepoint = { examine, kept: [], calls: [] }
     const deferred = this.deferred.length
     this.#savepoints.add(savepoint)
     return {
       rollBack: () => {
-        const { hasCall, hasForeignCallback } = savepoint
-        Object.assign(savepoint, noDoubts)
-        for (const kept of savepoint.kept.splice(0)) this.#kept.delete(kept)
+        const dropped = savepoint.kept
+          .splice(0)
+          .filter(([kept, isInside]) => isInside() !== false && this.#kept.delete(kept))
+        const hasForeignCallback = dropped.some(([, isInside]) => isInside() === undefined)
+        const hasCall = savepoint.calls.splice(0).some((isInside) => isInside() !== false)
         this.ambiguous ??= this.deferred[deferred]
         return { hasCall, hasForeignCallback }
       },
@@ -89,7 +88,7 @@ export class CommitCallbacks {
 
   /** Returns a function that drops what any code keeps from now on. */
   savepoint(): () => void {
-    const savepoint = this.openSavepoint(() => true)
+    const savepoint = this.openSavepoint(() => () => true)
     return () => void savepoint.rollBack()
   }
 

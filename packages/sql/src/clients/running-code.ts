@@ -12,6 +12,8 @@ export interface CodeOwner {
   readonly hosts: readonly CodeOwner[]
   /** Whether a callback surrounds all of its transaction, so that code outside the callback is known not to belong to it. */
   hasCallback: boolean
+  /** Whether its transaction has only just begun. A callback that starts later belongs to a part of that transaction. */
+  isAtBegin: boolean
 }
 
 const resumed = sharedValue<{ by?: CodeOwner | undefined }>('resumed code', () => ({}))
@@ -40,9 +42,10 @@ export function deliverReply(owner: CodeOwner, deliver: () => void, after: () =>
 export function inTransactionCallback<T>(callback: () => T): T {
   const owner = resumed.by
   if (owner === undefined) return callback()
+  const { isAtBegin } = owner
   const result = surroundedBy.run(owner, callback)
   // Without a promise the transaction continues outside the callback, as with `await knex.transaction()`.
-  if (result instanceof Promise) owner.hasCallback = true
+  if (isAtBegin && result instanceof Promise) owner.hasCallback = true
   return result
 }
 
@@ -51,8 +54,14 @@ export function ownersOfRunningCode(): readonly CodeOwner[] {
   return [resumed.by, surroundedBy.getStore()].flatMap((owner) => (owner ? [owner, ...owner.hosts] : []))
 }
 
-/** Whether the running code is inside the callback of this checkout's transaction, or of one of its guests. */
-export function isInCallbackOf(owner: CodeOwner): boolean {
+/**
+ * Collects the evidence on whether the running code works for a checkout.
+ * @returns a function that judges it, with undefined for "unknown". It is called later, because the callback of the transaction may not have started yet.
+ */
+export function examineRunningCode(owner: CodeOwner): () => boolean | undefined {
   const surrounding = surroundedBy.getStore()
-  return surrounding === owner || surrounding?.hosts.includes(owner) === true
+  if (surrounding === owner || surrounding?.hosts.includes(owner)) return () => true
+  // Outside the callback, a reply may have resumed parallel code through a promise that both await.
+  if (ownersOfRunningCode().includes(owner)) return () => (owner.hasCallback ? undefined : true)
+  return () => (owner.hasCallback ? false : undefined)
 }
