@@ -1,17 +1,8 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statfsSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
+import { memoryFolder } from './memory-folder.ts'
 import { freePort } from './port.ts'
 import { ended, Guard, lineOf } from './process.ts'
 import { condaForgeCommands, debianFolder, installedProgram } from './programs.ts'
@@ -144,25 +135,12 @@ export async function versionOf({ server, environment: env }: MysqlPrograms): Pr
 export async function startMysql(
   programs: MysqlPrograms,
   launcher: readonly string[] = [],
-  parent: string = parentFolder(),
+  parent: string = memoryFolder(),
 ): Promise<MysqlServer> {
   return Server.start(programs, launcher, parent)
 }
 
 const letEveryHostIn = `create user root@'%';\ngrant all on *.* to root@'%' with grant option;\n`
-
-const memory = '/dev/shm' // a file system in memory, on Linux
-const neededBytes = 2 ** 30 // some times what a server of a test writes
-
-/**
- * Where servers have their data. A commit takes five flushes here, which are most of a test's time on a disk. In memory they take none, and what a killed server
- * has written is there all the same.
- */
-function parentFolder(): string {
-  if (!existsSync(memory)) return tmpdir()
-  const { bavail, bsize } = statfsSync(memory)
-  return bavail * bsize > neededBytes ? memory : tmpdir()
-}
 
 class Server implements MysqlServer {
   readonly #folder: string

@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, type SpawnOptions, spawn } from 'node:
 import { appendFileSync, chownSync, cpSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { memoryFolder } from './memory-folder.ts'
 import { freePort } from './port.ts'
 import { type Account, makeDataFolder } from './postgres-data.ts'
 import { ended, Guard, lineOf } from './process.ts'
@@ -115,8 +116,14 @@ function isReachable(path: string): boolean {
   return (statSync(path).mode & 0o001) !== 0 && (above === path || isReachable(above))
 }
 
+/** Tests keep their data in memory. The demo and the benchmarks pay for real flushes, and programs that must be copied need a folder that may run them. */
+function parentFolder(): string {
+  const runsInPlace = unprivilegedAccount() === undefined || isReachable(postgresPrograms())
+  return process.env['VITEST'] !== undefined && runsInPlace ? memoryFolder() : tmpdir()
+}
+
 class Server implements PostgresServer {
-  readonly #folder = mkdtempSync(join(tmpdir(), 'verdict-postgres-'))
+  readonly #folder = mkdtempSync(join(parentFolder(), 'verdict-postgres-'))
   readonly #data: string
   /** Whether its data are removed with the server. */
   readonly #isOwnData: boolean
