@@ -20,6 +20,7 @@ import { NoResponders } from './no-responders.ts'
 import { type MessageBatch, Outbox } from './outbox.ts'
 import { type NatsPermissions, PermissionCheck } from './permission-check.ts'
 import { ReceiveQueue } from './receive-queue.ts'
+import { checkAfterFreeze } from './wake-check.ts'
 
 /** Most bytes on their way to the server without a confirmation, including this turn's. Beyond it the server is too slow. */
 const maxOutgoingBytes = 64 * 1024 * 1024
@@ -372,6 +373,7 @@ class ConnectedBus implements NatsBus {
 
   /** Processes the events of the connection. */
   async #follow(): Promise<void> {
+    const stopChecking = checkAfterFreeze(this.#connection, () => this.#connected)
     for await (const status of this.#connection.status()) {
       if (status.type === 'disconnect') {
         this.#lose(status.server)
@@ -381,6 +383,7 @@ class ConnectedBus implements NatsBus {
       else if (status.type === 'error') this.#fail(status.error)
       if (!this.#keepsAlive) keepAlive(this.#connection, false) // for a new socket, or the timer of the next ping
     }
+    stopChecking()
     this.#connected = false
     this.#silence()
     this.#closing ??= Promise.resolve()
