@@ -238,4 +238,35 @@ export const serviceMutants: readonly Mutant[] = [
       'const { local, instance, stop } = await ((work: () => ReturnType<typeof startServing>) => work())(() =>',
     caughtBy: usualHistories,
   },
+  {
+    fault: 'a freeze during which only the wall clock advances is not noticed',
+    package: 'runtime',
+    code: 'after.wallMs - before.wallMs',
+    replacement: '0',
+    caughtBy: [
+      test(
+        'runtime/wake-check',
+        'replaces a dropped connection of a process, keeps a working one, and lets the process end',
+      ),
+    ],
+  },
+  {
+    fault: 'a connection that still receives messages is replaced after a freeze',
+    package: 'runtime',
+    code: 'connection.stats().inMsgs !== inMsgs',
+    replacement: 'false',
+    caughtBy: [test('runtime/wake-check', 'waits while messages arrive, and reconnects when they stop')],
+  },
+  {
+    fault: 'a minifier changes the code of a refusal without a warning',
+    package: 'participant',
+    code: 'warnIfChanged(participant, className)',
+    replacement: '',
+    caughtBy: [
+      test(
+        'participant/refusal-code',
+        'a renamed subclass that copies its name into the error causes a warning at its first refusal',
+      ),
+    ],
+  },
 ]

@@ -2,6 +2,7 @@ import { kindOf, maxLabelLength, refusingStatus, reservedOperations } from '@ver
 import type { AnyOperation, UncheckedInput } from './contract/operation.ts'
 import { isRefusal, refuse } from './contract/refusal.ts'
 import { ParticipantError } from './core/errors.ts'
+import { checkRefusalClass, refusalCode } from './refusal-code.ts'
 
 /** Any class of errors. */
 export type ErrorClass = abstract new (...args: never) => Error
@@ -55,7 +56,7 @@ export function runnable(
   return Object.fromEntries(
     operations.map(([name, operation]) => {
       const definition = typeof operation === 'object' ? operation : alone(operation)
-      return [name, known.length === 0 ? definition : refusing(definition, known)]
+      return [name, known.length === 0 ? definition : refusing(participant, definition, known)]
     }),
   )
 }
@@ -71,11 +72,11 @@ function alone(run: AnyOperation['run']): AnyOperation {
 
 /** The operation that runs code given to `tx.local`. The same errors refuse as in other operations. */
 export function localOperation(participant: string, refusals: unknown, run: AnyOperation['run']): AnyOperation {
-  return refusing(alone(run), readRefusals(participant, refusals))
+  return refusing(participant, alone(run), readRefusals(participant, refusals))
 }
 
 /** Wraps an operation, so that errors of these classes refuse. */
-function refusing(operation: AnyOperation, refusals: readonly Refusing[]): AnyOperation {
+function refusing(participant: string, operation: AnyOperation, refusals: readonly Refusing[]): AnyOperation {
   const run = async (input: unknown, context: object): Promise<unknown> => {
     try {
       return await operation.run(input, context)
@@ -85,7 +86,8 @@ function refusing(operation: AnyOperation, refusals: readonly Refusing[]): AnyOp
       if (known === undefined) throw error
       const { message } = error as Error
       const status = refusingStatus(error)
-      throw refuse(known.code ?? codeOf(error as Error), message || undefined, status === undefined ? {} : { status })
+      const code = known.code ?? refusalCode(participant, error as Error)
+      throw refuse(code, message || undefined, status === undefined ? {} : { status })
     }
   }
   const { input, readOnly = false } = operation
@@ -96,13 +98,6 @@ function refusing(operation: AnyOperation, refusals: readonly Refusing[]): AnyOp
 function isFailure(error: unknown): boolean {
   const { status, statusCode }: { readonly status?: unknown; readonly statusCode?: unknown } = Object(error)
   return Number(status ?? statusCode) >= 500
-}
-
-/** The error's own code, or else the name of its class. */
-function codeOf(error: Error & { readonly code?: unknown }): string {
-  const { code, name } = error
-  const own = typeof code === 'string' && code !== '' ? code : name
-  return (own === 'Error' ? error.constructor.name : own).slice(0, maxLabelLength)
 }
 
 /** @throws ParticipantError `bad-definition` */
@@ -121,6 +116,7 @@ function readRefusals(participant: string, given: unknown): readonly Refusing[] 
     if (!isClass(errors)) throw bad(`${code ?? 'they are'}${code === undefined ? '' : ' is'} ${kindOf(errors)}`)
     if (code === undefined && errors === Error) throw bad('every failure is an Error, so each would refuse')
     if (code === '' || (code ?? '').length > maxLabelLength) throw bad(`a code has ${code?.length} characters`)
+    if (code === undefined) checkRefusalClass(participant, errors)
     return { errors, code }
   })
 }
