@@ -1,5 +1,6 @@
 export { type AfterOptions, afterCommit, type DeferredCalls, outside } from '@verdict/protocol'
 export { type ConnectOptions, connect, type LockOptions, type Verdict } from './connect.ts'
+export type { Contract, Implements } from './contract.ts'
 export type { Election, Leading, LeadOptions } from './coordination/election.ts'
 export type { Watch, WatchOptions } from './coordination/key-watch.ts'
 export type { Lease } from './coordination/lease.ts'
