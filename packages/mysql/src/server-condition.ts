@@ -1,5 +1,5 @@
-import type { Durability, StoreCondition, StoreFinding, TransactionId } from '@verdict/protocol'
-import { countByGroup, type Fault, findScarceConnections, type OldBranch } from '@verdict/sql'
+import type { StoreCondition, StoreFinding, TransactionId } from '@verdict/protocol'
+import { type AllowedDurability, countByGroup, type Fault, findScarceConnections, type OldBranch } from '@verdict/sql'
 import type { Connection } from './connection.ts'
 import { readLimit } from './reserved-connections.ts'
 import { seeUncommitted } from './row-lookup.ts'
@@ -11,7 +11,10 @@ const maxOld = 1_000
  * Looks for what an operator should change about a server. Only reads, in a few milliseconds.
  * @param durability what the participant allows: a server that may lose votes is then only a warning
  */
-export async function examineServer(connection: Connection, durability: Durability = 'full'): Promise<StoreCondition> {
+export async function examineServer(
+  connection: Connection,
+  durability: AllowedDurability = 'full',
+): Promise<StoreCondition> {
   const { kind } = connection
   const variables = await readVariables(connection)
   const limit = await readLimit(connection)
@@ -21,7 +24,7 @@ export async function examineServer(connection: Connection, durability: Durabili
   return {
     findings: [
       ...(obstacle ? [as('error')(obstacle)] : []),
-      ...weaknessesIn(kind, variables).map(as(durability === 'weak' ? 'warning' : 'error')),
+      ...weaknessesIn(kind, variables, durability).map(as(durability === 'weak' ? 'warning' : 'error')),
       ...findScarceConnections([limit]),
     ],
     connectionsLeft: Math.max(0, limit.most - limit.taken),

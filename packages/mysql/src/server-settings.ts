@@ -1,5 +1,13 @@
 import type { Durability } from '@verdict/protocol'
-import { describeFault, type Fault, finishConnections, isStoreError, lookConnections } from '@verdict/sql'
+import {
+  type AllowedDurability,
+  describeFault,
+  type Fault,
+  finishConnections,
+  isStoreError,
+  lookConnections,
+  orTrustStorage,
+} from '@verdict/sql'
 import type { Connection } from './connection.ts'
 import { changing, unfit, unflushed } from './flush-settings.ts'
 import { quotedUser } from './schema.ts'
@@ -35,7 +43,11 @@ export function obstacleIn(kind: ServerKind, variables: Variables): Fault | unde
 }
 
 /** Why votes of a server are less than durable. */
-export function weaknessesIn(kind: ServerKind, variables: Variables): readonly Fault[] {
+export function weaknessesIn(
+  kind: ServerKind,
+  variables: Variables,
+  allowed: AllowedDurability = 'full',
+): readonly Fault[] {
   const hasBinaryLog = variables.get('log_bin') === 'ON'
   const found = [
     ...unflushed(kind, {
@@ -45,10 +57,10 @@ export function weaknessesIn(kind: ServerKind, variables: Variables): readonly F
     }),
   ]
   const doublewrite = variables.get('innodb_doublewrite') ?? 'ON'
-  if (!['ON', 'DETECT_AND_RECOVER'].includes(doublewrite))
+  if (allowed !== 'trust-storage' && !['ON', 'DETECT_AND_RECOVER'].includes(doublewrite))
     found.push({
       what: `innodb_doublewrite is ${doublewrite}, expected ON: a power cut tears pages.`,
-      cure: 'Start the server with it.',
+      cure: `Start the server with it. ${orTrustStorage}`,
     })
   if (hasBinaryLog && variables.get('binlog_format') === 'STATEMENT')
     found.push({
@@ -78,14 +90,14 @@ export async function readVariables(connection: Connection): Promise<Variables> 
  */
 export async function checkServer(
   connection: Connection,
-  { allowed, capacity }: { readonly allowed: Durability; readonly capacity: number | undefined },
+  { allowed, capacity }: { readonly allowed: AllowedDurability; readonly capacity: number | undefined },
 ): Promise<ServerPromise> {
   const { kind } = connection
   const variables = await readVariables(connection)
   const obstacle = obstacleIn(kind, variables)
   if (obstacle !== undefined) throw unfit(kind, describeFault(obstacle))
   await checkRights(connection)
-  const found = weaknessesIn(kind, variables)
+  const found = weaknessesIn(kind, variables, allowed)
   if (found.length > 0 && allowed !== 'weak')
     throw unfit(
       kind,

@@ -28,6 +28,13 @@ test.each([
   ])
 })
 
+test("durability 'trust-storage' waives only innodb_doublewrite", () => {
+  const settings = variables({ innodb_doublewrite: 'OFF', innodb_flush_log_at_trx_commit: '2', sync_binlog: '0' })
+  expect(weaknessesIn('MySQL', settings).at(-1)?.cure).toContain("durability: 'trust-storage'")
+  const names = weaknessesIn('MySQL', settings, 'trust-storage').map(({ what }) => what.split(' ')[0])
+  expect(names).toEqual(['innodb_flush_log_at_trx_commit', 'sync_binlog'])
+})
+
 test.each([
   ['MySQL', { xa_detach_on_prepare: 'OFF' }, 'SET PERSIST xa_detach_on_prepare = ON'],
   ['MySQL', { read_only: 'ON' }, 'It is a replica'],

@@ -7,7 +7,7 @@ import type pg from 'pg'
 /** Where a database is, and who asks: what `pg.Pool` takes for that, under the same names. Where both are given, `connectionString` goes first. */
 export interface Address {
   /**
-   * Address of the server itself, as `postgres://user:password@host:port/database`. A pooler such as PgBouncer is refused.
+   * Address of the server itself, as `postgres://user:password@host:port/database`. A pooler such as PgBouncer needs the option `proxy`.
    * @default libpq's variables (`PGHOST`, …)
    */
   readonly connectionString?: string | undefined

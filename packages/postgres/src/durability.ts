@@ -1,6 +1,13 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import type { Durability } from '@verdict/protocol'
-import { describeFault, type Fault, finishConnections, lookConnections } from '@verdict/sql'
+import {
+  type AllowedDurability,
+  describeFault,
+  type Fault,
+  finishConnections,
+  lookConnections,
+  orTrustStorage,
+} from '@verdict/sql'
 import { notTheOwner } from './roles.ts'
 
 /** The server's settings on which votes depend (rule R13). */
@@ -58,7 +65,8 @@ export function unflushed(settings: Pick<ServerSettings, 'fsync' | 'fullPageWrit
 
 function flushFaults({ fsync, fullPageWrites }: Pick<ServerSettings, 'fsync' | 'fullPageWrites'>): readonly Fault[] {
   const found: Fault[] = []
-  const cure = (name: string): string => `${changing(name, 'on')} and have it read by SELECT pg_reload_conf().`
+  const cure = (name: string): string =>
+    `${changing(name, 'on')} and have it read by SELECT pg_reload_conf(). ${orTrustStorage}`
   if (fsync !== 'on')
     found.push({ what: `fsync is ${fsync}, expected on: a power cut loses what was voted for.`, cure: cure('fsync') })
   if (fullPageWrites !== 'on') {
@@ -71,9 +79,9 @@ function flushFaults({ fsync, fullPageWrites }: Pick<ServerSettings, 'fsync' | '
 }
 
 /** Why votes of a server are less than durable. */
-export function weaknesses(settings: ServerSettings): readonly Fault[] {
+export function weaknesses(settings: ServerSettings, allowed: AllowedDurability): readonly Fault[] {
   const { synchronousCommit, synchronousStandbyNames, role } = settings
-  const found = [...flushFaults(settings)]
+  const found = allowed === 'trust-storage' ? [] : [...flushFaults(settings)]
   const expected =
     synchronousStandbyNames === '' ? ['local', 'remote_write', 'on', 'remote_apply'] : ['on', 'remote_apply']
   if (!expected.includes(synchronousCommit)) {
@@ -89,10 +97,10 @@ export function weaknesses(settings: ServerSettings): readonly Fault[] {
  * The durability of this server's votes.
  * @throws ResourceUnfitError if the server cannot be used, or is weak without permission
  */
-export function durabilityOf(settings: ServerSettings, allowed: Durability): Durability {
+export function durabilityOf(settings: ServerSettings, allowed: AllowedDurability): Durability {
   const blocked = obstacle(settings)
   if (blocked !== undefined) throw unfit(describeFault(blocked))
-  const found = weaknesses(settings)
+  const found = weaknesses(settings, allowed)
   if (found.length === 0) return 'full'
   if (allowed === 'weak') return 'weak'
   throw unfit(

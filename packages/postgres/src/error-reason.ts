@@ -33,6 +33,11 @@ export const sqlStates = {
 const integrityViolation = /^23/
 const worthAnotherTry = /^(40|53|57|58|55P03|08(?!P01))/ // rolled back, short of resources, operator, system, lock, connection
 
+/** PgBouncer reports a lost or unreachable server as a protocol violation. Unlike PostgreSQL, it names no routine in its errors. */
+function isProxyFailure(error: Error): boolean {
+  return isServerError(error) && error.code === '08P01' && error.routine === undefined
+}
+
 /** Causes that an operator can remove, by SQLSTATE. */
 const troubles: readonly (readonly [states: RegExp, code: TroubleCode])[] = [
   [/^53100$/, 'disk-full'],
@@ -74,7 +79,7 @@ export function troubleCodeOf(error: unknown): TroubleCode | undefined {
 export function isPassing(error: Error): boolean {
   if (error instanceof ResourceUnfitError) return false
   const state = sqlState(error)
-  return state === undefined || state === sqlStates.notReady || worthAnotherTry.test(state)
+  return state === undefined || state === sqlStates.notReady || worthAnotherTry.test(state) || isProxyFailure(error)
 }
 
 /** Whether an error has the SQLSTATE of another one in its fields, without having that one as its cause. Prisma's errors do. */
@@ -93,7 +98,7 @@ export function retells(error: unknown, original: Error): boolean {
 export function reasonOf(error: Error): Reason {
   if (error instanceof ResourceUnfitError) return reason(reasonCodes.resourceRefused, error.message, true)
   if (error instanceof ScarceConnectionsError) return reason(reasonCodes.overloaded, `${error.message}.`, true)
-  if (!isServerError(error)) {
+  if (!isServerError(error) || isProxyFailure(error)) {
     const text = `The connection to PostgreSQL was lost, or could not be made: ${saidBy(error)}.`
     return reason(reasonCodes.resourceRefused, text, true)
   }

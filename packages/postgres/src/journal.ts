@@ -189,7 +189,7 @@ export interface RowOptions {
 export function rowOf(
   participant: ParticipantName,
   note: BranchNote,
-  { synchronousCommit, keepsSnapshot, isDurable }: Connection,
+  { synchronousCommit, keepsSnapshot, needsFlush }: Connection,
   options: RowOptions,
 ): Statement {
   const { id, digest, token, results, trace, calls = [] } = note
@@ -203,7 +203,7 @@ export function rowOf(
   const { mode, writes } = options.kind
   const floor = keepsSnapshot ? 'elsewhere' : ''
   const waits = [`${options.rowTimeoutMs}ms`, synchronousCommit, `${options.lockTimeoutMs}ms`]
-  const how = [...waits, mode, writes, floor, isDurable]
+  const how = [...waits, mode, writes, floor, needsFlush]
   const values = [participant, ...what, ...how]
   if (calls.length === 0) return { name: 'verdict_row', text: insertRow, values }
   const deferred = valuesOfCalls(participant, calls, { group: groupOf(id), trace })

@@ -1,5 +1,11 @@
-import type { Durability, ParticipantName, StoreCondition, StoreFinding } from '@verdict/protocol'
-import { type ConnectionLimit, countByGroup, type Fault, findScarceConnections } from '@verdict/sql'
+import type { ParticipantName, StoreCondition, StoreFinding } from '@verdict/protocol'
+import {
+  type AllowedDurability,
+  type ConnectionLimit,
+  countByGroup,
+  type Fault,
+  findScarceConnections,
+} from '@verdict/sql'
 import { selectLimits } from './connection-limits.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
 import { transactionOf } from './gid.ts'
@@ -53,7 +59,7 @@ const selectOld = `
 export async function examineServer(
   query: Query,
   participant?: ParticipantName,
-  durability: Durability = 'full',
+  durability: AllowedDurability = 'full',
 ): Promise<StoreCondition> {
   const [state] = await query<Pick<ServerState, 'isStandby' | 'prepared'> & { hasTables: boolean }>(selectState)
   if (state === undefined) throw new Error('broken invariant: the state is one row')
@@ -69,7 +75,7 @@ export async function examineServer(
 export function conditionOf(
   settings: ServerSettings,
   { isStandby, prepared, tables, limits, blockers, old }: ServerState,
-  durability: Durability,
+  durability: AllowedDurability,
 ): StoreCondition {
   const { maxPreparedTransactions } = settings
   const preparedLeft = Math.max(0, maxPreparedTransactions - prepared)
@@ -86,7 +92,7 @@ export function conditionOf(
     findings: [
       ...(isStandby ? [standby] : []),
       ...(blocked ? [as('error')(blocked)] : []),
-      ...weaknesses(settings).map(as(durability === 'weak' ? 'warning' : 'error')),
+      ...weaknesses(settings, durability).map(as(durability === 'weak' ? 'warning' : 'error')),
       ...findingOfTables(tables),
       ...(maxPreparedTransactions > 0 && preparedLeft < maxPreparedTransactions / 4
         ? [fullOfPrepared(prepared, maxPreparedTransactions)]

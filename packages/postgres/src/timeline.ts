@@ -8,9 +8,17 @@ export type ServerTimeline = string & { readonly __brand: 'HistoryMark' }
 
 const markLength = 10
 
-/** Made from the server's system identifier, and the timeline of its present log file (8 hexadecimal digits). */
-export function serverTimeline(systemIdentifier: string, timeline: string): ServerTimeline {
+/**
+ * Made from the server's system identifier, and the timeline of its present log file (8 hexadecimal digits).
+ * @param neonTimeline the setting `neon.timeline_id`. On Neon, a copy or a restore of the database changes only this, and inherits prepared transactions.
+ */
+export function serverTimeline(
+  systemIdentifier: string,
+  timeline: string,
+  neonTimeline?: string | null,
+): ServerTimeline {
   const hash = createHash('sha256').update(`${systemIdentifier} ${timeline}`)
+  if (neonTimeline) hash.update(` ${neonTimeline}`)
   return hash.digest('hex').slice(0, markLength) as ServerTimeline
 }
 

@@ -31,6 +31,15 @@ test.each<[Partial<ServerSettings>, string]>([
   expect(durabilityOf(settings, 'weak')).toBe('weak')
 })
 
+test("durability 'trust-storage' waives only fsync and full_page_writes", () => {
+  const settings = { ...sound, fsync: 'off', fullPageWrites: 'off' }
+  expect(() => durabilityOf(settings, 'full')).toThrow("durability: 'trust-storage'")
+  expect(durabilityOf(settings, 'trust-storage')).toBe('full')
+  expect(() => durabilityOf({ ...settings, synchronousCommit: 'off' }, 'trust-storage')).toThrow(
+    /vote\. synchronous_commit is off/,
+  )
+})
+
 test.each<Partial<ServerSettings>>([
   {},
   { synchronousCommit: 'local' },

@@ -57,6 +57,19 @@ test('a server that no longer flushes gets no vote, by old sessions nor by new o
   expect(await (await testDb.debited(resource, 'a1')).commit(commitNote())).toEqual({ kind: 'committed' })
 })
 
+test("with durability 'trust-storage', votes are full without fsync, and sessions still wait for their commits", async () => {
+  await using testDb = await TestDatabase.make({ settings: { fsync: 'off', full_page_writes: 'off' } })
+  const { resource, facts } = await testDb.startWithFacts({ durability: 'trust-storage' })
+  expect(facts.durability).toBe('full')
+  expect(await resource.examine?.()).toMatchObject({ findings: [] })
+  await change(testDb, 'synchronous_commit', 'off')
+  const branch = await testDb.debited(resource, 'a1')
+  expect((await branch.session.sql.query('show synchronous_commit')).rows).toEqual([{ synchronous_commit: 'on' }])
+  const note = makeNote()
+  expect(await branch.prepare(note)).toEqual({ kind: 'prepared' })
+  expect(await resource.finish(note, 'committed')).toBe('done')
+})
+
 test('a role that gets no warnings does not hide that the wait for a standby was cancelled', async () => {
   await using testDb = await TestDatabase.make()
   await testDb.sql('alter role postgres set client_min_messages = error')

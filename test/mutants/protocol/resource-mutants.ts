@@ -111,6 +111,66 @@ export const resourceMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R13',
+    fault: `trusted storage also waives synchronous_commit`,
+    package: 'postgres',
+    code: `if (allowed === 'weak') return 'weak'`,
+    replacement: `if (allowed !== 'full') return 'weak'`,
+    caughtBy: [test('postgres/durability', `durability 'trust-storage' waives only fsync and full_page_writes`)],
+  },
+  {
+    rule: 'R13',
+    fault: `a copy of a Neon database has the history of the original`,
+    package: 'postgres',
+    code: `if (neonTimeline) hash`,
+    replacement: `if (false) hash`,
+    caughtBy: [
+      test(
+        'postgres/session-proxy',
+        `a branch that was prepared on another of Neon's timelines has a changed history (R13)`,
+      ),
+    ],
+  },
+  {
+    rule: 'R13',
+    fault: `a reply from a replaced session proves that a commit failed`,
+    package: 'postgres',
+    code: `this.#client.query(this.#inOwnProcess(''))`,
+    replacement: `this.#client.query('')`,
+    caughtBy: [
+      test('postgres/session-proxy', `a reply from another server process does not prove that the session survived`),
+    ],
+  },
+  {
+    rule: 'R14',
+    fault: `a pooler in transaction mode is not probed`,
+    package: 'postgres',
+    code: `if (declared.isProxied) await`,
+    replacement: `if (false) await`,
+    caughtBy: [
+      test(
+        'postgres/session-proxy',
+        `transaction mode is refused with the option too, and other clients can still write`,
+      ),
+    ],
+  },
+  {
+    rule: 'R14',
+    fault: `a branch runs in any server process`,
+    package: 'postgres',
+    code: `[...claimSession(proxied), ...commands]`,
+    replacement: `commands`,
+    caughtBy: [test('postgres/session-proxy', `a branch fails without writing if it begins in another server process`)],
+  },
+  {
+    rule: 'R14',
+    fault: `a process that serves another client of the proxy is terminated`,
+    package: 'postgres',
+    code: `victim.proxied?.tag ?? null`,
+    replacement: `null`,
+    caughtBy: [test('postgres/session-proxy', `a server process that now serves another client is not terminated`)],
+  },
+  {
+    rule: 'R13',
     fault: 'the word that there is no outcome ends a branch of another history',
     package: 'participant',
     code: `if (row.history === 'changed' && answer.kind !== 'released') return { kind: 'quarantine', why: 'another history' }`,
