@@ -99,7 +99,10 @@ describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () =
       const text = `select name, setting from pg_settings where source = 'session' and name ~ 'read_only|timeout|commit'`
       found.push(...(await client.query(text)).rows)
     }
-    for (const client of clients) await client.query('commit').finally(() => client.end())
+    for (const client of clients) {
+      await client.query('commit')
+      await client.end()
+    }
     return found
   }
 
