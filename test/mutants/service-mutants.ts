@@ -27,7 +27,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'what a branch leaves in a session that hooks have set up is found by the next one',
     package: 'postgres',
-    code: 'restore(resetCommands())',
+    code: 'restore(commands)',
     replacement: '',
     caughtBy: session('a hook for each connection'),
   },
