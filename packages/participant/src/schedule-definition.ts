@@ -96,15 +96,30 @@ function faultInCron(cron: unknown): string | undefined {
   // The parser takes any text with a colon for a date.
   if (cron.includes(':')) return `${JSON.stringify(cron)} has a colon: ${expected}`
   const fields = cron.trim().split(/\s+/)
-  if (fields.length === 5 || cron.trim().startsWith('@')) return undefined
+  if (fields[0]?.toLowerCase() === '@every')
+    return `${JSON.stringify(cron)} is an interval, which is not supported: use a step, as in '*/5 * * * *' for every 5 minutes`
+  if (cron.trim().startsWith('@')) return undefined
+  if (fields.length === 5) {
+    const [name, short] = longName.exec(cron) ?? []
+    return name && `${JSON.stringify(cron)} has the name ${name}: write only its first three letters, ${short}`
+  }
   const zone = fields.map((field) => field.replace(/^.*=/, '')).find(isZone)
   const advice =
-    zone !== undefined
-      ? `. The time zone has an option of its own: zone: '${zone}'`
-      : fields.length === 6
-        ? '. Leave out the seconds: a schedule has none'
-        : ''
+    zone === undefined ? adviseOnFields(fields) : `. The time zone has an option of its own: zone: '${zone}'`
   return `${JSON.stringify(cron)} has ${fields[0] === '' ? 0 : fields.length} fields: ${expected}${advice}`
+}
+
+/** The name of a month or weekday with more than three letters. A final `L` is valid: `FRIL` is the last Friday of the month. */
+const longName = /\b(jan|feb|mar|apr|jun|jul|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun)(?!l\b)[a-z]+/i
+
+/** Says which fields to remove from an expression that was written for another scheduler. */
+function adviseOnFields(fields: readonly string[]): string {
+  const weekdays = 'Write weekdays as names, such as MON, because 1 is Monday here'
+  if (fields.length === 7) return `. Leave out the seconds (first field) and the year (last field). ${weekdays}`
+  if (fields.length !== 6) return ''
+  // Amazon EventBridge has no seconds, but a year. It requires `?` as the day of the month or as the weekday.
+  if (fields[2] === '?' || fields[4] === '?') return `. Leave out the year (last field). ${weekdays}`
+  return '. Leave out the seconds: a schedule has none'
 }
 
 /** Whether a field is a time zone, and not a number or the name of a month or weekday. */

@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { describe, expect, test } from 'vitest'
+import { CronTimes } from '../src/core/cron-times.ts'
 import { defineParticipant, type ParticipantError } from '../src/index.ts'
 import { readSchedules } from '../src/schedule-definition.ts'
 import { MemoryStore } from './memory-store.ts'
@@ -48,6 +49,26 @@ describe('schedules', () => {
     expect([...read({ closeBooks: given })]).toEqual([['closeBooks', { text, missed }]])
   })
 
+  test.each([
+    ['0/15 * * * *', '0,15,30,45 * * * *'],
+    ['5/10 * * * *', '5,15,25,35,45,55 * * * *'],
+    ['/20 * * * *', '0,20,40 * * * *'],
+    ['0 1/6 * * ?', '0 1,7,13,19 * * *'],
+    ['0 0 2/10 * *', '0 0 2,12,22 * *'],
+    ['0 0 1 FEB/3 *', '0 0 1 2,5,8,11 *'],
+    ['0 0 * * FRIL', '0 0 * * 5L'],
+  ])('%j has the same times as %j', (given, listed) => {
+    const timesOf = (cron: string): number[] => {
+      const times = new CronTimes(read({ closeBooks: cron }).get('closeBooks')?.text ?? '')
+      let atMs = Date.UTC(2027, 0, 1)
+      return Array.from({ length: 8 }, () => {
+        atMs = times.next(atMs) ?? expect.unreachable()
+        return atMs
+      })
+    }
+    expect(timesOf(given)).toEqual(timesOf(listed))
+  })
+
   test('may be left out', () => {
     expect([...read(undefined), ...read({ closeBooks: undefined })]).toEqual([])
   })
@@ -57,6 +78,13 @@ describe('schedules', () => {
     ['', '"" has 0 fields'],
     ['0 0 3 * * *', 'Leave out the seconds'],
     ['0 0 3 * * MON', 'Leave out the seconds'],
+    ['0/15 * * * ? *', 'Leave out the year (last field)'],
+    ['0 8 ? * 2 *', 'because 1 is Monday here'],
+    ['0 0/15 * 1/1 * ? *', 'Leave out the seconds (first field) and the year (last field)'],
+    ['0 3 * * Monday', 'has the name Monday: write only its first three letters, Mon'],
+    ['0 3 1 april *', 'has the name april'],
+    ['@every 5m', "is an interval, which is not supported: use a step, as in '*/5 * * * *'"],
+    ['60/5 * * * *', 'Invalid value for minute: 60'],
     ['0 3 * * * Europe/Berlin', "The time zone has an option of its own: zone: 'Europe/Berlin'"],
     ['CRON_TZ=Europe/Berlin 0 3 * * *', "zone: 'Europe/Berlin'"],
     ['0 25 * * *', '"0 25 * * * UTC" cannot be read (Invalid value for hour: 25): expected minute, hour,'],

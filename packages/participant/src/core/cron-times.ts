@@ -19,7 +19,12 @@ export class CronTimes {
   /** @throws Error for a text that this release cannot read */
   constructor(text: string) {
     const end = text.lastIndexOf(' ')
-    const options = { timezone: text.slice(end + 1), mode: '5-part', fixedTimeRule: 'no-wildcard' } as const
+    const options = {
+      timezone: text.slice(end + 1),
+      mode: '5-part',
+      fixedTimeRule: 'no-wildcard',
+      sloppyRanges: true, // accepts a step after a single number, as in `0/15`
+    } as const
     this.#cron = new Cron(text.slice(0, end), options) as unknown as WithoutClock
   }
 
