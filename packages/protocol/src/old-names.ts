@@ -25,11 +25,11 @@ export { noLeaderMessage as nobodyLeads } from './model/no-leader.ts'
 export { isOnePhase as isLone } from './model/one-phase.ts'
 export type { Serialized as Travelled } from './model/participant-contract.ts'
 export {
+  type Copies,
   idleInstance as takerOf,
   mayWaitForAnotherCopy as mayWaitForAnother,
   noteDraining as hasLeft,
   noteIdle as noteTaker,
-  type RequestCopies as Copies,
 } from './model/request-copies.ts'
 export type { ReplyAddress as Asker } from './subjects.ts'
 export { DecodeErrors as GarbledAnswers } from './wire/decode-errors.ts'

@@ -57,7 +57,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     rule: 'R5',
     fault: 'every copy of a first call may meet the instance that stands still',
     package: 'protocol',
-    code: 'copies.idle = including(copies.idle, instance)',
+    code: 'setIdle(copies, including(idleOf(copies), instance))',
     replacement: '',
     caughtBy: [attack('copies', 'R5: an instance that stands still costs calls a moment, and never their budget')],
   },
