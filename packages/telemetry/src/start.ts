@@ -9,6 +9,7 @@ import {
   unknownNames,
 } from './environment.ts'
 import type { Log } from './log.ts'
+import { useBothLoopbacks } from './metrics-host.ts'
 
 /** Longest delay of a service's stop by the last export, also with a collector that hangs. */
 const maxStopMs = 2_000
@@ -55,13 +56,16 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
       `${variable} names ${found}, which is left out: expected ${expected}`,
     )
   Object.assign(env, normalisedEnv(env)) // where the SDK reads them
-  env['OTEL_EXPORTER_PROMETHEUS_HOST'] ||= '127.0.0.1' // the SDK's `localhost` is ::1 alone on most machines
+  const forwardMetrics = useBothLoopbacks(env, options.log)
   try {
     const { startSdk } = await import('./sdk.ts')
     const sdk = startSdk(env, options)
     if (sdk !== undefined) {
+      const stopping = new AbortController()
+      forwardMetrics(stopping.signal)
       let stopped: Promise<boolean> | undefined
       const stop = (): Promise<boolean> => {
+        stopping.abort()
         stopped ??= stopWithin(maxStopMs, sdk.shutdown(), options.log)
         return stopped
       }

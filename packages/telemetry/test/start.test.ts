@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, createServer, type Server } from 'node:net'
+import { networkInterfaces } from 'node:os'
 import { describe, expect, test } from 'vitest'
 import { freePort } from '../../../infra/port.ts'
 import { Collector } from './collector.ts'
@@ -109,10 +110,14 @@ describe('the environment', () => {
   test('requests an endpoint for Prometheus, and nothing else', async () => {
     const port = await freePort()
     const environment = { OTEL_METRICS_EXPORTER: 'prometheus', OTEL_EXPORTER_PROMETHEUS_PORT: String(port) }
+    const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'))
     let page = ''
+    let ipv6Page = ''
     const { code, lines } = await runSmallService(environment, async () => {
       page = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
+      if (hasIpv6) ipv6Page = await (await fetch(`http://[::1]:${port}/metrics`)).text()
     })
+    expect(ipv6Page.includes('small_orders_total')).toBe(hasIpv6)
     expect({ code, warnings: warnings(lines) }).toEqual({ code: 0, warnings: [] })
     expect(page).toContain('small_orders_total')
     expect(page).toContain('nodejs_eventloop_utilization')
