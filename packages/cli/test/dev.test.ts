@@ -200,6 +200,22 @@ test('it says to people what to set, and which port it has when another one was 
   expect(said).toContain('max_prepared_transactions')
 })
 
+test('two of them run side by side, and one with --port leaves port 7070 to other consoles', async () => {
+  const first = await start(...own, String(await freePort())).ready()
+  const taken = new URL(first.console).port
+  expect(taken).not.toBe('7070')
+  folder = join(folder, '..', 'second')
+  const consolePort = String(await freePort())
+  const second = await start(...own, new URL(first.url).port, '--console-port', consolePort).ready()
+  expect(second.url).not.toBe(first.url)
+  expect(new URL(second.console).port).toBe(consolePort)
+  for (const running of [first, second]) expect((await fetch(running.console)).status).toBe(200)
+  folder = join(folder, '..', 'third')
+  const third = start(...own, String(await freePort()), '--console-port', taken)
+  expect(await third.code()).toBe(1)
+  expect(await third.err).toMatch(/The console cannot use its port: .*--console-port/)
+})
+
 test('VERDICT_NATS_URL names a server that runs, or where to begin one; an option goes before it', async () => {
   const port = await freePort()
   const url = `nats://127.0.0.1:${port}`

@@ -26,6 +26,11 @@ export function addDevCommand(program: Command, context: CommandContext, runProg
     .addOption(
       new Option('--port <n>', 'port of the broker on 127.0.0.1, or the next free one (default: 4222)').argParser(port),
     )
+    .option(
+      '--console-port <n>',
+      'port of the console on 127.0.0.1 (default: any free one with --port, otherwise 7070 if it is free)',
+      port,
+    )
     .addOption(
       new Option('--replicas <n>', 'how many replicas a new group has: 1, 3, 5 or 7 (default: 1)').argParser(replicas),
     )

@@ -18,6 +18,7 @@ export interface DevOptions extends BrokerOptions {
   readonly group: string
   readonly namespace: string
   readonly folder: string
+  readonly consolePort?: number
   readonly replicas?: number
   readonly fresh?: true
   readonly json?: true
@@ -76,11 +77,16 @@ export async function runDev(options: DevOptions, context: CommandContext, runPr
     address: withoutLogins(broker.url),
     clock: systemClock,
     latest: group.latest,
+    // With `--port` this process runs beside others, so it leaves the console's usual port to them. For 0 the system picks a port.
+    port: options.consolePort ?? (options.port === undefined ? undefined : 0),
     onLink: (link) => {
       if (!options.json) terminal.out(`For another browser: ${link}\n`)
     },
     runProgram,
     context,
+  }).catch((cause: unknown) => {
+    const why = `The console cannot use its port: ${messageOf(cause)}. Choose another one with --console-port.`
+    throw new CommandError('failure', why, { cause })
   })
   served.connected(new GroupClient(worldOf(bus), namespace(options.namespace), ownerName('cli')))
   const running: RunningDev = {
