@@ -58,6 +58,21 @@ test('a service that also begins transactions is one user', async () => {
   expect(users.at(-1)).toMatchObject({ user: 'payments', roles: ['participant', 'client'] })
 })
 
+test.each([
+  [[], ['replica', 'operator']],
+  [['--no-replica-operator'], ['replica']],
+])(
+  'with the flags %j a replica has the roles %j, and only operators may send operator commands',
+  async (flags, roles) => {
+    const { users } = JSON.parse(
+      (await printed('--manifest', manifest, ...names, ...flags, '--json')).out,
+    ) as GroupUsers
+    expect(users.slice(0, replicas.length).map((user) => user.roles)).toEqual(replicas.map(() => roles))
+    const operating = users.filter(({ publish }) => publish.some((subject) => subject.includes('.operate.')))
+    expect(operating).toEqual(users.filter((user) => user.roles.includes('operator')))
+  },
+)
+
 test('defines the passwords of a file, as an editor left it, and no others; what it lacks stays in it', async () => {
   const file = join(folder.path, 'passwords.conf')
   writeFileSync(file, '\ufeff# ours\r\nNATS_PASSWORD_MAIN_N1: "a # b"\r\nNATS_PASSWORD_GONE: "old"')
@@ -169,6 +184,17 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
 
     const warnings = processes.flatMap(({ lines }) => lines.filter(({ level }) => Number(level) >= 40))
     expect(warnings.map(({ msg }) => msg)).toEqual(Array(2).fill('an operator has ordered an abort'))
+
+    const narrow = await printed('--manifest', manifest, ...names, '--no-replica-operator')
+    await nats.reconfigure(narrow.out)
+    end.defer(() => nats.reconfigure(configuration))
+    const refusal = { code: 4, err: expect.stringContaining('NATS does not let the user main-n1') }
+    expect(await verdictUnder(besideReplica, ...order.with(2, client.newId()))).toMatchObject(refusal)
+    expect(await verdictUnder(as('ops'), ...order.with(2, client.newId()))).toMatchObject({ code: 0, err: '' })
+    const later = await client.submit([client.call<typeof payments>('payments').add({ cents: 1 })], {
+      id: client.newId(),
+    })
+    expect(later.receipt).toMatchObject({ path: 'logged', applied: true })
   })
 
   const g = '<group>'

@@ -68,6 +68,7 @@ export function addGroupCommand(program: Command, context: CommandContext): void
     .option('--clients <names>', 'those that begin transactions, by the `owner` of `connect`', list)
     .option('--tools <names>', 'who may look with this command line, by `--owner`', list)
     .option('--operators <names>', 'who may also decide with it', list)
+    .option('--no-replica-operator', "do not give each replica's login the rights of an operator")
     .addOption(
       new Option('--for <what>', 'the configuration file of a server, or nsc for one in operator mode')
         .choices(['server', 'nsc'])

@@ -2,7 +2,7 @@ import type { Manifest } from '@verdict/coordinator'
 import { groupId, namespace, ownerName, participantName, permissionsOf, type Role } from '@verdict/protocol'
 import { hasName, nameOf } from '../replica/replica-id.ts'
 
-/** Owner of the commands that log in as a replica. A leader can write anything to the log, so its login may have the permissions of an operator. */
+/** Owner of the commands that log in as a replica, for example inside its container. */
 const commandsOfReplicas = ownerName('replica')
 
 /** Id of a group and the replicas that it began with, if they are known. The NATS user of a replica keeps its name. */
@@ -18,6 +18,8 @@ export interface ServiceNames {
   readonly clients?: readonly string[]
   readonly tools?: readonly string[]
   readonly operators?: readonly string[]
+  /** Whether the login of each replica is also an operator, with the owner `replica`. True by default. */
+  readonly replicaOperator?: boolean
   readonly namespace: string
 }
 
@@ -47,9 +49,10 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
     `${manifest.name}-${manifest.replicas.find((founder) => hasName(replica, founder)) ?? nameOf(replica)}`
   const owners = (kind: 'client' | 'tool' | 'operator', names: readonly string[]): [string, Role][] =>
     names.map((name) => [name, { kind, owner: ownerName(name) }])
-  const commands = permissionsOf({ kind: 'operator', owner: commandsOfReplicas }, namespace(parts.namespace))
+  const operatingReplicas = parts.replicaOperator === false ? [] : replicas
   const roles: readonly (readonly [user: string, role: Role])[] = [
     ...replicas.map((replica) => [loginOf(replica), { kind: 'replica', group, replica }] as const),
+    ...operatingReplicas.map((replica) => [loginOf(replica), { kind: 'operator', owner: commandsOfReplicas }] as const),
     ...participants.map((name) => [name, { kind: 'participant', participant: participantName(name) }] as const),
     ...owners('client', clients),
     ...owners('tool', tools),
@@ -59,12 +62,11 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
   for (const [user, role] of roles) {
     const { publish, subscribe } = permissionsOf(role, namespace(parts.namespace))
     const known = users.get(user)
-    const beside = role.kind === 'replica' ? commands : undefined
     users.set(user, {
       user,
       roles: [...new Set([...(known?.roles ?? []), role.kind])],
-      publish: [...new Set([...(known?.publish ?? []), ...publish, ...(beside?.publish ?? [])])],
-      subscribe: [...new Set([...(known?.subscribe ?? []), ...subscribe, ...(beside?.subscribe ?? [])])],
+      publish: [...new Set([...(known?.publish ?? []), ...publish])],
+      subscribe: [...new Set([...(known?.subscribe ?? []), ...subscribe])],
     })
   }
   return { group, users: [...users.values()] }
