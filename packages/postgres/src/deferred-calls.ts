@@ -37,8 +37,9 @@ export async function keepsCalls(connection: Connection): Promise<boolean> {
  * written, and stays as it is.
  * @param first the number of the first value
  * @param before a query with one row, which runs before any call is written
+ * @param condition selects the calls that are written
  */
-export function callsInsertion(first: number, before?: string): string {
+export function callsInsertion(first: number, before?: string, condition = 'true'): string {
   const [own, group, ...columns] = Array.from({ length: 11 }, (_, n) => `$${first + n}`)
   const [key, operation, input, at, delay, lease, called, trace, undo] = columns
   return `insert into verdict.call (participant, key, group_id, called, operation, input, at, due, trace, otherwise)
@@ -48,7 +49,7 @@ export function callsInsertion(first: number, before?: string): string {
         select key, coalesce(called, ${own}) as called, operation, input, coalesce(at, clock_timestamp() + delay * interval '1 millisecond') as at, lease, trace, otherwise
         from ${before === undefined ? '' : `${before}, `}unnest(${key}::text[], ${operation}::text[], ${input}::bytea[], ${at}::timestamptz[], ${delay}::float8[],
           ${lease}::float8[], ${called}::text[], ${trace}::jsonb[], ${undo}::bytea[]) as given (key, operation, input, at, delay, lease, called, trace, otherwise)
-      ) call
+      ) call where ${condition}
       on conflict (participant, key) do update set key = excluded.key`
 }
 

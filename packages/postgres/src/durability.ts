@@ -18,6 +18,8 @@ export interface ServerSettings {
   readonly synchronousCommit: string
   readonly synchronousStandbyNames: string
   readonly maxPreparedTransactions: number
+  /** False if the service has the option `preparedTransactions: false`. */
+  readonly mayPrepare?: boolean
   readonly maxConnections: number
   readonly role: string
   readonly isSuperuser: boolean
@@ -42,10 +44,10 @@ export function obstacle(settings: ServerSettings): Fault | undefined {
   const { version, maxPreparedTransactions, role, isSuperuser, foreignOwner, mayWrite } = settings
   if (version < oldestVersion)
     return { what: `The server's version is ${version / 10_000}, expected 14 or later.`, cure: 'Upgrade it.' }
-  if (maxPreparedTransactions === 0) {
+  if (maxPreparedTransactions === 0 && settings.mayPrepare !== false) {
     return {
       what: 'max_prepared_transactions is 0, so nothing can be prepared; expected some hundreds.',
-      cure: `${changing('max_prepared_transactions', 200)} and restart it.`,
+      cure: `${changing('max_prepared_transactions', 200)} and restart it. If you cannot, set the option preparedTransactions: false of postgres(). The service can then write only where it is the only writer: docs/without-prepared-transactions.md.`,
     }
   }
   if (foreignOwner !== null && !isSuperuser) return notTheOwner(role, foreignOwner)
@@ -127,7 +129,8 @@ const reservedConnections = 10 // superuser_reserved_connections (3), migrations
  */
 export function capacityOf(settings: ServerSettings, configured: number | undefined): number {
   const { maxPreparedTransactions, maxConnections } = settings
-  const bySlots = Math.max(1, Math.floor(maxPreparedTransactions * slotShare))
+  const bySlots =
+    settings.mayPrepare === false ? Infinity : Math.max(1, Math.floor(maxPreparedTransactions * slotShare))
   const byConnections = maxConnections - finishConnections - lookConnections - reservedConnections
   const wanted = configured ?? Math.min(defaultCapacity, bySlots, byConnections)
   if (wanted > bySlots) {

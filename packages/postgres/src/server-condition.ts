@@ -55,15 +55,17 @@ const selectOld = `
 /**
  * Looks for what an operator should change about a server. Only reads, in a few milliseconds.
  * @param durability what the participant allows: a server that may lose votes is then only a warning
+ * @param mayPrepare false if the participant needs no prepared transactions
  */
 export async function examineServer(
   query: Query,
   participant?: ParticipantName,
   durability: AllowedDurability = 'full',
+  mayPrepare = true,
 ): Promise<StoreCondition> {
   const [state] = await query<Pick<ServerState, 'isStandby' | 'prepared'> & { hasTables: boolean }>(selectState)
   if (state === undefined) throw new Error('broken invariant: the state is one row')
-  const settings = await readSettings(query, participant)
+  const settings = { ...(await readSettings(query, participant)), mayPrepare }
   const limits = await query<ConnectionLimit>(selectLimits)
   const blockers = await query<Blocker>(selectBlockers)
   const old = await query<ServerState['old'][number]>(selectOld)

@@ -1,4 +1,5 @@
 import type { Resource } from '@verdict/participant'
+import { callKey, encodePayload, groupOf } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import type { PostgresSession } from '../src/resource.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
@@ -83,6 +84,21 @@ test('a role that gets no warnings does not hide that the wait for a standby was
   await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 3, 'all three wait for the standby')
   await testDb.sql(`select pg_cancel_backend(pid) ${waiters}`)
   expect(await Promise.all(answers)).toEqual([{ kind: 'busy' }, { kind: 'busy' }, 'busy'])
+})
+
+test('a received call is not confirmed while a standby lacks it, even if its sender repeats it', async () => {
+  await using testDb = await TestDatabase.make()
+  const { facts } = await testDb.startWithFacts({ preparedTransactions: false })
+  const { id } = makeNote()
+  const call = { key: callKey(id, 1), operation: 'send', input: encodePayload(1, 'an input') }
+  await change(testDb, 'synchronous_standby_names', 'absent')
+  const waiters = "from pg_stat_activity where wait_event = 'SyncRep'"
+  for (const attempt of ['first', 'second']) {
+    const received = facts.calls?.receive?.([call], groupOf(id)).catch((error: unknown) => error)
+    await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 1, `the ${attempt} attempt waits`)
+    await testDb.sql(`select pg_cancel_backend(pid) ${waiters}`)
+    expect(await received).toMatchObject({ reason: { retryable: true, message: expect.stringContaining('standby') } })
+  }
 })
 
 test('the server releases the locks of a silent instance after the time limit of its branch', async () => {

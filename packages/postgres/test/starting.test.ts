@@ -1,5 +1,5 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { type Epoch, groupOf, participantName } from '@verdict/protocol'
+import { callKey, type Epoch, encodePayload, groupOf, participantName } from '@verdict/protocol'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Pooler } from './pooler.ts'
@@ -34,6 +34,39 @@ test('a server without prepared transactions is refused, and the error names the
   await expect(refusal).rejects.toThrow(ResourceUnfitError)
   await expect(refusal).rejects.toThrow('max_prepared_transactions is 0')
   await expect(refusal).rejects.toThrow('ALTER SYSTEM SET max_prepared_transactions = 200')
+  await expect(refusal).rejects.toThrow('preparedTransactions: false')
+  expect(await bare.sql("select from pg_namespace where nspname = 'verdict'")).toEqual([])
+})
+
+test('a service that turns prepared transactions off ends the branches that it prepared before, and prepares no more', async () => {
+  const shop = await shopDatabase('switched')
+  const note = await testDb.prepared(await testDb.start(shop), 'a1')
+  const resource = await testDb.start({ ...shop, preparedTransactions: false })
+  expect(await resource.inDoubt(0, 10)).toMatchObject([{ id: note.id }])
+  expect(await resource.finish(note, 'committed')).toBe('done')
+  expect(await (await testDb.debited(resource, 'a1')).prepare(makeNote())).toMatchObject({ kind: 'refused' })
+  const unlocked = "select cents from account where id = 'a1' for update nowait"
+  expect(await testDb.sql(unlocked, shop.connectionString)).toEqual([{ cents: 99 }])
+})
+
+test('the option preparedTransactions takes only true or false', async () => {
+  const preparedTransactions = 'false' as unknown as boolean
+  await expect(testDb.start({ preparedTransactions })).rejects.toThrow('expected true or false')
+})
+
+test('a received call that was made is not stored again, even after preparedTransactions: false was removed', async () => {
+  const shop = await shopDatabase('receiving')
+  expect((await testDb.startWithFacts(shop)).facts.calls).not.toHaveProperty('receive')
+  const { id } = makeNote()
+  const call = (n: number) => ({ key: callKey(id, n), operation: 'send', input: encodePayload(n, 'an input') })
+  const { facts } = await testDb.startWithFacts({ ...shop, preparedTransactions: false })
+  expect(await facts.calls?.receive?.([call(1)], groupOf(id))).toEqual([call(1).key])
+  const first = { key: call(1).key, tries: 1, forgiven: 0, isCounted: false }
+  const open = await facts.calls?.open(first, { lockTimeoutMs: 300, budgetMs: 10_000 })
+  expect(await open?.commit()).toEqual({ kind: 'committed' })
+  const { calls } = (await testDb.startWithFacts(shop)).facts
+  expect(await calls?.receive?.([call(1), call(2)], groupOf(id))).toEqual([call(2).key])
+  expect(await calls?.list(groupOf(id))).toMatchObject({ waiting: 1, calls: [{ key: call(2).key }] })
 })
 
 test('a server that loses votes in a power cut is refused, unless that is allowed by name', async () => {

@@ -12,6 +12,7 @@ import { resourceMutants } from './resource-mutants.ts'
 import { restoringMutants } from './restoring-mutants.ts'
 import type { ProtocolMutant } from './rule.ts'
 import { scheduleMutants } from './schedule-mutants.ts'
+import { unpreparedMutants } from './unprepared-mutants.ts'
 
 /** Rules of the commit protocol, each taken out. */
 export const protocolMutants: readonly ProtocolMutant[] = [
@@ -23,6 +24,7 @@ export const protocolMutants: readonly ProtocolMutant[] = [
   ...deferredCallMutants,
   ...scheduleMutants,
   ...passedCallMutants,
+  ...unpreparedMutants,
   ...forgettingMutants,
   ...resourceMutants,
   ...authorityMutants,

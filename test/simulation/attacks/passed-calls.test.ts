@@ -64,3 +64,31 @@ test('R31: a service that is gone costs one message every 30 s, however many cal
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 30, beta: 160, gamma: 110 })
 })
+
+const unpreparedBeta = { alpha: {}, beta: { prepares: false } }
+
+test('R31: a service that cannot prepare makes a call once, though its keeper dies and passes it on again', async () => {
+  const stage = await Stage.set({ services: unpreparedBeta })
+  const replies = stage.wire.hold('finished from beta')
+  await give(stage, 'beta')
+  await stage.until(() => stage.balances()['beta'] === 110)
+  expect(stage.alpha.database.deferredCalls()).toHaveLength(1)
+  stage.alpha.restart()
+  replies.release()
+  await stage.until(() => stage.alpha.database.deferredCalls().length === 0)
+  await stage.pass(2 * longestPauseMs)
+  expect([stage.balances(), called(stage)]).toEqual([{ alpha: 90, beta: 110 }, 1])
+})
+
+test.each([1, 2, 3, 4, 5, 6])(
+  'R31: a service that cannot prepare loses no call if it dies while it receives one, seed %i',
+  async (seed) => {
+    const stage = await Stage.set({ seed, services: unpreparedBeta })
+    await give(stage, 'beta')
+    await stage.pass(seed * 2)
+    stage.beta.restart()
+    await stage.until(() => stage.balances()['beta'] === 110 && stage.alpha.database.deferredCalls().length === 0)
+    await stage.pass(2 * longestPauseMs)
+    expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
+  },
+)

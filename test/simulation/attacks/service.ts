@@ -19,6 +19,7 @@ import {
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import { SimulatedDatabase, type SimulatedSession, simulatedResource } from '@verdict/testing'
 import { z } from 'zod'
+import { disablePreparing } from './unprepared-resource.ts'
 
 /** What each service starts with under each of its keys. */
 const openingBalance = 100
@@ -34,6 +35,8 @@ export interface ServiceOptions {
   readonly settings?: Partial<ParticipantSettings>
   /** Whether it knows `finish`, as earlier releases do not: yes unless said. */
   readonly endsReadOnly?: boolean
+  /** False if its database cannot prepare branches. */
+  readonly prepares?: boolean
   /** When each instance has `tick` called, by its number. */
   readonly tick?: (instance: number) => string | undefined
   /** An instance whose connections to the database have gone silent: it opens no branch, ever. */
@@ -106,7 +109,7 @@ export class Service {
   }
 
   async #serve(world: SimulatedWorld): Promise<void> {
-    const { capacity, settings, silentStore, endsReadOnly = true } = this.#options
+    const { capacity, settings, silentStore, endsReadOnly = true, prepares = true } = this.#options
     const { clock, name } = world
     for (;;) {
       const resource = simulatedResource(this.database, {
@@ -125,6 +128,7 @@ export class Service {
         resource.open = async (options) =>
           Object.defineProperty(await open(options), 'endReadOnly', { value: undefined })
       }
+      if (!prepares) disablePreparing(resource)
       if (name === `${this.name}-${silentStore}`) resource.open = () => new Promise(() => {})
       try {
         const note = (what: string): number => this.executed.push(`${name} ${what}`)

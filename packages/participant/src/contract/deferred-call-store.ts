@@ -119,6 +119,15 @@ export interface DeferredCallStore {
   take(session: object, options: TakeOptions): Promise<readonly PassedCall[]>
 
   /**
+   * Stores calls that another participant passes on, in a local transaction of its own, for a resource that cannot prepare (rule R31). The calls are
+   * durable when this resolves. The sender may repeat a call, so the store remembers each key, also after the call was made, and skips known keys.
+   * Without this method the calls are written with the branch that receives them.
+   * @returns the keys that were new
+   * @since 0.4
+   */
+  receive?(calls: readonly NewCall[], group: GroupId): Promise<readonly CallKey[]>
+
+  /**
    * Sets what becomes of a call whose try has failed, or that an operator stops or discards. Returns false, and changes nothing, if another try has begun since, or has
    * locked the row: that one decides then.
    */

@@ -34,6 +34,8 @@ export interface InstanceContext {
   readonly stuckBranches: StuckBranches
   /** Undefined if the store keeps no calls, or this process has no client to pass them on. */
   readonly callsForOthers: CallsForOthers | undefined
+  /** Called when the store has committed calls of this transaction outside its branch, so that they are made at once. */
+  readonly received: (id: TransactionId, calls: readonly NewCall[]) => void
   /** Counts an event, and passes it to the observer. */
   readonly emit: (event: ParticipantEvent) => void
   /** Reports an unexpected error of user code or of the resource. */

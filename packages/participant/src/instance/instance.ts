@@ -186,6 +186,7 @@ export class Instance {
           kept: (group, calls) => this.#callPasser.kept(group, calls),
           isPassing: (args) => this.#callPasser.isPassing(args),
         },
+      received: (id, calls) => this.#deferredCalls.committed(id, calls),
       instrumentation,
       threw: (id, what, error) => {
         instrumentation.threw(error)

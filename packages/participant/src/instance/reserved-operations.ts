@@ -22,7 +22,10 @@ import { callStore, leaseOf, newCalls } from './deferral.ts'
 import type { InstanceContext } from './instance-context.ts'
 import { describeUndo } from './undo.ts'
 
-type Context = Pick<InstanceContext, 'participant' | 'operations' | 'local' | 'facts' | 'settings' | 'callsForOthers'>
+type Context = Pick<
+  InstanceContext,
+  'participant' | 'operations' | 'local' | 'facts' | 'settings' | 'callsForOthers' | 'received'
+>
 
 interface ReservedCall {
   readonly id: TransactionId
@@ -53,14 +56,24 @@ export const reservedOperations: Readonly<Record<string, (context: Context, call
     },
     // The calls are committed, so it is too late to refuse one. An operation that this release does not have waits for one that has it.
     [receiveOperation]: async (context, { id, args, deferred }) => {
-      callStore(context)
+      const store = callStore(context)
       const by = ownerOf(id)
       const calls = decodePassedCalls(args).map((call) => {
         const { refusal } = decodeUndoNote(call.undo)
         // NATS permissions protect the name of the sender. What it says of others proves nothing.
         return { ...call, key: passedKey(call.key, by), ...(refusal && { undo: encodeRefusal(refusal, by) }) }
       })
-      deferred.push(...calls.map((call) => ({ ...leaseOf(context, call), ...call })))
+      const leased = calls.map((call) => ({ ...leaseOf(context, call), ...call }))
+      if (store.receive === undefined) {
+        deferred.push(...leased)
+        return
+      }
+      // The branch stays read-only. The sender deletes its rows only after this reply, so the calls are always in at least one database.
+      const added = new Set(await store.receive(leased, groupOf(id)))
+      context.received(
+        id,
+        leased.filter(({ key }) => added.has(key)),
+      )
     },
     [callsOperation]: async (context, { id, args }) => {
       const store = callStore(context)

@@ -37,12 +37,16 @@ export function plannedUndo(
 
 /** Why the participant cannot pass these calls on, if some are for others. Undefined if it can, or while that is not known. */
 export async function passingRefusal(
-  { participant, callsForOthers }: Pick<InstanceContext, 'participant' | 'callsForOthers'>,
+  { participant, facts, callsForOthers }: Pick<InstanceContext, 'participant' | 'facts' | 'callsForOthers'>,
   group: GroupId,
   calls: readonly Pick<NewCall, 'called'>[],
 ): Promise<Reason | undefined> {
   const other = calls.find(({ called }) => called !== undefined)
   if (other === undefined) return undefined
+  if (facts.cannotPrepare !== undefined) {
+    const message = `${participant} cannot store a deferred call or a compensation for ${other.called}, because passing it on needs a two-phase commit, and ${facts.cannotPrepare}. Defer an operation of ${participant} that sends a request to ${other.called}, or enable prepared transactions.`
+    return { code: reasonCodes.resourceRefused, message, retryable: false }
+  }
   if (callsForOthers !== undefined) return await callsForOthers.refusal(group)
   const message = `The database of ${participant} keeps no calls for others, as to ${other.called}.`
   return { code: reasonCodes.keepsNoCalls, message, retryable: false }
@@ -54,7 +58,7 @@ export async function passingRefusal(
  * @param leaseMs how long the new calls are left to this instance
  */
 export async function replaceByUndo(
-  context: Pick<InstanceContext, 'participant' | 'callsForOthers'>,
+  context: Pick<InstanceContext, 'participant' | 'facts' | 'callsForOthers'>,
   store: DeferredCallStore,
   of: CallTry,
   refusal: Reason,
@@ -83,7 +87,7 @@ export interface Sender {
   readonly as: OwnerName
 }
 
-type EndContext = Pick<InstanceContext, 'participant' | 'settings' | 'callsForOthers' | 'emit'>
+type EndContext = Pick<InstanceContext, 'participant' | 'facts' | 'settings' | 'callsForOthers' | 'emit'>
 
 /**
  * Stops the tries of a call for an operator, or ends a call that is not tried any more (rule R34). While a call may still be tried it cannot be ended: a try
