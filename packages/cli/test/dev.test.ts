@@ -107,6 +107,8 @@ test('a transaction of two services needs nothing else, and Ctrl-C stops all of 
   const [, picture = ''] =
     new RegExp(`committed</td><td><a href="(.*${receipt.id})"`).exec(await read('/transaction')) ?? []
   expect(await read(picture)).toContain('COMMITTED: on a majority of disks')
+  const onePhase = await client.transaction((tx) => tx.on<typeof bob>('bob').deposit({ cents: 1 }))
+  expect(await read(`/transaction?name=${onePhase.receipt.id}`)).toMatch(/committed.*in one phase by bob/s)
 
   const second = start()
   expect(await second.code()).toBe(1)

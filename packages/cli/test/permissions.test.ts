@@ -166,6 +166,10 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
 
     const as = (owner: string) => ({ VERDICT_NATS_URL: login(owner), VERDICT_OWNER: owner })
     expect(await verdictUnder(as('board'), 'status')).toMatchObject({ code: 0, err: '' })
+    const onePhase = await client.transaction((tx) => tx.on<typeof stock>('stock').add({ cents: 1 }))
+    expect(await client.look(onePhase.receipt.id)).toMatchObject({ outcome: 'committed', onePhase: true })
+    const shown = await verdictUnder(as('board'), 'txn', 'show', onePhase.receipt.id)
+    expect(shown).toMatchObject({ code: 0, out: expect.stringMatching(/committed.*in one phase by stock/s) })
     const order = ['txn', 'abort', client.newId(), '--by', 'ops', '--because', 'a test', '--yes']
     expect(await verdictUnder(as('ops'), ...order)).toMatchObject({ code: 0, err: '' })
     const besideReplica = { VERDICT_NATS_URL: login('main-n1'), VERDICT_OWNER: 'replica' }

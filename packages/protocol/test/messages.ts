@@ -40,7 +40,7 @@ const formats = fc.constantFrom(1, 255)
 const digests = sealed.map(({ digest }) => digest)
 const outcomes = fc.constantFrom('committed' as const, 'aborted' as const)
 const milliseconds = fc.double({ min: 0, max: 1e6, noNaN: true })
-const readings = fc.double({ min: -1e6, max: 1e6, noNaN: true })
+const readings = fc.double({ min: -1e6, max: 1e6, noNaN: true }).map((value) => value + 0) // -0 arrives as 0
 const times = fc.array(readings, { minLength: 3, maxLength: 4 })
 const durations = fc.record({ runMs: milliseconds, commitMs: milliseconds })
 const costs = fc.record({ messages: fc.nat(1_000), votesMs: milliseconds, logMs: milliseconds })
@@ -241,10 +241,12 @@ const found = fc.oneof(
       decidedAtMs: counts,
       trace: traces,
       about: labels,
+      onePhase: isTrue,
     },
     'reason',
     'trace',
     'about',
+    'onePhase',
   ),
   fc.record({ kind: fc.constantFrom('none', 'expired'), id: ids }),
 )
@@ -399,8 +401,15 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     'keptSince',
   ),
   look: some(
-    { type: of('look'), ids: fc.array(ids, { minLength: 1, maxLength: 3 }), notes: isTrue, trace: traces },
+    {
+      type: of('look'),
+      ids: fc.array(ids, { minLength: 1, maxLength: 3 }),
+      notes: isTrue,
+      searchMs: fc.integer({ min: 1, max: 1_000 }),
+      trace: traces,
+    },
     'notes',
+    'searchMs',
     'trace',
   ),
   looked: some(
@@ -764,6 +773,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     'instance',
   ),
   hazardNoted: fc.record({ type: of('hazardNoted'), id: ids, kind: reportedHazards, horizon: epochs }),
+  commitFound: fc.record({ type: of('commitFound'), id: ids, digest: digests, instance: instances }),
   instanceReport: some({ type: of('instanceReport'), ...instanceFacts }, 'store', 'condition', 'calls'),
   trouble: fc.record({
     type: of('trouble'),
@@ -823,5 +833,9 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     }),
     horizon: epochs,
   }),
-  announce: some({ type: of('announce'), term: counts, epoch: epochs, horizon: epochs, report: isTrue }, 'report'),
+  announce: some(
+    { type: of('announce'), term: counts, epoch: epochs, horizon: epochs, report: isTrue, search: ids },
+    'report',
+    'search',
+  ),
 }

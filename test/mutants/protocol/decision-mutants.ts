@@ -143,6 +143,22 @@ export const decisionMutants: readonly ProtocolMutant[] = [
     ],
   },
   {
+    rule: 'R9',
+    fault: "a look prefers the report of a participant to the group's record",
+    package: 'coordinator',
+    code: 'committed !== undefined && this.#mayBeOnePhase(each)',
+    replacement: 'committed !== undefined',
+    caughtBy: [test('coordinator/journal-searches', 'R9: a record that is written during a search takes precedence')],
+  },
+  {
+    rule: 'R9',
+    fault: 'a look takes one branch of a logged transaction for a one-phase commit',
+    package: 'participant',
+    code: "row.state === 'committed' && row.mode === 'lone') publisher.commitFound",
+    replacement: "'digest' in row) publisher.commitFound",
+    caughtBy: [test('participant/journal-search', 'R9: an instance reports no row but that of a one-phase commit')],
+  },
+  {
     rule: 'R3',
     fault: 'a confirmed look tells what it found before it was confirmed',
     package: 'coordinator',

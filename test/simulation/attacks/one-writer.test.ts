@@ -1,4 +1,4 @@
-import { InDoubt, type Transaction } from '@verdict/client'
+import { InDoubt, type Receipt, type Transaction } from '@verdict/client'
 import type { TransactionId } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import type { ServiceContract } from './service.ts'
@@ -148,6 +148,69 @@ test('R9: of a transaction whose function has read the id there is a record', as
   expect(looked.value).toMatchObject({ kind: 'recorded', outcome: 'committed' })
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
+})
+
+/** Commits a transaction with one reader and one writer, and returns its receipt. */
+async function commitInOnePhase(stage: Stage): Promise<Receipt> {
+  const run = stage.client.begin((verdict) => verdict.transaction(readThenWrite))
+  await stage.until(() => run.done)
+  return run.value?.receipt ?? expect.unreachable()
+}
+
+test('R9: look and outcome find a one-phase commit in the journal of its writer', async () => {
+  const stage = await Stage.set()
+  const { id, digest } = await commitInOnePhase(stage)
+  const auditor = await stage.anotherClient('auditor')
+  const looked = auditor.begin((verdict) => verdict.look(id))
+  const asked = stage.client.begin((verdict) => verdict.outcome({ id }))
+  await stage.until(() => looked.done && asked.done)
+  const found = { kind: 'recorded', outcome: 'committed', settled: true, onePhase: true, digest }
+  expect(looked.value).toMatchObject({ ...found, branches: [{ participant: 'beta' }] })
+  expect(asked.value).toMatchObject({ outcome: 'committed', receipt: { path: 'lone', digest } })
+  expect(logged(stage)).toEqual([])
+})
+
+test('R9: a look reports no outcome while the writer is silent, and asks again after a lost reply', async () => {
+  const stage = await Stage.set()
+  const { id } = await commitInOnePhase(stage)
+  const end = stage.wire.lose('commitFound from beta')
+  const silent = stage.client.begin((verdict) => verdict.look(id, { budgetMs: 400 }))
+  await stage.until(() => silent.done)
+  expect(silent.value).toEqual({ kind: 'none', id })
+  const lost = stage.wire.all('commitFound').length
+  const again = stage.client.begin((verdict) => verdict.look(id))
+  await stage.until(() => stage.wire.all('commitFound').length > lost)
+  end()
+  await stage.until(() => again.done)
+  expect(again.value).toMatchObject({ outcome: 'committed' })
+})
+
+test('R9: a look does not abort a running transaction', async () => {
+  const stage = await Stage.set()
+  const run = stage.client.begin((verdict) =>
+    verdict.transaction(async (tx) => {
+      await tx.on<ServiceContract>('beta').add({ key: 'a', amount: -10 })
+      return await verdict.look(tx.id)
+    }),
+  )
+  await stage.until(() => run.done)
+  expect(run.value).toMatchObject({ value: { kind: 'none' }, receipt: { path: 'lone' } })
+})
+
+test('R9: a look does not report an aborted one-phase transaction as committed', async () => {
+  const stage = await Stage.set()
+  const end = stage.wire.lose('alone')
+  const run = stage.client.begin((verdict) => verdict.transaction(readThenWrite, { budgetMs: 2_000 }))
+  await stage.until(() => run.done)
+  end()
+  const { error } = run
+  if (!(error instanceof InDoubt)) throw new Error('expected a doubt')
+  const settled = stage.client.begin(async (verdict) => [
+    await verdict.outcome(error.doubt),
+    await verdict.look(error.id),
+  ])
+  await stage.until(() => settled.done)
+  expect(settled.value).toMatchObject([{ outcome: 'aborted' }, { kind: 'none' }])
 })
 
 // The writer has committed, and its reply is lost. Only its row can say that: silence is a doubt, and never an abort.

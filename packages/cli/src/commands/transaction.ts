@@ -106,6 +106,8 @@ export interface RecordedTransaction {
   readonly settled: boolean
   /** By the clock of the leader that proposed it, in ISO 8601. */
   readonly decidedAt: string
+  /** Present if the only participant that wrote has committed it in one phase. `branches` then has only that participant, and `decidedAt` is the time of the lookup. */
+  readonly onePhase?: true
   /**
    * What caused the decision: the `owner`; a `holder`, the participant `name` with a prepared branch; or an `operator`, with `name` from `--by` and
    * `as` from `--owner`.
@@ -155,6 +157,7 @@ export function showTransaction(found: Found): ShownTransaction {
     outcome,
     settled,
     decidedAt: new Date(decidedAtMs).toISOString(),
+    ...(found.onePhase && { onePhase: true }),
     actor: showActor(actor),
     reason: reason ?? null,
     // The token of a branch authorises its holder, and is not shown.
@@ -192,7 +195,8 @@ const nothingRecorded = {
     'it again under this id, and under no other: so it takes effect at most once.',
   once:
     'nothing is recorded. That does not mean aborted: it may be under way, or committed. If only one participant has written, it ' +
-    "decides, and the group has no record. Check that participant's own data, or let its client ask with the doubt that it was given; to do its " +
+    'decides, and the group has no record. No participant has reported such a commit, but one that is down or slow, or runs 0.3.0 or older, cannot. ' +
+    "Check that participant's own data, or let its client ask with the doubt that it was given; to do its " +
     'work anew without knowing could do it twice.',
   expired:
     'nothing is recorded, and nothing of its epoch is kept any more. It may have been committed; what became of it cannot be told here: ' +
@@ -227,7 +231,7 @@ export function describeTransaction(shown: RecordedTransaction, nowMs: number, p
     ...(reason === null ? [] : [['reason', describeReason(reason, hazards.length === 0)] as const]),
     ...(actor.kind === 'owner' ? [] : [['by', describeActor(actor)] as const]),
     ['settled', settled ? 'yes' : paint('yellow', describeUnsettled(hazards))],
-    ['decided', `${decidedAt} (${describeAge(nowMs - Date.parse(decidedAt))} ago)`],
+    ['decided', describeOnePhase(shown) ?? `${decidedAt} (${describeAge(nowMs - Date.parse(decidedAt))} ago)`],
     ['digest', digest],
     // Tracing tools search for the trace id alone. `--json` has the whole context.
     ...(traceparent === null ? [] : [['trace', traceparent.split('-')[1] ?? traceparent] as const]),
@@ -236,7 +240,7 @@ export function describeTransaction(shown: RecordedTransaction, nowMs: number, p
     [{ title: 'BRANCH' }, { title: 'VOTE' }, { title: 'INSTANCE' }],
     branches.map(({ participant, vote, instance }) => [
       participant,
-      { text: vote, style: voteStyles[vote] },
+      shown.onePhase ? '-' : { text: vote, style: voteStyles[vote] },
       instance ?? '-',
     ]),
     paint,
@@ -248,6 +252,14 @@ export function describeTransaction(shown: RecordedTransaction, nowMs: number, p
   )
   const lines = facts.map(([name, value]) => `${name.padEnd(11)}  ${value}\n`)
   return [...lines, '\n', branchTable, ...(warnings.length === 0 ? [] : ['\n', ...warnings])].join('')
+}
+
+/** Says which participant has committed a transaction in one phase. Undefined if the group has decided it. */
+export function describeOnePhase({
+  onePhase,
+  branches,
+}: Pick<RecordedTransaction, 'onePhase' | 'branches'>): string | undefined {
+  return onePhase && `in one phase by ${branches[0]?.participant}, the only participant that wrote`
 }
 
 function describeUnsettled(hazards: RecordedTransaction['hazards']): string {

@@ -1,7 +1,7 @@
 import type { RunningInstance } from '@verdict/protocol'
 import type { CallList } from '../commands/call.ts'
 import type { ShownStore } from '../commands/store.ts'
-import type { RecordedTransaction, ShownTransaction } from '../commands/transaction.ts'
+import { describeOnePhase, type RecordedTransaction, type ShownTransaction } from '../commands/transaction.ts'
 import type { Subject } from '../findings/finding.ts'
 import { leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
@@ -172,6 +172,7 @@ function writeRecord({
   settled,
   traceparent,
   decidedAt,
+  onePhase,
   reason,
   actor,
   branches,
@@ -181,7 +182,7 @@ function writeRecord({
     actor.kind === 'owner'
       ? undefined
       : `${actor.name}${actor.kind === 'operator' ? `, an operator (as ${actor.as})` : ''}`
-  const votes = branches.map(({ participant, vote }) => [participant, vote])
+  const votes = branches.map(({ participant, vote }) => [participant, onePhase ? '-' : vote])
   const found = hazards.map(({ participant, kind, note, resolved }) => [
     participant,
     `${kind}. ${note}`,
@@ -191,7 +192,7 @@ function writeRecord({
     Id: id,
     About: about ?? undefined,
     Outcome: outcome,
-    Decided: decidedAt,
+    Decided: describeOnePhase({ branches, ...(onePhase && { onePhase }) }) ?? decidedAt,
     By: by,
     Reason: reason === null ? undefined : `${reason.participant ?? ''} ${reason.message} (${reason.code})`.trim(),
     Trace: traceparent?.split('-')[1],

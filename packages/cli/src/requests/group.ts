@@ -11,6 +11,7 @@ import {
   type TransactionNotes,
   type Unaccounted,
 } from '@verdict/protocol'
+import { searchFor } from '@verdict/protocol/internal'
 import { CommandError } from '../terminal/exit-codes.ts'
 import type { GroupClient, GroupReply } from './group-client.ts'
 
@@ -91,14 +92,14 @@ export async function requestStatus(
 }
 
 /**
- * Reads the record of a transaction.
+ * Reads the record of a transaction, or finds its one-phase commit at a participant.
  * @throws CommandError
  */
 export async function readRecord(client: GroupClient, id: TransactionId): Promise<Found> {
   const group = groupOf(id)
   const answered = await client.request({
     subject: client.subjects.look(group, client.owner),
-    message: { type: 'look', ids: [id] },
+    message: { type: 'look', ids: [id], ...searchFor(id, client.timeoutMs) },
     answer: 'looked',
     from: (by) => by.group === group,
   })

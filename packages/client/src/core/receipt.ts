@@ -54,7 +54,7 @@ export function withReaders(receipt: Receipt, readers: readonly ParticipantName[
 export function receiptOf(found: Extract<Found, { kind: 'recorded' }>): Receipt {
   return {
     id: found.id,
-    path: 'logged',
+    path: found.onePhase ? 'lone' : 'logged',
     participants: withoutLog(found.branches).map(({ participant }) => participant),
     digest: found.digest,
     applied: found.settled,

@@ -1,4 +1,5 @@
 import { type BranchList, type Found, groupOf, type Looked, type TransactionId } from '@verdict/protocol'
+import { searchFor } from '@verdict/protocol/internal'
 import { coordinatorService, methods } from '@verdict/protocol/telemetry'
 import type { CostCounter } from '../core/cost.ts'
 import { InDoubt } from '../core/errors.ts'
@@ -8,7 +9,7 @@ import { type NoReply, request, withoutPeriod } from './request.ts'
 
 export interface RecordRequest {
   readonly id: TransactionId
-  /** Its branch list, for an `InDoubt`. */
+  /** Its branch list, for an `InDoubt`. Without a list it is not known who decided the transaction, so participants are asked, too. */
   readonly list?: BranchList | undefined
   readonly deadlineMs: number
   readonly signal?: AbortSignal | undefined
@@ -35,16 +36,17 @@ async function requestRecord(
 ): Promise<RecordReply> {
   const group = groupOf(id)
   const mostMs = Math.round(deadlineMs - world.clock.nowMs())
+  const search = list === undefined ? searchFor(id, mostMs) : {}
   const asked = await request(world, inbox, {
     subject: subjects.look(group, owner),
-    message: () => ({ type: 'look', ids: [id] }),
+    message: () => ({ type: 'look', ids: [id], ...search }),
     from: (by) => by.kind === 'replica' && by.group === group,
     read: (answer) => {
       if (answer.type !== 'looked') return undefined
       const found = answer.found.find((one) => one.id === id)
       return found === undefined ? undefined : { kind: 'answer', value: { ...answer, found } }
     },
-    timing: patientTiming(300),
+    timing: patientTiming(300 + (search.searchMs ?? 0)),
     deadlineMs,
     signal,
     costs,

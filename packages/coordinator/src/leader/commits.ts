@@ -92,6 +92,11 @@ export class Commits {
     return this.#pending.size
   }
 
+  /** Whether votes are being collected for a transaction. */
+  has(id: TransactionId): boolean {
+    return this.#pending.has(id)
+  }
+
   /** The pending commits, the oldest first, with the participants that have not voted. */
   list(limit: number): Collecting[] {
     const nowMs = this.#context.clock.nowMs()

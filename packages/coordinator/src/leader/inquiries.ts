@@ -6,7 +6,9 @@ import {
   type InquiryAnswer,
   type Look,
   type ParticipantName,
+  parseId,
   type ReplyAddress,
+  readOwner,
   type Sweep,
   type SweepAnswer,
 } from '@verdict/protocol'
@@ -18,17 +20,20 @@ import { isRowNews } from '../core/machine/restore-commands.ts'
 import { epochOf, horizonOf, isUnaccounted, keptSince } from '../core/machine/retention.ts'
 import type { Acknowledgements } from './acknowledgements.ts'
 import type { Commits } from './commits.ts'
+import { JournalSearches } from './journal-searches.ts'
 import type { LeaderContext } from './leader-context.ts'
 import type { Unaccounted } from './unaccounted.ts'
 
 /** Answers looks, inquiries and sweeps from the applied state. That there is no record is only said after a leadership check. */
 export class Inquiries {
+  readonly searches: JournalSearches
   readonly #context: LeaderContext
   readonly #commits: Commits
   readonly #acknowledgements: Acknowledgements
   readonly #unaccounted: Unaccounted
 
   constructor(context: LeaderContext, commits: Commits, acknowledgements: Acknowledgements, unaccounted: Unaccounted) {
+    this.searches = new JournalSearches(context)
     this.#context = context
     this.#commits = commits
     this.#acknowledgements = acknowledgements
@@ -36,8 +41,8 @@ export class Inquiries {
   }
 
   /** Returns applied records at once. That there is none needs a leadership check first (rules R1, R3). */
-  look(subject: string, { ids, notes }: Look, asker: ReplyAddress): void {
-    const { space, group, refuse, afterLeadershipCheck } = this.#context
+  look(subject: string, { ids, notes, searchMs }: Look, asker: ReplyAddress): void {
+    const { space, group, refuse, afterLeadershipCheck, instrumentation } = this.#context
     const foreign = ids.find((id) => groupOf(id) !== group)
     if (foreign !== undefined) {
       refuse(subject, asker, `transaction ${foreign} belongs to another group: ask that one`)
@@ -45,8 +50,26 @@ export class Inquiries {
     }
     const find = (): Found[] => ids.map((id) => lookUp(recordOf(space, id), horizonOf(space), id))
     const found = find()
-    if (found.every(({ kind }) => kind === 'recorded')) this.#tellFound(asker, found, notes)
-    else afterLeadershipCheck(() => this.#tellFound(asker, find(), notes), asker)
+    const tell = (results: readonly Found[]): void => {
+      if (results.every(({ kind }) => kind === 'recorded')) this.#tellFound(asker, results, notes)
+      else afterLeadershipCheck(() => this.#tellFound(asker, find(), notes), asker)
+    }
+    const [only, ...others] = found
+    if (searchMs === undefined || only === undefined || others.length > 0 || !this.#mayBeOnePhase(only)) {
+      tell(found)
+      return
+    }
+    const isStarted = this.searches.start(only.id, readOwner(subject) ?? '', searchMs, (committed) => {
+      if (this.#context.isStopped) instrumentation.unanswered(asker)
+      // What a participant reports counts only if the group has no part in the transaction.
+      else tell(find().map((each) => (committed !== undefined && this.#mayBeOnePhase(each) ? committed : each)))
+    })
+    // The client repeats its request.
+    if (!isStarted) instrumentation.unanswered(asker, 'its owner runs too many searches')
+  }
+
+  #mayBeOnePhase({ kind, id }: Found): boolean {
+    return kind === 'none' && parseId(id).mark === 'once' && !this.#commits.has(id)
   }
 
   /** Replies with the records. If they do not fit into one message, it has only the first ones, and the client requests the others again. */

@@ -53,8 +53,8 @@ export interface LeaderContext extends LeaderPorts {
    * `asker`. When leadership is lost no reply is sent: the client retries at the next leader.
    */
   readonly afterLeadershipCheck: (say: () => void, asker?: ReplyAddress) => void
-  /** Announces this leader, so that holders of prepared branches inquire now. `report` requests a report of each instance. */
-  readonly announce: (more?: Pick<Announce, 'report'>) => void
+  /** Announces this leader, so that holders of prepared branches inquire now. `report` requests a report of each instance, and `search` a one-phase commit. */
+  readonly announce: (more?: Pick<Announce, 'report' | 'search'>) => void
   /** Replies that a request cannot be used. */
   readonly refuse: (subject: string, asker: ReplyAddress, why: string) => void
   /** Reports a message that can be read, but contradicts what is known of its transaction. */

@@ -114,6 +114,7 @@ export class Leader {
     this.#coordination.stop()
     // First, since it records why open spans end. The replies of the others only ask clients to retry.
     this.#context.instrumentation.deposed()
+    this.#inquiries.searches.stop()
     this.commits.stop()
     this.deliveries.stop()
   }
@@ -251,6 +252,9 @@ export class Leader {
       }
       case 'instanceReport':
         this.instanceReports.reported(participant, message)
+        break
+      case 'commitFound':
+        this.#inquiries.searches.found(participant, message)
         break
       case 'inquiry':
         this.#inquiries.inquired(participant, message)

@@ -157,6 +157,7 @@ export function readGroup(to: Addressee, arrived: BusMessage): Inbound {
     case 'sweepAnswer':
       return speaksForItself(group, message) ? { kind: 'sweep-answer', group, message } : foreign
     case 'announce':
+      if (message.search !== undefined && groupOf(message.search) !== group) return foreign
       return { kind: 'announce', group, message }
     case 'endCall':
       return message.participant === to.participant ? { kind: 'end-call', from: group, message } : notAddressed

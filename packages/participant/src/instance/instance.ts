@@ -35,6 +35,7 @@ import { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
 import { InstanceReporter } from './instance-reporter.ts'
 import { JournalCleanup } from './journal-cleanup.ts'
+import { JournalSearch } from './journal-search.ts'
 import { PhaseTwo } from './phase-two.ts'
 import { Publisher } from './publisher.ts'
 import { startResource, stopResource } from './resource-use.ts'
@@ -80,6 +81,7 @@ export class Instance {
   readonly #schedules: Schedules
   readonly #callPasser: CallPasser
   readonly #reporter: InstanceReporter
+  readonly #journalSearch: JournalSearch
   /** Undefined for a store that does not identify itself. */
   readonly #storeCheck: StoreCheck | undefined
   /** Subscriptions to messages that any instance may take. */
@@ -216,6 +218,7 @@ export class Instance {
       prepared: this.#branches.counts.prepared,
       calls: this.#callBacklog,
     }))
+    this.#journalSearch = new JournalSearch(this.#context)
     this.#phaseTwo = new PhaseTwo(this.#context, this.#branches, table, this.#inDoubt, this.#cleanup)
     const turns = new FairQueue(world, (subject, why) => this.#reject(subject, why))
     const me: Addressee = { namespace, participant, instance: this.id }
@@ -398,6 +401,7 @@ export class Instance {
         this.#inDoubt.announced(inbound.group, inbound.message.term)
         this.#storeCheck?.announced(inbound.group, inbound.message.term)
         if (inbound.message.report) void this.#reporter.report(inbound.group)
+        if (inbound.message.search !== undefined) this.#journalSearch.search(inbound.message.search)
         return
       case 'end-call':
         this.#deferredCalls.heard(inbound.from)

@@ -121,6 +121,11 @@ export class Publisher {
     this.#publish(this.#subjects.vote(group, this.#sender.participant), { request: 0, message })
   }
 
+  commitFound(group: GroupId, id: TransactionId, digest: Digest): void {
+    const message: ParticipantMessage = { type: 'commitFound', id, digest, instance: this.#sender.instance }
+    this.#publish(this.#subjects.vote(group, this.#sender.participant), { request: 0, message })
+  }
+
   /** Answers an operator's request for a deferred call, by way of the group's leader. */
   callEnded(group: GroupId, message: CallEnded): void {
     this.#publish(this.#subjects.vote(group, this.#sender.participant), { request: 0, message })

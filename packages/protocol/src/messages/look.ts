@@ -11,9 +11,10 @@ import {
 } from '../model/decision-record.ts'
 import { type Epoch, epoch, id, type TransactionId } from '../model/id.ts'
 import { maxIdsPerMessage } from '../model/limits.ts'
+import { type InstanceId, instance } from '../model/names.ts'
 import { type Outcome, outcome } from '../model/outcome.ts'
 import { type Reason, reason } from '../model/reason.ts'
-import { index, type Kind, listOf, type MessageSchema, objectOf } from '../model/schema.ts'
+import { index, type Kind, listOf, type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 import { type TransactionNotes, transactionNotes } from './transaction-notes.ts'
 
@@ -36,6 +37,12 @@ export type Found =
        * @since 0.3
        */
       readonly about?: string
+      /**
+       * The only participant that wrote has committed the transaction in one phase, and its journal is the source of this result. `branches` has only that
+       * participant, and `decidedAtMs` is the time of the lookup, because the journal does not report the time of the commit.
+       * @since 0.4
+       */
+      readonly onePhase?: true
     }
   | { readonly kind: 'none' | 'expired'; readonly id: TransactionId }
 
@@ -53,6 +60,7 @@ export const found: z.ZodType<Found> = z.discriminatedUnion('kind', [
     decidedAtMs: index,
     trace: z.exactOptional(trace),
     about,
+    onePhase: z.exactOptional(z.literal(true)),
   }),
   objectOf<Kind<Found, 'none' | 'expired'>>()({ kind: z.enum(['none', 'expired']), id }),
 ])
@@ -66,6 +74,11 @@ export interface Look {
    * @since 0.3
    */
   readonly notes?: true
+  /**
+   * If there is one id, which has no record and may have been committed in one phase, the leader asks the participants, and waits this long for one that has it.
+   * @since 0.4
+   */
+  readonly searchMs?: number
   readonly trace?: TraceContext
 }
 
@@ -73,6 +86,7 @@ export const look: MessageSchema<Look> = objectOf<Look>()({
   type: z.literal('look'),
   ids: listOf(id, 1, maxIdsPerMessage),
   notes: z.exactOptional(z.literal(true)),
+  searchMs: z.exactOptional(wholeNumber(1)),
   trace: z.exactOptional(trace),
 })
 
@@ -100,4 +114,22 @@ export const looked: MessageSchema<Looked> = objectOf<Looked>()({
   keptSince: z.exactOptional(epoch),
   found: listOf(found, 1, maxIdsPerMessage),
   notes: z.exactOptional(transactionNotes),
+})
+
+/**
+ * An instance reports that its journal has the one-phase commit that an announcement searched for. Without such a row it sends nothing.
+ * @since 0.4
+ */
+export interface CommitFound {
+  readonly type: 'commitFound'
+  readonly id: TransactionId
+  readonly digest: Digest
+  readonly instance: InstanceId
+}
+
+export const commitFound: MessageSchema<CommitFound> = objectOf<CommitFound>()({
+  type: z.literal('commitFound'),
+  id,
+  digest,
+  instance,
 })

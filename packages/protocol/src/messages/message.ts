@@ -21,7 +21,7 @@ import {
   view,
   viewed,
 } from './keys.ts'
-import { type Look, type Looked, look, looked } from './look.ts'
+import { type CommitFound, commitFound, type Look, type Looked, look, looked } from './look.ts'
 import { type Alone, alone, type LoneDecided, loneDecided } from './one-phase-commit.ts'
 import {
   type Move,
@@ -142,6 +142,7 @@ const groupMessages: Members<GroupMessage | ParticipantMessage | Standing | Reca
   hazardNoted,
   troubleReport,
   instanceReport,
+  commitFound,
   inquiry,
   inquiryAnswer,
   sweep,
@@ -234,6 +235,7 @@ export type ParticipantMessage =
   | HazardReport
   | TroubleReport
   | InstanceReport
+  | CommitFound
   | Inquiry
   | Sweep
   | CallEnded

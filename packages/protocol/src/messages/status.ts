@@ -448,6 +448,11 @@ export interface Announce {
    * @since 0.3
    */
   readonly report?: true
+  /**
+   * Requests a `commitFound` of each instance whose journal has a one-phase commit with this id.
+   * @since 0.4
+   */
+  readonly search?: TransactionId
 }
 
 export const announce: MessageSchema<Announce> = objectOf<Announce>()({
@@ -456,4 +461,5 @@ export const announce: MessageSchema<Announce> = objectOf<Announce>()({
   epoch,
   horizon: epoch,
   report: z.exactOptional(z.literal(true)),
+  search: z.exactOptional(id),
 })

@@ -10,3 +10,15 @@ export function isOnePhase(id: TransactionId, branches: readonly { readonly part
   const [only, ...others] = branches
   return only !== undefined && others.length === 0 && !isLogBranch(only) && parseId(id).mark === 'once'
 }
+
+/** Longest wait for a participant that has a one-phase commit in its journal. Only that participant replies, so a search without a result takes this long. */
+export const maxSearchMs = 1_000
+
+/**
+ * Returns the field of a `look` that requests a search of the participants' journals, for a caller that waits `timeoutMs` for the reply. An idempotency
+ * key needs no search, because the group decides it.
+ */
+export function searchFor(id: TransactionId, timeoutMs: number): { readonly searchMs?: number } {
+  const searchMs = Math.floor(Math.min(maxSearchMs, timeoutMs / 2))
+  return parseId(id).mark === 'once' && searchMs > 0 ? { searchMs } : {}
+}
