@@ -1,5 +1,5 @@
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, normalize, posix } from 'node:path'
 import { dts } from 'rolldown-plugin-dts'
 
 const folder = import.meta.dirname
@@ -11,10 +11,42 @@ const entries = Object.fromEntries(
   ]),
 )
 
+const manifest = JSON.parse(readFileSync(join(folder, '../../package.json'), 'utf8'))
+const declared = Object.keys({
+  ...manifest.dependencies,
+  ...manifest.optionalDependencies,
+  ...manifest.peerDependencies,
+})
+
+/** Returns the package of an import: `mysql2` for `mysql2/promise`. */
+const packageOf = (id) => id.split('/', id.startsWith('@') ? 2 : 1).join('/')
+
+/** Leaves the packages that package.json declares out of the bundle. docs/guide.md says which others are in it, and why. */
+const declaredPackages = (...except) => ({
+  name: 'declared-packages',
+  resolveId: (id) => (declared.includes(packageOf(id)) && !except.includes(id) ? false : undefined),
+})
+
+/**
+ * The main entry of msgpackr has one registry of extensions for the process, so a service's `addExtension` would change what Verdict stores and sends.
+ * This entry is a separate instance of the same code, and does not load the native add-on. lmdb gets it too: Verdict never uses its encoder.
+ */
+const separateMsgpackr = {
+  name: 'separate-msgpackr',
+  resolveId: (id) => (id === 'msgpackr' ? { id: 'msgpackr/index-no-eval', external: true } : undefined),
+}
+
+/** Lets all code find an SDK that a service has registered through an older copy of the OpenTelemetry API. */
+const registeredApiFile = join(folder, '../telemetry/src/registered-api.ts')
+const registeredApi = {
+  name: 'registered-api',
+  resolveId: (id, importer) =>
+    id === '@opentelemetry/api' && normalize(importer) !== registeredApiFile ? registeredApiFile : undefined,
+}
+
 const common = {
   platform: 'node',
-  // What a user may have, too, and must not have twice. msgpackr decodes without its native part, which asks for the same loader as lmdb.
-  external: ['msgpackr-extract', 'mysql2', 'pg', 'rxjs', 'zod', 'vitest', /^@(nestjs|opentelemetry|lmdb)\//],
+  external: ['vitest'],
   resolve: { conditionNames: ['@verdict/source', 'import', 'node', 'default'] },
   logLevel: 'warn',
   // The one `eval` is of lmdb's ordered-binary, for text that it made itself.
@@ -42,9 +74,8 @@ export default function load() {
   throw new Error('LMDB has no binary for ' + process.platform + ' on ' + process.arch + ': was it installed without optional dependencies?', { cause: errors[0] })
 }`
 
-const { engines } = JSON.parse(readFileSync(join(folder, '../../package.json'), 'utf8'))
 const oldNode = `if (!('withResolvers' in Promise)) throw new Error(
-  'verdict: This is Node ' + process.versions.node + ', and Node ${engines.node} is needed.')`
+  'verdict: This is Node ' + process.versions.node + ', and Node ${manifest.engines.node} is needed.')`
 // By `require`, which the bundler of a user sees as well.
 const missing = (driver, entry) => `try { require('${driver}') } catch (cause) {
   if (cause.code !== 'MODULE_NOT_FOUND' || !cause.message.includes("'${driver}'")) throw cause
@@ -52,11 +83,18 @@ const missing = (driver, entry) => `try { require('${driver}') } catch (cause) {
 }`
 const drivers = { mysql2: 'verdict/mysql', pg: 'verdict/postgres' }
 
-/** What is looked at before anything of an entry is loaded, where the error that came of it would not name the cause. */
-function before({ isEntry, name, imports }) {
-  if (!isEntry || name === 'bin') return '' // which says it in its own way
-  const needed = Object.entries(drivers).filter(([driver]) => imports.includes(driver))
-  return [oldNode, ...needed.map(([driver, entry]) => missing(driver, entry))].join('\n')
+const peerChecks = 'chunks/optional-peers'
+
+/** Returns the checks that run before a file loads anything, for faults whose own errors would not name the cause. */
+function before({ isEntry, name, fileName, imports }) {
+  if (name === 'bin' || name === peerChecks) return '' // the command checks Node in its own way
+  const peers = Object.keys(manifest.peerDependencies).filter((peer) => imports.map(packageOf).includes(peer))
+  const checks = `./${posix.relative(posix.dirname(fileName), peerChecks)}.cjs`
+  return [
+    ...(isEntry ? [oldNode] : []),
+    ...(peers.length > 0 ? [`require('${checks}').checkPeers(${JSON.stringify(peers)})`] : []),
+    ...peers.filter((peer) => peer in drivers).map((driver) => missing(driver, drivers[driver])),
+  ].join(';\n')
 }
 
 /** The licences of the libraries whose code is in the bundle. */
@@ -99,9 +137,13 @@ const consoleFiles = {
 export default [
   {
     ...common,
-    input: { ...entries, bin: join(dirname(folder), 'cli/src/main.ts') },
+    input: {
+      ...entries,
+      bin: join(dirname(folder), 'cli/src/main.ts'),
+      [peerChecks]: join(folder, 'optional-peers.ts'),
+    },
     transform: { target: 'node22' },
-    plugins: [lmdbLoader, licences, consoleFiles],
+    plugins: [separateMsgpackr, registeredApi, declaredPackages(), lmdbLoader, licences, consoleFiles],
     output: {
       dir: dist,
       cleanDir: true,
@@ -115,7 +157,8 @@ export default [
   {
     ...common,
     input: entries,
-    plugins: [dts({ generator: 'oxc', dtsOnly: true, tsconfig: false })],
+    // The two types of NATS that are public are copied, because its other declarations do not compile for targets before ES2022.
+    plugins: [declaredPackages('@nats-io/transport-node'), dts({ generator: 'oxc', dtsOnly: true, tsconfig: false })],
     output: {
       dir: dist,
       format: 'esm',

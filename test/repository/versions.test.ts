@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest'
 import { importsOf, sources, withoutComments } from './sources.ts'
 
-/** Passes on what its callers give it. */
-const passedOn = 'packages/protocol/src/telemetry/tracer.ts'
+/** These pass on what their callers give them. */
+const passedOn = ['packages/protocol/src/telemetry/tracer.ts', 'packages/telemetry/src/registered-api.ts']
 
 /** A call that names the package whose spans or metrics follow. */
 const naming = /\b(?:getMeter|getTracer|tracerOf)\(([^)]*)\)/g
 
 /** Packages whose spans and metrics carry their name and version. */
 const instrumented = sources('packages/*/src/**/*.ts').filter(
-  ({ path, text }) => path !== passedOn && text.search(naming) >= 0,
+  ({ path, text }) => !passedOn.includes(path) && text.search(naming) >= 0,
 )
 const names = [...new Set(instrumented.map(({ path }) => path.split('/')[1] ?? ''))]
 

@@ -1,7 +1,7 @@
 /** What users install Verdict with, where that is not the newest or the most usual: `npm run test:versions`, before a release. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
-import { newProject, packAll } from '../processes/install/new-project.ts'
+import { addByPnpm, newProject, packAll } from '../processes/install/new-project.ts'
 import { statusOfNewReplica } from '../processes/install/start-replica.ts'
 
 /** The package that has a Node's program for this machine, and the oldest version that `verdict` asks for. */
@@ -18,13 +18,17 @@ beforeAll(() => {
 
 afterAll(() => packed[Symbol.dispose]())
 
+function addBy(yarn: string): typeof addByPnpm {
+  return (user, ...packages) => user.run('npx', '--yes', yarn, 'add', ...packages)
+}
+
 test.each([
-  ['pnpm', 'npx', '--yes', 'pnpm@12.21.0', 'add'],
-  ['yarn 1', 'npx', '--yes', 'yarn@1.22.22', 'add'],
-  ['yarn 4', 'npx', '--yes', '@yarnpkg/cli-dist@4.18.0', 'add'],
-])("installed by %s, it runs the README's program, and the command `verdict`", async (_, command, ...args) => {
+  ['pnpm', addByPnpm],
+  ['yarn 1', addBy('yarn@1.22.22')],
+  ['yarn 4', addBy('@yarnpkg/cli-dist@4.18.0')],
+])("installed by %s, it runs the README's program, and the command `verdict`", async (_, add) => {
   using user = newProject()
-  await user.run(command, ...args, `verdict@file:${packed.tarballs.get('verdict')}`, 'zod', 'pg')
+  await add(user, `verdict@file:${packed.tarballs.get('verdict')}`, 'zod', 'pg')
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
   expect(await user.run('node', 'common.cjs')).toBe('function function function function function\n')
   expect(await user.run('node', 'node_modules/verdict/dist/bin.cjs', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/)

@@ -15,7 +15,7 @@ import fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import { message, schemaFor } from '../src/messages/message.ts'
-import { MsgpackError } from '../src/model/msgpack.ts'
+import { checkFormat, MsgpackError } from '../src/model/msgpack.ts'
 import { calledBranches, ids, operations, sealed, tokens } from './arbitrary.ts'
 import { messages } from './messages.ts'
 import { SchemaCoverage } from './schema-coverage.ts'
@@ -321,4 +321,12 @@ describe('a hostile body', () => {
     expect('hostile' in message).toBe(false)
     expect('hostile' in {}).toBe(false)
   })
+})
+
+test('a msgpackr that writes or reads another format is refused', () => {
+  expect(() => checkFormat(packr)).not.toThrow()
+  expect(() => checkFormat(new Packr({ useRecords: true }))).toThrow('The installed msgpackr encodes data differently')
+  expect(() => checkFormat({ pack: (value) => packr.pack(value), unpack: () => [] })).toThrow(
+    'encodes data differently',
+  )
 })

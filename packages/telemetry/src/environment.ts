@@ -18,7 +18,7 @@ export interface TelemetryOptions {
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-export const signals = ['TRACES', 'METRICS', 'LOGS'] as const
+const signals = ['TRACES', 'METRICS', 'LOGS'] as const
 
 export type Signal = (typeof signals)[number]
 
@@ -70,6 +70,16 @@ export function isExported(environment: Environment, signal: Signal): boolean {
   if (exporters !== undefined) return !listOf(exporters).includes('none')
   const endpoints = ['OTEL_EXPORTER_OTLP_ENDPOINT', `OTEL_EXPORTER_OTLP_${signal}_ENDPOINT`]
   return endpoints.some((variable) => envValue(environment, variable) !== undefined)
+}
+
+/** Whether the variables ask for the export of any signal. */
+export function isConfigured(environment: Environment): boolean {
+  return !isDisabled(environment) && signals.some((signal) => isExported(environment, signal))
+}
+
+/** Whether `OTEL_SDK_DISABLED` switches all telemetry off. */
+export function isDisabled(environment: Environment): boolean {
+  return envValue(environment, 'OTEL_SDK_DISABLED')?.toLowerCase() === 'true'
 }
 
 /** The valid values of a variable. */

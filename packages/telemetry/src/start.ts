@@ -1,14 +1,14 @@
 import {
   type BadValue,
   badValues,
-  envValue,
-  isExported,
+  isConfigured,
+  isDisabled,
   normalisedEnv,
-  signals,
   type TelemetryOptions,
   unknownNames,
 } from './environment.ts'
 import type { Log } from './log.ts'
+import { skipTelemetryWarning } from './lost-telemetry.ts'
 import { useBothLoopbacks } from './metrics-host.ts'
 
 /** Longest delay of a service's stop by the last export, also with a collector that hangs. */
@@ -46,10 +46,11 @@ const off: Telemetry = { stop: async () => {} }
  */
 export async function startTelemetry(options: TelemetryOptions): Promise<Telemetry> {
   const { env } = process
-  if (envValue(env, 'OTEL_SDK_DISABLED')?.toLowerCase() === 'true') return off
+  if (isDisabled(env)) return off
   const bad = badValues(env)
   report(bad, options.log)
-  if (bad.length > 0 || !signals.some((signal) => isExported(env, signal))) return off
+  if (bad.length > 0) skipTelemetryWarning()
+  if (bad.length > 0 || !isConfigured(env)) return off
   for (const { variable, found, expected } of unknownNames(env))
     options.log.warn(
       { variable, found, expected },
@@ -75,15 +76,20 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
     }
     options.log.warn('OpenTelemetry could not be set up (stderr says why); running without telemetry')
   } catch (err) {
-    if (isMissingPackage(err))
+    if (hasCode(err, /^(ERR_)?MODULE_NOT_FOUND$/))
       options.log.warn(`OpenTelemetry is not installed; running without telemetry. To have it: npm install ${packages}`)
+    else if (hasCode(err, /^VERDICT_UNSUPPORTED_VERSION$/))
+      options.log.warn(
+        `${err.message}. Or start the SDK yourself: Verdict uses any registered SDK. Until then it exports no telemetry`,
+      )
     else options.log.warn({ err }, 'OpenTelemetry could not be loaded; running without telemetry')
   }
+  skipTelemetryWarning()
   return off
 }
 
-function isMissingPackage(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && /^(ERR_)?MODULE_NOT_FOUND$/.test(String(error.code))
+function hasCode(error: unknown, code: RegExp): error is Error {
+  return error instanceof Error && 'code' in error && code.test(String(error.code))
 }
 
 function report(bad: readonly BadValue[], log: Log): void {

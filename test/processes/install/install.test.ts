@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { freePort } from '../../../infra/port.ts'
 import { ended, lineOf } from '../../../infra/process.ts'
 import { newProject, packAll } from './new-project.ts'
 import { statusOfNewReplica } from './start-replica.ts'
@@ -27,6 +28,45 @@ test('without `pg` and `mysql2` only what needs them is refused, with the comman
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
   await expect(user.run('node', '-e', "require('verdict/postgres')")).rejects.toThrow('npm install pg')
   await expect(user.run('node', '-e', "require('verdict/mysql')")).rejects.toThrow('npm install mysql2')
+})
+
+test('the bundle contains only the libraries for which the guide gives a reason', () => {
+  const dist = user.path('node_modules/verdict/dist')
+  const bundled = globSync('**/*.cjs.map', { cwd: dist }).flatMap((file) => {
+    const { sources } = JSON.parse(readFileSync(join(dist, file), 'utf8')) as { readonly sources: readonly string[] }
+    return sources.flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? [])
+  })
+  const ofLmdb = ['lmdb', '@harperfast/extended-iterable', 'ordered-binary', 'weak-lru-cache']
+  expect(new Set(bundled)).toEqual(new Set(['commander', ...ofLmdb]))
+})
+
+test('extensions that a service registers in msgpackr do not change what Verdict stores and sends', async () => {
+  expect(await user.run('node', 'own-extension.cjs')).toContain('[ 105, 3 ]')
+})
+
+test('a service whose telemetry is configured but cannot be exported reports that once', async () => {
+  expect(await user.run('node', 'no-sdk.cjs')).toBe('VERDICT_TELEMETRY_LOST\n')
+  expect(await user.run('node', 'no-sdk.cjs', 'start')).toMatch(/^OpenTelemetry is not installed.*\n$/)
+})
+
+test('`verdict dev` reports that its telemetry cannot be exported', async () => {
+  const args = [
+    user.path('node_modules/verdict/dist/bin.cjs'),
+    'dev',
+    '--broker',
+    'own',
+    '--port',
+    `${await freePort()}`,
+  ]
+  const env = { PATH: process.env['PATH'], OTEL_TRACES_EXPORTER: 'console' }
+  const dev = spawn(process.execPath, args, { cwd: user.path('.'), env })
+  try {
+    const [line] = await lineOf(dev.stderr, /^verdict dev: .*/, 'verdict dev')
+    expect(line).toContain('OpenTelemetry is not installed')
+  } finally {
+    dev.kill('SIGTERM')
+    await ended(dev)
+  }
 })
 
 test('each link of a packed page leads to a packed file', () => {

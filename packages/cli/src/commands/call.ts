@@ -293,6 +293,7 @@ async function request(
 }
 
 async function connectClient({ world, owner, namespace, timeoutMs }: GroupClient, group: string) {
+  process.env['OTEL_SDK_DISABLED'] = 'true' // a command exports nothing, so a replica's variables must not cause a warning
   const signal = AbortSignal.timeout(timeoutMs)
   return await connect({ world, owner, namespace, group, signal }).catch((cause: unknown) => {
     if (!signal.aborted) throw cause

@@ -1,7 +1,7 @@
 import { groupIdOf } from '@verdict/coordinator'
 import { groupName, messageOf, namespace, ownerName } from '@verdict/protocol'
 import { connectNats, natsAccess, systemClock, systemRandom, type World, withoutLogins } from '@verdict/runtime'
-import { createLog, type Log } from '@verdict/telemetry'
+import { createLog, type Log, startTelemetry } from '@verdict/telemetry'
 import type { CommandContext } from '../command-context.ts'
 import { type RunProgram, startConsole } from '../console/start-console.ts'
 import { logStatus } from '../replica/event-log.ts'
@@ -10,6 +10,7 @@ import { GroupClient } from '../requests/group-client.ts'
 import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import { onStopSignal } from '../terminal/stop-signal.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { version } from '../version.ts'
 import { type BrokerOptions, type DevBroker, findBroker } from './broker.ts'
 import { DevFolder } from './dev-folder.ts'
 import { type RunningGroup, startGroup } from './group.ts'
@@ -58,6 +59,8 @@ export async function runDev(options: DevOptions, context: CommandContext, runPr
   using home = new DevFolder(options.folder)
   await using broker = await findBroker(options)
   const log = logFor(terminal)
+  const telemetry = await startTelemetry({ service: 'coordinator', version, log })
+  await using _telemetry = { [Symbol.asyncDispose]: () => telemetry.stop() }
   await using bus = await connectNats({
     ...natsAccess({ servers: broker.url }),
     name: 'verdict dev',

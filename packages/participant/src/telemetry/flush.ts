@@ -1,4 +1,4 @@
-import { logs, metrics, ProxyTracerProvider, trace } from '@opentelemetry/api'
+import { logs, metrics, type ProxyTracerProvider, trace } from '@opentelemetry/api'
 import { timers } from '@verdict/runtime'
 
 /** Time limit of the last export, in case the collector hangs. */
@@ -11,9 +11,10 @@ interface Flushable {
 
 /** Exports the waiting spans, metrics and log records of any OpenTelemetry SDK in this process. Takes at most 2 s, and never rejects. */
 export async function flushTelemetry(): Promise<void> {
-  const tracing = trace.getTracerProvider()
+  // Not `instanceof`: the proxy may belong to another copy of the API.
+  const tracing: Partial<ProxyTracerProvider> = trace.getTracerProvider()
   const providers: readonly object[] = [
-    tracing instanceof ProxyTracerProvider ? tracing.getDelegate() : tracing,
+    tracing.getDelegate?.() ?? tracing,
     metrics.getMeterProvider(),
     logs.getLoggerProvider(),
   ]

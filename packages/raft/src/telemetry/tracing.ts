@@ -148,7 +148,8 @@ export class LogTracing {
 /** Links both spans to each other, so that each can be found from the other. */
 function link({ span, proposers }: Append, proposer: Span): void {
   if (proposers.length < maxLinks) span.addLink({ context: proposer.spanContext() })
-  proposer.addLink({ context: span.spanContext() })
+  // The proposer's span may come from an SDK for an API before 1.9.
+  if (typeof proposer.addLink === 'function') proposer.addLink({ context: span.spanContext() })
 }
 
 /** The caller may have ended the span meanwhile. */
