@@ -84,9 +84,13 @@ test("a branch that was prepared on another of Neon's timelines has a changed hi
 })
 
 describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () => {
-  function pgBouncer(mode: PgBouncerOptions['mode'], settings: PgBouncerOptions['settings'] = {}): Promise<PgBouncer> {
+  function pgBouncer(
+    mode: PgBouncerOptions['mode'],
+    settings: PgBouncerOptions['settings'] = {},
+    server = testDb.server.url,
+  ): Promise<PgBouncer> {
     if (program === undefined) throw new Error(noPgBouncer)
-    return startPgBouncer(program, { server: testDb.server.url, mode, settings })
+    return startPgBouncer(program, { server, mode, settings })
   }
 
   /** The changed settings of three server sessions of the pool. */
@@ -123,6 +127,20 @@ describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () =
     expect(await resource.examine?.()).toMatchObject({ findings: [] })
     await resource.stop()
     expect(await settingsInPool(proxy)).toEqual([])
+  })
+
+  test('the options for a proxy, for storage and for a server without prepared transactions work together', async () => {
+    await using bare = await TestDatabase.make({ maxPreparedTransactions: 0, settings: { fsync: 'off' } })
+    await using proxy = await pgBouncer('session', {}, bare.server.url)
+    const resource = await bare.start({
+      ...through(proxy.url),
+      durability: 'trust-storage',
+      preparedTransactions: false,
+    })
+    const branch = await bare.debited(resource, 'a1')
+    expect(await branch.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'committed' })
+    expect(await bare.cents('a1')).toBe(99)
+    await resource.stop()
   })
 
   test('the client encoding that PgBouncer has set survives the reset after a branch', async () => {
