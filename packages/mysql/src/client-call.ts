@@ -1,3 +1,4 @@
+import { unseen } from '@verdict/sql'
 import type { Connection as Client, QueryOptions } from 'mysql2'
 
 export type ClientMethod = 'query' | 'execute'
@@ -13,7 +14,7 @@ export interface ClientCall {
   readonly options: QueryOptions
   /** A list, or an object for named placeholders. */
   readonly values?: unknown
-  /** The text has its values already. The service's option `queryFormat` does not apply to it. */
+  /** A statement of Verdict's own, whose text has its values already. The service's option `queryFormat` and the driver's instrumentation do not apply to it. */
   readonly isFormatted?: true
   /** Receives the bytes of each packet of the reply, for the parts that the driver does not parse. */
   readonly onPacket?: (bytes: Buffer) => void
@@ -57,7 +58,7 @@ export function sendCall(
       const command = Reflect.apply(client[method], client, [{ ...options, timeout: undefined }, values, callback])
       if (onPacket) watchPackets(command, onPacket)
     }
-    if (isFormatted) withoutQueryFormat(client.config, send)
+    if (isFormatted) unseen(() => withoutQueryFormat(client.config, send))
     else send()
   })
 }

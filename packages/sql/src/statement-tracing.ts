@@ -41,7 +41,7 @@ export class StatementTracing {
    * would appear twice.
    */
   traced<T>({ name, collection }: TracedStatement, send: () => Promise<T>): Promise<T> {
-    if (trace.getActiveSpan()?.isRecording() !== true) return send()
+    if (trace.getActiveSpan()?.isRecording() !== true) return unseen(send)
     const { tracer, server } = this.#session
     const attributes: Attributes = { ...server, [conventions.dbOperation]: name }
     if (collection !== undefined) attributes[conventions.dbCollection] = collection
@@ -64,7 +64,10 @@ export class StatementTracing {
   }
 }
 
-/** Sends a statement of Verdict's own hidden from the driver's instrumentation. */
+/**
+ * Hides what `send` does from the driver's instrumentation. Every statement and connection of Verdict's own goes through here, because the statements
+ * contain the arguments of deferred calls and the results of operations, and because each poll would otherwise be exported as a trace.
+ */
 export function unseen<T>(send: () => T): T {
   return context.with(context.active().setValue(suppressed, true), send)
 }

@@ -1,7 +1,9 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { createConnection } from 'mysql2/promise'
 import { expect, test } from 'vitest'
+import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/mysql.ts'
 import { startPostgres } from '../../../infra/postgres.ts'
 import { query } from '../../../infra/query.ts'
 
@@ -11,14 +13,15 @@ interface Told {
   readonly name: string
   readonly kind: string
   readonly scope: string
+  readonly attributes?: Readonly<Record<string, unknown>>
 }
 
 const folder = join(import.meta.dirname, 'driver')
 
-/** The spans of one transaction in a process of its own, whose driver is instrumented before anything of it is loaded. */
-async function spansOf(url: string, options: object): Promise<readonly Told[]> {
+/** The spans of a program in a process of its own, whose driver is instrumented before anything of it is loaded. */
+async function spansOf(url: string, options: object, program = 'service.ts'): Promise<readonly Told[]> {
   const instrumented = ['--import', join(folder, 'instrumentation.ts')]
-  const args = ['--conditions=@verdict/source', ...instrumented, join(folder, 'service.ts'), url]
+  const args = ['--conditions=@verdict/source', ...instrumented, join(folder, program), url]
   const { stdout } = await promisify(execFile)(process.execPath, args, {
     timeout: 30_000,
     env: { ...process.env, DRIVER_OPTIONS: JSON.stringify(options) },
@@ -59,5 +62,45 @@ test.each([{}, { addSqlCommenterCommentToQueries: true }])(
     } finally {
       await server.stop()
     }
+  },
+)
+
+/** Checks that the driver has exported the statements of `whole-life.ts` below their operations, and nothing else. */
+function expectOnlyStatementsOfService(spans: readonly Told[]): void {
+  const ofDriver = spans.filter(({ scope }) => scope.startsWith('@opentelemetry/instrumentation-'))
+  const lines = ofDriver.map(({ name, parent, attributes }) => {
+    return `${spans.find(({ id }) => id === parent)?.name}: ${String(attributes?.['db.query.text'] ?? name)}`
+  })
+  expect([...new Set(lines)].toSorted()).toEqual([
+    'payments/charge: select 1',
+    'payments/charge: update account set cents = cents - 1',
+    'payments/remind: select 2',
+  ])
+  const secret = 'private@example.com'
+  for (const form of [secret, Buffer.from(secret).toString('hex')]) expect(JSON.stringify(spans)).not.toContain(form)
+}
+
+test("the instrumentation of pg exports none of Verdict's statements, from startup to shutdown", async () => {
+  const server = await startPostgres()
+  try {
+    await query(server, 'create table account as select 100 as cents')
+    expectOnlyStatementsOfService(await spansOf(server.url, { enhancedDatabaseReporting: true }, 'whole-life.ts'))
+    expect(await query(server, 'select distinct name from verdict.schedule')).toEqual([{ name: 'tidy' }])
+  } finally {
+    await server.stop()
+  }
+})
+
+const programs = mariaDbPrograms() ?? mysqlPrograms()
+
+test.runIf(programs)(
+  "the instrumentation of mysql2 exports none of Verdict's statements, from startup to shutdown",
+  async () => {
+    if (programs === undefined) return
+    await using server = await startMysql(programs)
+    const admin = await createConnection({ uri: server.url, multipleStatements: true })
+    await admin.query('create database shop; create table shop.account as select 100 as cents')
+    await admin.end()
+    expectOnlyStatementsOfService(await spansOf(`${server.url}/shop`, { maskStatement: false }, 'whole-life.ts'))
   },
 )
