@@ -1,6 +1,7 @@
 import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
 import { modelMutants } from '../protocol/model-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
+import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
@@ -18,4 +19,5 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   services: serviceMutants,
   sessions: sessionMutants,
   functions: ownBranchMutants,
+  tables: lostTableMutants,
 }

@@ -1,7 +1,22 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import { errorsWithin, messageOf, type Reason, reasonCodes, type TroubleCode } from '@verdict/protocol'
-import { contextOf, findReason, isStoreError, lockReason, reason, ScarceConnectionsError } from '@verdict/sql'
-import { errorNumber, errorNumbers, isServerError, type ServerError, withoutInput } from './server-error.ts'
+import {
+  contextOf,
+  findReason,
+  isStoreError,
+  lockReason,
+  missingTable,
+  reason,
+  ScarceConnectionsError,
+} from '@verdict/sql'
+import {
+  errorNumber,
+  errorNumbers,
+  isServerError,
+  missingTableOf,
+  type ServerError,
+  withoutInput,
+} from './server-error.ts'
 
 /** Errors that a retry may not meet: of locks, of resources, and of operators. */
 const passing: ReadonlySet<number> = new Set([
@@ -68,6 +83,8 @@ export function reasonOf(error: Error): Reason {
     const text = `The connection to the database was lost, or could not be made: ${messageOf(error)}.`
     return reason(reasonCodes.resourceRefused, text, true)
   }
+  const table = missingTableOf(error)
+  if (table !== undefined) return reason(reasonCodes.resourceRefused, missingTable(table), false)
   switch (error.errno) {
     case errorNumbers.lockTimeout:
     case errorNumbers.lockNotFree:

@@ -1,6 +1,13 @@
-import type { Collected } from '@verdict/participant'
+import { type Collected, ResourceUnfitError } from '@verdict/participant'
 import { type Epoch, type GroupId, groupOf, type ParticipantName, parseId, type TransactionId } from '@verdict/protocol'
-import { collectPassed, type PassedRow } from '@verdict/sql'
+import {
+  collectPassed,
+  expectedJournal,
+  type PassedRow,
+  replacedJournal,
+  throwStoreError,
+  warnOfLoss,
+} from '@verdict/sql'
 import type { Connection } from './connection.ts'
 import { rowsByKey } from './rows-by-key.ts'
 
@@ -35,13 +42,28 @@ export async function readFloors(
   return new Map(rows.map(({ group, epoch }) => [group, epoch]))
 }
 
-/** Whether an id is at or below the present floor. */
+/**
+ * Whether an id is at or below the present floor. It is asked after each row that is written, so it also checks that the row went to the right journal.
+ * @throws ResourceUnfitError if the journal was replaced since the instance started (rule R9)
+ */
 export async function isExpired(
   connection: Connection,
   participant: ParticipantName,
   id: TransactionId,
 ): Promise<boolean> {
-  const floor = (await readFloors(connection, participant)).get(groupOf(id))
+  const { database } = connection
+  const text = `select (select id from ${database}.verdict_store limit 1) as store,
+    (select epoch from ${database}.verdict_floor where participant = ? and group_id = ? and epoch > 0) as epoch`
+  const [found] = await connection.query<{ store: string | null; epoch: Epoch | null }>(text, [
+    participant,
+    groupOf(id),
+  ])
+  const expected = expectedJournal(connection, id)
+  if (expected !== undefined && found?.store !== expected) {
+    warnOfLoss(replacedJournal)
+    throwStoreError(new ResourceUnfitError(replacedJournal))
+  }
+  const floor = found?.epoch ?? undefined
   return floor !== undefined && parseId(id).epoch <= floor
 }
 

@@ -1,6 +1,14 @@
 import type { StoreCondition, StoreFinding, TransactionId } from '@verdict/protocol'
-import { type AllowedDurability, countByGroup, type Fault, findScarceConnections, type OldBranch } from '@verdict/sql'
+import {
+  type AllowedDurability,
+  countByGroup,
+  type Fault,
+  findingsOfLoss,
+  findScarceConnections,
+  type OldBranch,
+} from '@verdict/sql'
 import type { Connection } from './connection.ts'
+import { findMissing } from './migrate.ts'
 import { readLimit } from './reserved-connections.ts'
 import { seeUncommitted } from './row-lookup.ts'
 import { obstacleIn, readVariables, weaknessesIn } from './server-settings.ts'
@@ -18,11 +26,13 @@ export async function examineServer(
   const { kind } = connection
   const variables = await readVariables(connection)
   const limit = await readLimit(connection)
-  const old = countByGroup(await listOld(connection))
+  const missing = await findMissing(connection)
+  const old = missing.includes('verdict_branch') ? [] : countByGroup(await listOld(connection))
   const obstacle = obstacleIn(kind, variables)
   const as = (severity: StoreFinding['severity']) => (fault: Fault) => ({ severity, ...fault })
   return {
     findings: [
+      ...findingsOfLoss(missing),
       ...(obstacle ? [as('error')(obstacle)] : []),
       ...weaknessesIn(kind, variables, durability).map(as(durability === 'weak' ? 'warning' : 'error')),
       ...findScarceConnections([limit]),

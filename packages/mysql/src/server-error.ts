@@ -27,6 +27,7 @@ export const errorNumbers = {
   unknownDatabase: 1049,
   encryptionRequired: 3159,
   tableAccessDenied: 1142,
+  unknownTable: 1146,
   globalVariable: 1229,
   readOnlyVariable: 1238,
   diskFull: 1021,
@@ -46,6 +47,12 @@ export function isServerError(error: unknown): error is ServerError {
 /** The number of an error from the server. Undefined for any other error, as for a lost connection. */
 export function errorNumber(error: unknown): number | undefined {
   return isServerError(error) ? error.errno : undefined
+}
+
+/** The name of the table, if the error says that one of Verdict's does not exist. */
+export function missingTableOf(error: unknown): string | undefined {
+  if (!isServerError(error) || error.errno !== errorNumbers.unknownTable) return undefined
+  return /\.(verdict_(?:branch|floor|store|call|schedule))\b/.exec(error.message)?.[1]
 }
 
 /** Names in these messages are of tables, columns and constraints. Any other message may quote values or a part of the statement. */

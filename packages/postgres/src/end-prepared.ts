@@ -102,7 +102,7 @@ export async function tombstone(
   digest: Digest,
 ): Promise<'done' | 'exists' | 'busy' | 'expired'> {
   try {
-    const { rowCount } = await connection.query(tombstoneOf(participant, id, digest), operations.insertRow)
+    const { rowCount } = await connection.query(tombstoneOf(participant, id, digest, connection), operations.insertRow)
     if (connection.unconfirmed) return 'busy'
     return rowCount === 1 ? 'done' : 'exists'
   } catch (error) {

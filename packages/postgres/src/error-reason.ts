@@ -3,7 +3,7 @@ import { errorsWithin, type Reason, reasonCodes, type TroubleCode } from '@verdi
 import { contextOf, findReason, isStoreError, lockReason, reason, ScarceConnectionsError } from '@verdict/sql'
 import type pg from 'pg'
 import { saidBy } from './address.ts'
-import { isServerError, quotesInput, sqlState, withoutInput } from './server-error.ts'
+import { isServerError, lossBehind, quotesInput, sqlState, withoutInput } from './server-error.ts'
 
 /** The SQLSTATEs that Verdict treats specially (PostgreSQL's manual, appendix A). */
 export const sqlStates = {
@@ -102,6 +102,8 @@ export function reasonOf(error: Error): Reason {
     const text = `The connection to PostgreSQL was lost, or could not be made: ${saidBy(error)}.`
     return reason(reasonCodes.resourceRefused, text, true)
   }
+  const loss = lossBehind(error)
+  if (loss !== undefined) return reason(reasonCodes.resourceRefused, loss, false)
   const state = error.code ?? ''
   switch (state) {
     case sqlStates.lockNotAvailable:

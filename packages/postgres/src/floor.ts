@@ -44,22 +44,24 @@ export const hasEarlierCheck: Statement = {
     and pg_has_role(proowner, 'usage') and has_schema_privilege(pronamespace, 'create')`,
 }
 
-export const floorMigration: string = `
-  create table verdict.floor (
+export const floorTable: string = `create table verdict.floor (
     participant text collate "C" not null,
     group_id text collate "C" not null,
     epoch text collate "C" not null,
     primary key (participant, group_id)
   );
-  comment on table verdict.branch is 'Branches of distributed transactions that ended here. Kept by Verdict, which deletes rows below the floor; any other deleted row lets a late message run twice.';
   comment on table verdict.floor is 'Up to which epoch (seven digits of base 32) rows of a group may be deleted. Kept by Verdict; a floor never falls.';
-  create function verdict.is_expired(of_participant text, of_id text) returns boolean language sql stable as $body$
+  create or replace function verdict.is_expired(of_participant text, of_id text) returns boolean language sql stable as $body$
     select exists (${passed('of_participant', 'of_id')})
-  $body$;
+  $body$`
+
+export const floorTrigger: string = `comment on table verdict.branch is 'Branches of distributed transactions that ended here. Kept by Verdict, which deletes rows below the floor; any other deleted row lets a late message run twice.';
   ${checkFloor};
   create trigger check_floor after insert on verdict.branch for each row execute function verdict.check_floor();
   alter table verdict.branch enable always trigger check_floor;
   alter table verdict.branch set (autovacuum_vacuum_scale_factor = 0.05, autovacuum_analyze_scale_factor = 0.05)`
+
+export const floorMigration: string = `${floorTable};\n  ${floorTrigger}`
 
 const digits = 7 // 32 bits in base 32
 

@@ -1,4 +1,4 @@
-import { type BranchNote, type Mode, ResourceUnfitError, type Row } from '@verdict/participant'
+import type { BranchNote, Mode, Row } from '@verdict/participant'
 import {
   type Digest,
   groupOf,
@@ -7,119 +7,9 @@ import {
   type Token,
   type TransactionId,
 } from '@verdict/protocol'
-import { saidBy } from './address.ts'
+import { expectedJournal } from '@verdict/sql'
 import type { Connection, Statement } from './connection.ts'
 import { callsInsertion, valuesOfCalls } from './deferred-calls.ts'
-import { sqlStates } from './error-reason.ts'
-import { checkFloor, hasEarlierCheck } from './floor.ts'
-import { laterTables, migrationFrom, version as newest } from './schema.ts'
-import { isServerError, sqlState } from './server-error.ts'
-
-const migrationLock = 7_236_182_004 // an arbitrary number; instances start one after another behind this lock
-
-// A prepared branch keeps a lock on the table that its row is in. A migration that waits for it would block other branches from preparing.
-const migrationTimeoutMs = 3_000
-
-/**
- * Creates the journal, or migrates it. Any number of instances may do so at once. The connection keeps a lock until it ends.
- * @throws ResourceUnfitError if a later version made the journal, branches in doubt lock it, or another role has to create it
- */
-export async function migrate(connection: Connection): Promise<void> {
-  let found: Found | undefined
-  try {
-    found = await readFound(connection)
-    if (found.version !== newest)
-      await bringUpToDate(connection) // otherwise no right to create anything is needed
-    else {
-      if (found.mayAddTables) await addTables(connection)
-      if ((await connection.query(hasEarlierCheck)).rowCount === 1) await replaceCheck(connection)
-    }
-  } catch (cause) {
-    if (sqlState(cause) !== sqlStates.insufficientPrivilege) throw cause
-    throw new ResourceUnfitError(whatToRun(connection.role, found, saidBy(cause)), { cause })
-  }
-}
-
-/** The advice for a role without the right to create tables: which command prints the SQL for an administrator. */
-function whatToRun(role: string, found: Found | undefined, why: string): string {
-  const word = /^[\w-]+$/.test(role) ? role : `'${role.replaceAll("'", "'\\''")}'`
-  const print = (from: number): string =>
-    `\`verdict postgres schema ${from === 0 ? '' : `--from ${from} `}--role ${word}\` prints`
-  if (found === undefined)
-    return `The role ${role} may not use the tables of Verdict (${why}). Let their owner run what ${print(newest)}.`
-  if (found.version > 0)
-    return `The tables of Verdict are of version ${found.version}, this release needs ${newest}, and the role ${role} may not change them (${why}). Let their owner run what ${print(found.version)}.`
-  return `The tables of Verdict are missing, and the role ${role} may not make them (${why}). Let an administrator run what ${print(0)}, or CREATE SCHEMA verdict AUTHORIZATION ${role}, in which the service makes them itself.`
-}
-
-async function bringUpToDate(connection: Connection): Promise<void> {
-  // Before the transaction, not in it: one that has begun may not see what was created while it waited.
-  await lockMigrations(connection)
-  const { hasSchema, version } = await readFound(connection)
-  if (version > newest) {
-    throw new ResourceUnfitError(
-      `The tables of Verdict in this database are of version ${version}, this release knows versions up to ${newest}. Start the release that made them, or a later one.`,
-    )
-  }
-  const changing = connection.script([
-    'begin',
-    `set local lock_timeout = ${migrationTimeoutMs}`,
-    ...migrationFrom(version, hasSchema),
-    'commit',
-  ])
-  await changing.catch((cause: unknown) => {
-    if (sqlState(cause) !== sqlStates.lockNotAvailable) throw cause
-    throw new ResourceUnfitError(
-      'The tables of Verdict could not be brought up to date, since branches in doubt hold them. Let the release that prepared these branches end them, then start this one.',
-      { cause },
-    )
-  })
-}
-
-/**
- * Replaces the trigger's function. The tables and their version stay. Rows of every version of Verdict are checked by the present function.
- */
-async function replaceCheck(connection: Connection): Promise<void> {
-  await lockMigrations(connection)
-  await connection.command(checkFloor)
-}
-
-/**
- * Creates the tables of deferred calls and schedules, if an earlier release made the others. Their version stays, so that this release can still be taken
- * back. If the server refuses, the participant runs without deferred calls.
- */
-async function addTables(connection: Connection): Promise<void> {
-  await lockMigrations(connection)
-  await connection.script(['begin', ...laterTables, 'commit']).catch(async (error: unknown) => {
-    if (!isServerError(error)) throw error
-    await connection.command('rollback')
-  })
-}
-
-/** Takes the lock until the connection ends. */
-async function lockMigrations(connection: Connection): Promise<void> {
-  await connection.command(`select pg_advisory_lock(${migrationLock})`)
-}
-
-interface Found {
-  readonly hasSchema: boolean
-  /** Whether the table of deferred calls or that of schedules is missing, and this role may create it. */
-  readonly mayAddTables: boolean
-  readonly version: number
-}
-
-async function readFound(connection: Connection): Promise<Found> {
-  const { rows } = await connection.query<{ hasSchema: boolean; hasVersion: boolean; mayAddTables: boolean }>({
-    text: `select to_regnamespace('verdict') is not null as "hasSchema", to_regclass('verdict.version') is not null as "hasVersion",
-      (to_regclass('verdict.call') is null or to_regclass('verdict.schedule') is null)
-        and coalesce(has_schema_privilege(to_regnamespace('verdict')::oid, 'create'), false) as "mayAddTables"`,
-  })
-  const [found] = rows
-  const mayAddTables = found?.mayAddTables === true
-  if (!found?.hasVersion) return { hasSchema: found?.hasSchema === true, version: 0, mayAddTables }
-  const versions = await connection.query<{ version: number }>({ text: 'select version from verdict.version' })
-  return { hasSchema: true, version: versions.rows[0]?.version ?? 0, mayAddTables }
-}
 
 /** The properties of a branch's local transaction. */
 export interface BranchStart {
@@ -147,6 +37,14 @@ export function beginBranch(
   ]
 }
 
+/** SQL: identifies the present tables of the journal. The server resolves the names again when a table is replaced. */
+export const journalTables = `array['verdict.branch'::regclass, 'verdict.floor'::regclass]::oid[]`
+
+/** SQL: the digest of a new row. It is null, which the table refuses, unless the journal is the one that the instance started with (rule R9). */
+function digestIn(expected: string): string {
+  return `case when ${expected}::oid[] is null or ${expected}::oid[] = ${journalTables} then $3::text end`
+}
+
 // The row waits only briefly for another one of its id, while deferred constraints, which run after it, wait as long as any statement.
 // Hence the two lock time-outs: before it (`where`), and after it (`returning`).
 // NOT NULL columns turn problems into errors, so that PREPARE or COMMIT, sent right behind, cannot succeed. The problems: no tag (`state`),
@@ -155,7 +53,7 @@ export function beginBranch(
 // meanwhile.
 const insertRow = `
   insert into verdict.branch (participant, id, digest, token, results, trace, mode, state, xid)
-  select $1::text, $2::text, $3::text, $4::text, $5::bytea[], $6::jsonb,
+  select $1::text, $2::text, ${digestIn('$14')}, $4::text, $5::bytea[], $6::jsonb,
     case when not $13::boolean or (current_setting('fsync') = 'on' and current_setting('full_page_writes') = 'on') then $10::text end,
     case when current_setting('verdict.branch', true) = current_user then 'committed' end,
     case when $11::boolean then pg_current_xact_id_if_assigned() else pg_current_xact_id() end
@@ -167,8 +65,8 @@ const insertRow = `
 // the id out, which have calls of the same keys. A call that is missing ends in a division by zero, so that PREPARE or COMMIT cannot succeed.
 const insertRowWithCalls = `
   with branch as (${insertRow}),
-    written as (${callsInsertion(14, 'branch')} returning 1)
-  select 1 / (count(*) = cardinality($16::text[]))::integer from written`
+    written as (${callsInsertion(15, 'branch')} returning 1)
+  select 1 / (count(*) = cardinality($17::text[]))::integer from written`
 
 /** The kind of row that a branch writes for itself. */
 export interface RowKind {
@@ -189,9 +87,10 @@ export interface RowOptions {
 export function rowOf(
   participant: ParticipantName,
   note: BranchNote,
-  { synchronousCommit, keepsSnapshot, needsFlush }: Connection,
+  connection: Connection,
   options: RowOptions,
 ): Statement {
+  const { synchronousCommit, keepsSnapshot, needsFlush } = connection
   const { id, digest, token, results, trace, calls = [] } = note
   const what = [
     id,
@@ -203,7 +102,7 @@ export function rowOf(
   const { mode, writes } = options.kind
   const floor = keepsSnapshot ? 'elsewhere' : ''
   const waits = [`${options.rowTimeoutMs}ms`, synchronousCommit, `${options.lockTimeoutMs}ms`]
-  const how = [...waits, mode, writes, floor, needsFlush]
+  const how = [...waits, mode, writes, floor, needsFlush, expectedJournal(connection, id) ?? null]
   const values = [participant, ...what, ...how]
   if (calls.length === 0) return { name: 'verdict_row', text: insertRow, values }
   const deferred = valuesOfCalls(participant, calls, { group: groupOf(id), trace })
@@ -211,12 +110,17 @@ export function rowOf(
 }
 
 /** Writes a row `aborted`, unless a row exists. */
-export function tombstoneOf(participant: ParticipantName, id: TransactionId, digest: Digest): Statement {
+export function tombstoneOf(
+  participant: ParticipantName,
+  id: TransactionId,
+  digest: Digest,
+  connection: Connection,
+): Statement {
   return {
     name: 'verdict_tombstone',
     text: `insert into verdict.branch (participant, id, digest, state, xid)
-      values ($1, $2, $3, 'aborted', pg_current_xact_id()) on conflict do nothing`,
-    values: [participant, id, digest],
+      values ($1, $2, ${digestIn('$4')}, 'aborted', pg_current_xact_id()) on conflict do nothing`,
+    values: [participant, id, digest, expectedJournal(connection, id) ?? null],
   }
 }
 

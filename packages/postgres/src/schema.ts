@@ -1,4 +1,4 @@
-import { checkFloor, floorMigration } from './floor.ts'
+import { checkFloor, floorMigration, floorTable, floorTrigger } from './floor.ts'
 import { quoted } from './roles.ts'
 
 // The journal has one row for each branch that was committed or has a tombstone, unique by id. The row is written in the branch's own local
@@ -62,11 +62,36 @@ const scheduleTable = `create table if not exists verdict.schedule (
   );
   comment on table verdict.schedule is 'The last time of each schedule. Kept by Verdict; a schedule whose row is deleted counts from then on.'`
 
+/** The comment of `verdict.version` records that the later tables were created, so that their loss is not taken for an upgrade from 0.2.0. */
+export const laterTablesNote = 'Kept by Verdict. This database also has the tables verdict.call and verdict.schedule.'
+
+const noteLaterTables = `do $body$ begin if (select pg_has_role(relowner, 'usage') from pg_class where oid = 'verdict.version'::regclass) then
+  comment on table verdict.version is '${laterTablesNote}';
+end if; end $body$`
+
 /** The tables that have come since version 3, which an earlier release still uses: they have no version. */
-export const laterTables: readonly string[] = [callTable, scheduleTable]
+export const laterTables: readonly string[] = [callTable, scheduleTable, noteLaterTables]
 
 /** The version of the tables that this version of Verdict uses. */
 export const version: number = migrations.length
+
+/** How the comment of `verdict.branch` begins if an earlier journal was lost. The comment is then part of the database's identity (rule R9). */
+export const replacementNote = 'Kept by Verdict. Do not change this comment. The journal was lost and created again at '
+
+/** Creates the parts of the newest journal that were dropped. It changes nothing if all are there. */
+export const repairJournal: string = `do $repair$ begin
+if to_regnamespace('verdict') is null then create schema verdict; end if;
+if to_regclass('verdict.branch') is null or to_regclass('verdict.floor') is null then
+  if to_regclass('verdict.floor') is null then ${floorTable}; end if;
+  if to_regclass('verdict.branch') is null then ${[...migrations.slice(0, 2), floorTrigger].join(';\n  ')}; end if;
+  execute format('comment on table verdict.branch is %L', '${replacementNote}' || clock_timestamp());
+end if;
+if to_regclass('verdict.version') is null then
+  create table verdict.version (version integer not null);
+  alter table verdict.version replica identity full;
+end if;
+if not exists (select from verdict.version) then insert into verdict.version values (${version}); end if;
+end $repair$`
 
 /** The statements that migrate the journal from a version. From 0 on they create it. */
 export function migrationFrom(from: number, hasSchema: boolean): readonly string[] {
@@ -96,7 +121,7 @@ const rights: readonly string[] = [
 /** What `schemaSql` takes. */
 export interface SchemaOptions {
   /**
-   * Version of the tables that the database has: 0 to 3.
+   * Version of the tables that the database has: 0 to 3. With 3, the SQL also creates tables that were dropped.
    * @default 0, for none
    */
   readonly from?: number
@@ -118,7 +143,7 @@ export function schemaSql({ from = 0, role }: SchemaOptions = {}): string {
       `The tables of Verdict have no version ${from} that this release knows: expected 0 to ${version}.`,
     )
   // A role that owns the tables updates the trigger by itself.
-  const newest = role === undefined ? laterTables : [checkFloor, ...laterTables]
+  const newest = [repairJournal, ...(role === undefined ? [] : [checkFloor]), ...laterTables]
   const tables = from === version ? newest : migrationFrom(from, from > 0)
   const grantee = role === undefined ? undefined : quoted(role)
   const grants = grantee === undefined ? [] : rights.map((right) => `grant ${right} to ${grantee}`)

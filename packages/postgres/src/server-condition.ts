@@ -4,10 +4,12 @@ import {
   type ConnectionLimit,
   countByGroup,
   type Fault,
+  findingsOfLoss,
   findScarceConnections,
 } from '@verdict/sql'
 import { selectLimits } from './connection-limits.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
+import { readFound } from './found-tables.ts'
 import { transactionOf } from './gid.ts'
 import { version as newest } from './schema.ts'
 import { type Query, readSettings } from './server-settings.ts'
@@ -34,8 +36,7 @@ interface Blocker {
 }
 
 const selectState = `
-  select pg_is_in_recovery() as "isStandby", (select count(*)::int from pg_prepared_xacts) as prepared,
-    to_regclass('verdict.version') is not null as "hasTables"`
+  select pg_is_in_recovery() as "isStandby", (select count(*)::int from pg_prepared_xacts) as prepared`
 
 // A transaction of Verdict rarely holds a lock for longer.
 const selectBlockers = `
@@ -63,14 +64,15 @@ export async function examineServer(
   durability: AllowedDurability = 'full',
   mayPrepare = true,
 ): Promise<StoreCondition> {
-  const [state] = await query<Pick<ServerState, 'isStandby' | 'prepared'> & { hasTables: boolean }>(selectState)
+  const [state] = await query<Pick<ServerState, 'isStandby' | 'prepared'>>(selectState)
   if (state === undefined) throw new Error('broken invariant: the state is one row')
   const settings = { ...(await readSettings(query, participant)), mayPrepare }
   const limits = await query<ConnectionLimit>(selectLimits)
   const blockers = await query<Blocker>(selectBlockers)
   const old = await query<ServerState['old'][number]>(selectOld)
-  const [tables] = state.hasTables ? await query<{ version: number }>('select version from verdict.version') : []
-  return conditionOf(settings, { ...state, tables: tables?.version ?? 0, limits, blockers, old }, durability)
+  const { version, dropped } = await readFound(query)
+  const condition = conditionOf(settings, { ...state, tables: version, limits, blockers, old }, durability)
+  return { ...condition, findings: [...findingsOfLoss(dropped), ...condition.findings] }
 }
 
 /** Returns what is wrong with a server, and how much room it has. */

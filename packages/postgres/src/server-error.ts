@@ -1,3 +1,4 @@
+import { missingTable, replacedJournal } from '@verdict/sql'
 import type pg from 'pg'
 
 /**
@@ -5,6 +6,25 @@ import type pg from 'pg'
  */
 export function isServerError(error: unknown): error is pg.DatabaseError {
   return error instanceof Error && 'severity' in error && 'code' in error
+}
+
+const undefinedTable = '42P01'
+const undefinedSchema = '3F000'
+
+/** The name of the table, if the error says that one of Verdict's does not exist. */
+function missingTableOf(error: unknown): string | undefined {
+  if (!isServerError(error)) return undefined
+  if (error.code === undefinedSchema && /\bverdict\b/.test(error.message)) return 'verdict.branch'
+  if (error.code !== undefinedTable) return undefined
+  return /\bverdict\.(?:branch|floor|call|schedule)\b/.exec(error.message)?.[0]
+}
+
+/** The message for an error which shows that Verdict's tables were dropped or replaced. A row for a replaced journal has no digest (see `digestIn`). */
+export function lossBehind(error: unknown): string | undefined {
+  const table = missingTableOf(error)
+  if (table !== undefined) return missingTable(table)
+  const isReplaced = isServerError(error) && error.schema === 'verdict' && error.column === 'digest'
+  return isReplaced ? replacedJournal : undefined
 }
 
 /** SQLSTATEs of unreadable data and of syntax errors. Their messages quote the input. */

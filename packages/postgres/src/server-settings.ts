@@ -1,10 +1,16 @@
 import type { ParticipantName } from '@verdict/protocol'
+import type { Connection } from './connection.ts'
 import type { ServerSettings } from './durability.ts'
 import { gidPrefix } from './gid.ts'
 import { mayTake, preparedBy } from './roles.ts'
 
 /** Runs a statement, and returns its rows. */
 export type Query = <Row extends object>(text: string, values?: readonly unknown[]) => Promise<readonly Row[]>
+
+export function queryOf(connection: Connection): Query {
+  return async <Row extends object>(text: string, values: readonly unknown[] = []) =>
+    (await connection.query<Row>({ text, values })).rows
+}
 
 // Where a table is missing, the right to use it is null.
 const selectSettings = `

@@ -1,11 +1,11 @@
 import type { Resource } from '@verdict/participant'
 import { type GroupId, groupOf, localInstances, parseGroupId } from '@verdict/protocol'
+import { testGroupPrefix } from '@verdict/protocol/internal'
 import { type Random, systemRandom, type World } from '@verdict/runtime'
 
 // A killed test leaves prepared branches with their locks in a real database, and the group that could end them is gone. So the id of a test's group
 // names its process: 20 bits spell a word, 22 are the process id, and 22 are random.
 
-const mark = 'test'
 const alphabet = 'abcdefghijklmnopqrstuvwxyz234567'
 const pidBits = 22n
 const chanceBits = 22n
@@ -21,7 +21,7 @@ export function testGroupRandom(pid: number = process.pid): Random {
     bytes(length) {
       const bytes = Buffer.from(systemRandom.bytes(length))
       const chance = bytes.readBigUInt64BE() & ((1n << chanceBits) - 1n)
-      bytes.writeBigUInt64BE((((numberOf(mark) << pidBits) | known) << chanceBits) | chance)
+      bytes.writeBigUInt64BE((((numberOf(testGroupPrefix) << pidBits) | known) << chanceBits) | chance)
       return bytes
     },
   }
@@ -30,7 +30,7 @@ export function testGroupRandom(pid: number = process.pid): Random {
 /** Whether a group ran in a test process that has ended. */
 function isStale(group: GroupId): boolean {
   const { incarnation } = parseGroupId(group)
-  if (!incarnation.startsWith(mark)) return false
+  if (!incarnation.startsWith(testGroupPrefix)) return false
   const spare = BigInt(incarnation.length * 5 - 64)
   const pid = Number((numberOf(incarnation) >> (spare + chanceBits)) & ((1n << pidBits) - 1n))
   try {

@@ -11,9 +11,16 @@ import type { RefusedStores } from './refused-stores.ts'
 export function recallStore(
   { group, publisher, space, settings, propose, afterLeadershipCheck }: LeaderContext,
   participant: ParticipantName,
-  { instance, store }: Recall,
+  { instance, store, onlyAsks }: Recall,
   refusedStores: RefusedStores,
 ): void {
+  if (onlyAsks) {
+    afterLeadershipCheck(() => {
+      const isRemembered = storeOf(space, participant)?.mark === store.mark
+      publisher.recalled(participant, instance, { type: 'recalled', group, ...(isRemembered && { isRemembered }) })
+    })
+    return
+  }
   const other = (): KnownStore | undefined => otherStoreOf(space, participant, store.mark)
   const answer = (): void => {
     const found = other()

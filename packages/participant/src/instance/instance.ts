@@ -38,6 +38,7 @@ import { JournalCleanup } from './journal-cleanup.ts'
 import { JournalSearch } from './journal-search.ts'
 import { PhaseTwo } from './phase-two.ts'
 import { Publisher } from './publisher.ts'
+import { isStoreRemembered } from './remembered-store.ts'
 import { startResource, stopResource } from './resource-use.ts'
 import { Schedules } from './schedules.ts'
 import { StoreCheck } from './store-check.ts'
@@ -98,7 +99,10 @@ export class Instance {
   /** Starts the resource, then subscribes. Resolves once messages can arrive. */
   static async start(options: InstanceOptions): Promise<Instance> {
     const { resource, participant, world, namespace } = options
-    const facts = await startResource(resource, participant)
+    const facts = await startResource(resource, {
+      participant,
+      isStoreRemembered: (store) => isStoreRemembered({ world, subjects: subjects(namespace), participant }, store),
+    })
     const stopped = async (error: unknown): Promise<never> => {
       await stopResource(resource)
       throw error

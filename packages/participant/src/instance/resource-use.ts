@@ -1,5 +1,5 @@
 import type { ParticipantName } from '@verdict/protocol'
-import type { Resource, ResourceFacts } from '../contract/resource.ts'
+import type { Resource, ResourceContext, ResourceFacts } from '../contract/resource.ts'
 import { ParticipantError } from '../core/errors.ts'
 
 /** A resource that instances of this process use. */
@@ -20,14 +20,15 @@ const uses = new WeakMap<Resource<object>, Use>()
  * which does not know the branch.
  * @throws ParticipantError `already-serving` if another participant uses the resource
  */
-export async function startResource(resource: Resource<object>, participant: ParticipantName): Promise<ResourceFacts> {
+export async function startResource(resource: Resource<object>, context: ResourceContext): Promise<ResourceFacts> {
+  const { participant } = context
   const before = uses.get(resource)
   if (before?.stopped !== undefined) {
     await before.stopped.catch(() => undefined) // reported by the instance that stopped it
-    return startResource(resource, participant)
+    return startResource(resource, context)
   }
   if (before !== undefined && before.participant !== participant) throw shared(participant, before.participant)
-  const use = before ?? { participant, facts: resource.start({ participant }), instances: 0 }
+  const use = before ?? { participant, facts: resource.start(context), instances: 0 }
   uses.set(resource, use)
   use.instances += 1
   try {

@@ -19,10 +19,13 @@ import { fingerprintOf } from '../core/instance-id.ts'
 import type { StoreIdentity } from '../core/row.ts'
 
 /** How long a starting instance waits for a reply. A leader may need a flush of its group for it. An instance that is slower hangs. */
-const answerMs = 1_000
+export const answerMs = 1_000
 
 /** Two instances that subscribed within this time of each other may have missed each other's question. */
 const newlyMs = 10_000
+
+const lossOfTables =
+  'Dropped tables take with them the deferred calls that were waiting, and the record of which transactions committed: docs/libraries.md#schema-tools.'
 
 export interface StoreCheckPorts {
   readonly participant: ParticipantName
@@ -193,6 +196,12 @@ export class StoreCheck {
   /** Why the two instances must not run at the same time. Undefined if they may. */
   #conflictWith({ instance, place, store, owner }: Standing): ParticipantError | undefined {
     const { participant, store: mine } = this.#ports
+    if (place !== cutText(mine.place) && store === cutText(mine.text))
+      return new ParticipantError(
+        'other-store',
+        `${participant} stands on another store already: its instance ${instance} started on ${store} before that was replaced, or before ` +
+          `Verdict's tables in it were dropped. ${lossOfTables} Stop all instances, then start them again. If they use different stores with the same address, correct the address.`,
+      )
     if (place !== cutText(mine.place))
       return new ParticipantError(
         'other-store',
@@ -231,17 +240,17 @@ function movedError(participant: string, group: GroupId, other: KnownStore, { te
   const { name } = parseGroupId(group)
   const found =
     other.text === text
-      ? `${text} is not the store that it was: it was replaced by another one`
-      : `it used ${other.text}, and now ${text}`
+      ? `${text} is not the store that it was: it was replaced by another one, or Verdict's tables in it were dropped. ${lossOfTables} If it is the wrong store, correct its address. If you accept the loss`
+      : `it used ${other.text}, and now ${text}. Correct the address of the store. If ${participant} has moved for good`
   return new ParticipantError(
     'other-store',
-    `${participant} stood on another store before, as the group ${name} remembers: ${found}. Correct the address of the store. If ` +
-      `${participant} has moved for good, say so and start it again: verdict store moved ${participant} --group ${name} --by NAME --because TEXT --yes`,
+    `${participant} stood on another store before, as the group ${name} remembers: ${found}, ` +
+      `say so and start it again: verdict store moved ${participant} --group ${name} --by NAME --because TEXT --yes`,
   )
 }
 
 /** Returns undefined for a message that is damaged, or of a later version. It must not keep an instance from starting. */
-function readMessage(payload: Uint8Array): Message | undefined {
+export function readMessage(payload: Uint8Array): Message | undefined {
   try {
     return decodePacket(payload).message
   } catch (error) {

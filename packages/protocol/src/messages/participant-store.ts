@@ -41,12 +41,18 @@ export interface Recall {
   /** The instance that gets the answer. */
   readonly instance: InstanceId
   readonly store: KnownStore
+  /**
+   * The instance is about to create its journal, and only asks whether the group remembers the store.
+   * @since 0.4
+   */
+  readonly onlyAsks?: true
 }
 
 export const recall: MessageSchema<Recall> = objectOf<Recall>()({
   type: z.literal('recall'),
   instance,
   store: knownStore,
+  onlyAsks: z.exactOptional(z.literal(true)),
 })
 
 /**
@@ -58,10 +64,16 @@ export interface Recalled {
   readonly group: GroupId
   /** Another store that the group remembers: then the instance has to stop. */
   readonly other?: KnownStore
+  /**
+   * In reply to `onlyAsks`: the group remembers this store, so the store has had a journal before.
+   * @since 0.4
+   */
+  readonly isRemembered?: true
 }
 
 export const recalled: MessageSchema<Recalled> = objectOf<Recalled>()({
   type: z.literal('recalled'),
   group,
   other: z.exactOptional(knownStore),
+  isRemembered: z.exactOptional(z.literal(true)),
 })

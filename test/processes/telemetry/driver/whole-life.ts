@@ -60,11 +60,12 @@ const payments = defineParticipant({
 
 const verdict = await startInProcess({ participants: { payments } })
 const { client } = verdict
-for (const options of [{}, { id: client.newId() }])
-  await client.transaction(async (tx) => {
-    await tx.on('payments').charge()
-    tx.after('payments').remind('private@example.com')
-  }, options)
+const order: Parameters<typeof client.transaction>[0] = async (tx) => {
+  await tx.on('payments').charge()
+  tx.after('payments').remind('private@example.com')
+}
+await client.transaction(order)
+await client.transaction(order, { id: client.newId() }) // an idempotency key makes it a two-phase commit
 const aborted = client.transaction(async (tx) => {
   await tx.on('payments').charge()
   throw new Error('declined')

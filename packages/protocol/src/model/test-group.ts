@@ -1,0 +1,2 @@
+/** The start of the incarnation of every group that `startInProcess` creates. */
+export const testGroupPrefix = 'test'
