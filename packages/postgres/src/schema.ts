@@ -78,8 +78,11 @@ export const version: number = migrations.length
 /** How the comment of `verdict.branch` begins if an earlier journal was lost. The comment is then part of the database's identity (rule R9). */
 export const replacementNote = 'Kept by Verdict. Do not change this comment. The journal was lost and created again at '
 
-/** Creates the parts of the newest journal that were dropped. It changes nothing if all are there. */
+/** Creates the parts of the newest journal that were dropped. It changes nothing if all are there, or if the tables have another version. */
 export const repairJournal: string = `do $repair$ begin
+if to_regclass('verdict.version') is not null then
+  if exists (select from verdict.version where version <> ${version}) then return; end if;
+end if;
 if to_regnamespace('verdict') is null then create schema verdict; end if;
 if to_regclass('verdict.branch') is null or to_regclass('verdict.floor') is null then
   if to_regclass('verdict.floor') is null then ${floorTable}; end if;

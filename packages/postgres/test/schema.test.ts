@@ -89,6 +89,6 @@ test('an unknown version has no SQL', () => {
 
 test('the owner of tables of the newest version replaces the check of the floor for a role that may not', () => {
   expect(schemaSql({ from: 3, role: 'clerk' })).toMatch(
-    /^create or replace function verdict\.check_floor\(\)[\s\S]*\$body\$;\ndo [\s\S]* create table verdict\.call [\s\S]*;\ngrant /,
+    /end \$repair\$;\ncreate or replace function verdict\.check_floor\(\)[\s\S]*\$body\$;\ndo [\s\S]* create table verdict\.call [\s\S]*;\ngrant /,
   )
 })

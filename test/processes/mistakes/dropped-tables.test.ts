@@ -99,12 +99,13 @@ describe.each([
   const drop = (tables: readonly string[]) =>
     kind.run(url, `drop table ${tables.map((table) => kind.prefix + table).join(', ')}`)
   const place = async ({ sql }: Session): Promise<void> => void (await sql.query("insert into orders values ('mug')"))
-  const serve = (world: World) =>
+  const define = () =>
     defineParticipant({
       name: 'orders',
       resource: kind.resource(url),
       operations: { place: (_: null, session: Session) => place(session) },
-    }).serve({ world })
+    })
+  const serve = (world: World) => define().serve({ world })
 
   const start = async (at = url): Promise<{ readonly resource: Resource<Session> } & ResourceFacts> => {
     const resource = kind.resource(at)
@@ -141,7 +142,9 @@ describe.each([
       await drop(tables)
       const after = await start()
       await start()
-      expect(losses).toEqual([expect.stringMatching(tables.includes('call') ? /calls .* are lost/ : /schedules will not/)])
+      expect(losses).toEqual([
+        expect.stringMatching(tables.includes('call') ? /calls .* are lost/ : /schedules will not/),
+      ])
       expect(after).toMatchObject({ store: before.store, calls: expect.anything(), schedules: expect.anything() })
     },
   )
@@ -182,12 +185,14 @@ describe.each([
     expect(losses).toEqual([])
     await kind.run(url, kind.dropAll)
     for (const _ of ['the first start', 'the next start'])
-      await expect(serve(world)).rejects.toThrow(/tables in it were dropped.*deferred calls.*verdict store moved orders/)
+      await expect(serve(world)).rejects.toThrow(
+        /tables in it were dropped.*deferred calls.*verdict store moved orders/,
+      )
   })
 
   test('a test suite may recreate all tables while its service runs, and drop them between starts', async () => {
     await using verdict = await startInProcess({ participants: {} })
-    const order = () => verdict.client.transaction((tx) => tx.on('orders').place(null))
+    const order = () => verdict.client.transaction((tx) => tx.on<ReturnType<typeof define>>('orders').place(null))
     const serving = await serve(verdict.world)
     await kind.run(url, `${kind.dropAll}; ${kind.schema}`)
     await order()
@@ -202,7 +207,7 @@ describe.each([
     const isPostgres = name === 'PostgreSQL'
     const repair = isPostgres ? schemaSql({ from: 3, role: 'clerk' }) : mysqlSchemaSql({ user: 'clerk' })
     const before = await start()
-    await kind.run(url, isPostgres ? 'create role clerk login' : "create user clerk; grant select on orders to clerk")
+    await kind.run(url, isPostgres ? 'create role clerk login' : 'create user clerk; grant select on orders to clerk')
     if (name === 'MySQL') await kind.run(url, 'grant xa_recover_admin on *.* to clerk')
     await kind.run(url, repair)
     const asClerk = url.replace(/\/\/\w+@/, '//clerk@')
