@@ -25,6 +25,7 @@ const files: Readonly<Record<string, string>> = {
   'app/layout.tsx': `export default function Layout({ children }: { children: React.ReactNode }) {
     return <html lang="en"><body>{children}</body></html>
   }`,
+  'app/render/loading.tsx': 'export default function Loading() { return null }',
   // This page writes while it renders, so that the test can see whether a server component's own insert is rolled back.
   'app/render/[sku]/page.tsx': `import { connection } from 'next/server'
   import { TransactionAborted } from 'verdict'
@@ -89,10 +90,11 @@ function next(args: readonly string[], env: Readonly<Record<string, string>> = {
 }
 
 describe.each([
-  ['start', '--turbopack'],
-  ['start', '--webpack'],
-  ['dev', '--turbopack'],
-])('next %s, bundled with %s', (command, bundler) => {
+  ['start', '--turbopack', {}],
+  ['start', '--turbopack', { cacheComponents: true }], // replaces setImmediate, Date and Math.random
+  ['start', '--webpack', {}],
+  ['dev', '--turbopack', {}],
+])('next %s, bundled with %s, configured with %j', (command, bundler, config) => {
   let server: ReturnType<typeof next>
   let url: string
 
@@ -103,10 +105,12 @@ describe.each([
   beforeAll(async () => {
     rmSync(user.path('shop'), { recursive: true, force: true })
     for (const [file, code] of Object.entries(files)) write(file, code)
+    write('next.config.mjs', `export default ${JSON.stringify(config)}`)
     if (command === 'start') {
       const build = next(['build', bundler]) // without the addresses of NATS and of the database
       await ended(build.child)
       expect(build.child.exitCode, build.output).toBe(0)
+      expect(build.output).not.toMatch(/warning/i)
     }
     const port = String(await freePort())
     url = `http://127.0.0.1:${port}`
