@@ -143,7 +143,9 @@ async function attemptToCreate(connection: Connection, table: string): Promise<v
 
 /** Warns of tables whose engine knows no transactions: what operations write there is final at once. */
 export async function warnOfEngines(connection: Connection): Promise<void> {
-  const text = `select table_name as name, engine as engine from information_schema.tables
+  // MariaDB would wait for a table that is being altered. That ALTER may be waiting for a prepared branch, which only this instance can resolve.
+  const noWait = connection.kind === 'MariaDB' ? 'set statement lock_wait_timeout = 0 for ' : ''
+  const text = `${noWait}select table_name as name, engine as engine from information_schema.tables
     where table_schema = database() and table_type = 'BASE TABLE' and engine <> 'InnoDB' order by table_name limit 5`
   for (const { name, engine } of await connection.query<{ name: string; engine: string }>(text))
     warnOnce(
