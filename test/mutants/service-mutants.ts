@@ -269,4 +269,16 @@ export const serviceMutants: readonly Mutant[] = [
       ),
     ],
   },
+  {
+    fault: 'all calls share the request-scoped providers of Nest',
+    package: 'nestjs',
+    code: 'const contextId = ContextIdFactory.create()',
+    replacement: 'const contextId = this as never',
+    caughtBy: [
+      test(
+        'nestjs/request-scope',
+        'concurrent transactions do not share a request-scoped provider, and the providers of one call do',
+      ),
+    ],
+  },
 ]

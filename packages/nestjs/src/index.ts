@@ -1,2 +1,10 @@
 export { getVerdictToken, InjectVerdict } from './inject.ts'
-export { VerdictModule, type VerdictModuleAsyncOptions, type VerdictModuleOptions } from './module.ts'
+export { VerdictModule } from './module.ts'
+export { OperationRequest } from './operation-request.ts'
+export type {
+  ParticipantProvider,
+  VerdictModuleAsyncOptions,
+  VerdictModuleFactoryOptions,
+  VerdictModuleOptions,
+  VerdictOptionsFactory,
+} from './options.ts'

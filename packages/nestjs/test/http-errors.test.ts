@@ -1,4 +1,5 @@
 import 'reflect-metadata'
+import * as common from '@nestjs/common'
 import {
   type ArgumentsHost,
   Catch,
@@ -29,8 +30,19 @@ const stock = defineParticipant({
     count: () => {
       throw new Error('the shelf fell on 10.0.0.7')
     },
+    raise: (name: string) => {
+      const Exception = builtIn.find((one) => one.name === name) ?? SeatNotFound
+      throw new Exception('the text')
+    },
   },
+  refusals: HttpException,
 })
+
+const builtIn = Object.values(common).filter(
+  (value): value is typeof NotFoundException => Object(value).prototype instanceof HttpException,
+)
+
+class SeatNotFound extends NotFoundException {}
 
 class CardDeclined extends Error {}
 
@@ -149,21 +161,28 @@ test('a failure after which a new attempt may succeed is answered with 503', asy
   expect(answer).toMatchObject([503, { code: 'unavailable' }])
 })
 
-test('what is no HTTP request gets the error itself, as a resolver of GraphQL', async () => {
+test('every built-in exception of another service reaches filters as its class, and only a refusal shows its text', async () => {
+  expect(builtIn.length).toBeGreaterThan(20)
+  for (const Exception of builtIn) {
+    const status = new Exception().getStatus()
+    const message = status < 500 ? 'the text' : 'The request could not be carried out.'
+    const answer = await order((verdict) => verdict.transaction((tx) => tx.on('stock').raise(Exception.name)))
+    expect(answer).toMatchObject([status, { statusCode: status, message }])
+    expect(seen).toHaveBeenLastCalledWith(expect.any(Exception))
+  }
+})
+
+test('a subclass that another service throws reaches filters as its built-in class, with its name as the code', async () => {
+  const answer = await order((verdict) => verdict.transaction((tx) => tx.on('stock').raise('SeatNotFound')))
+  expect(answer).toEqual([404, { statusCode: 404, code: 'SeatNotFound', message: 'the text' }])
+  expect(seen).toHaveBeenCalledWith(expect.any(NotFoundException))
+})
+
+test.each(['graphql', 'rpc', 'ws'])('a handler of the type %s gets the same exception as a route', async (type) => {
   const controller = app.get(OrdersController)
   const resolve = app
     .get(ExternalContextCreator)
-    .create(
-      controller,
-      () => controller.place(),
-      'place',
-      undefined,
-      undefined,
-      undefined,
-      undefined,
-      undefined,
-      'graphql',
-    )
+    .create(controller, () => controller.place(), 'place', undefined, undefined, undefined, undefined, undefined, type)
   work = (verdict) => verdict.transaction((tx) => tx.on('stock').reserve('mug'))
-  await expect(resolve()).rejects.toMatchObject({ name: 'TransactionAborted', reason: { code: 'sold-out' } })
+  await expect(resolve()).rejects.toMatchObject({ name: 'GoneException', cause: { reason: { code: 'sold-out' } } })
 })

@@ -1,6 +1,6 @@
 import 'reflect-metadata'
 import { scheduler } from 'node:timers/promises'
-import { Module, type Provider } from '@nestjs/common'
+import { Logger, Module, type Provider } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import type { Verdict } from '@verdict/client'
 import { defineParticipant, type Resource } from '@verdict/participant'
@@ -133,4 +133,12 @@ test('a transaction in useFactory does not wait for useFactory', async () => {
     },
   )
   expect(warnings).not.toHaveBeenCalled()
+})
+
+test('a start that does not reach the participant within seconds logs what it may be waiting for', async () => {
+  const warn = vi.spyOn(Logger.prototype, 'warn')
+  const timers = vi.spyOn(globalThis, 'setTimeout')
+  const passFiveSeconds = (): void => timers.mock.calls.find(([, ms]) => ms === 5_000)?.[0]()
+  await start(passFiveSeconds, () => database.join())
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/prepared branches.*option migrate/))
 })

@@ -1,0 +1,117 @@
+import type { InjectionToken, ModuleMetadata, Provider } from '@nestjs/common'
+import { defineParticipant, type Resource } from '@verdict/participant'
+import type {
+  Dependency,
+  ParticipantOrDatabase,
+  ParticipantProvider,
+  VerdictModuleAsyncOptions,
+  VerdictModuleFactoryOptions,
+  VerdictModuleOptions,
+  VerdictOptionsFactory,
+} from './options.ts'
+import type { Servable } from './startup.ts'
+
+type Tokens = readonly InjectionToken[]
+
+/** A factory and its dependencies, whatever their types are. */
+interface Factory<Result, Token> {
+  readonly inject: readonly Token[]
+  useFactory(...injected: unknown[]): Result | Promise<Result>
+}
+
+/** The arguments of `forRoot` and of both forms of `forRootAsync`, in one form. */
+export interface ModuleSetup {
+  readonly imports?: ModuleMetadata['imports']
+  readonly providers?: readonly Provider[]
+  readonly options: Factory<VerdictModuleOptions, Dependency>
+  readonly participant?: Factory<ParticipantOrDatabase, InjectionToken> | undefined
+}
+
+export function constantSetup(options: VerdictModuleOptions): ModuleSetup {
+  return { options: { inject: [], useFactory: () => options } }
+}
+
+/** @throws TypeError if the arguments fit neither form */
+export function asyncSetup(given: VerdictModuleAsyncOptions<Tokens> | VerdictModuleFactoryOptions): ModuleSetup {
+  if ('owner' in given) {
+    const { imports, inject = [], useFactory, ...options } = given
+    if (typeof useFactory !== 'function') {
+      throw new TypeError(
+        'VerdictModule.forRootAsync was given owner but no useFactory that returns the participant. With useClass or useExisting, return owner from createVerdictOptions.',
+      )
+    }
+    return { ...constantSetup(options), imports, participant: factoryOf({ inject, useFactory }) }
+  }
+  const { imports, inject = [], useFactory, useClass, useExisting, participant, ...others } = given
+  const [misplaced] = Object.keys(others)
+  if (misplaced !== undefined) {
+    throw new TypeError(
+      `VerdictModule.forRootAsync was given ${misplaced} but no owner. Either add owner beside it, or return all options from the factory.`,
+    )
+  }
+  if ([useFactory, useClass, useExisting].filter((one) => one !== undefined).length !== 1) {
+    throw new TypeError('VerdictModule.forRootAsync needs exactly one of useFactory, useClass and useExisting.')
+  }
+  const token = useClass ?? useExisting
+  const options: ModuleSetup['options'] =
+    token === undefined
+      ? { inject, useFactory: useFactory as ModuleSetup['options']['useFactory'] }
+      : { inject: [token], useFactory: (factory: VerdictOptionsFactory) => factory.createVerdictOptions() }
+  return { imports, providers: useClass ? [useClass] : [], options, participant: participant && factoryOf(participant) }
+}
+
+function factoryOf({ inject = [], useFactory }: ParticipantProvider<Tokens>): ModuleSetup['participant'] {
+  if (typeof useFactory === 'function') return { inject, useFactory }
+  throw new TypeError(
+    'The participant of VerdictModule.forRootAsync has no useFactory. Write participant: { inject: […], useFactory: … }.',
+  )
+}
+
+/**
+ * Runs the options factory and checks its result.
+ * @throws TypeError
+ */
+export async function createOptions(setup: ModuleSetup, injected: readonly unknown[]): Promise<VerdictModuleOptions> {
+  const options = await setup.options.useFactory(...injected)
+  if (Object(options) !== options || isServable(options) || isResource(options)) {
+    throw new TypeError(
+      "VerdictModule got no options. Its factory must return an object such as { owner: 'orders', participant }. If useFactory returns the participant itself, put owner beside useFactory.",
+    )
+  }
+  if (options.participant !== undefined && setup.participant !== undefined) {
+    throw new TypeError(
+      'VerdictModule was given a participant both in its options and by a factory. Remove one of them.',
+    )
+  }
+  if (options.migrate !== undefined && options.participant === undefined && setup.participant === undefined) {
+    throw new TypeError(
+      'VerdictModule was given migrate but no participant, so the migration would never run. Add a participant, or run the migration elsewhere.',
+    )
+  }
+  return options
+}
+
+/**
+ * Runs the participant's factory, if there is one. A database becomes a participant with the name of the owner.
+ * @throws TypeError if the result is neither a participant nor a database
+ */
+export async function createParticipant(
+  setup: ModuleSetup,
+  options: VerdictModuleOptions,
+  injected: readonly unknown[],
+): Promise<Servable> {
+  const made = setup.participant === undefined ? options.participant : await setup.participant.useFactory(...injected)
+  if (isResource(made)) return defineParticipant({ name: options.owner, resource: made })
+  if (isServable(made)) return made
+  throw new TypeError(
+    'VerdictModule got no participant: expected the result of defineParticipant, or a database such as postgres(source). If useFactory returns options, move owner into them.',
+  )
+}
+
+function isResource(made: unknown): made is Resource<object> {
+  return typeof Object(made).open === 'function'
+}
+
+function isServable(made: unknown): made is Servable {
+  return typeof Object(made).serve === 'function'
+}

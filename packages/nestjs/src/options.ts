@@ -1,0 +1,111 @@
+import type { InjectionToken, ModuleMetadata, OptionalFactoryDependency, Type } from '@nestjs/common'
+import type { ConnectOptions } from '@verdict/client'
+import type { Observer, Resource, ServeOptions } from '@verdict/participant'
+import type { Servable } from './startup.ts'
+
+/** An element of `inject`. */
+export type Dependency = InjectionToken | OptionalFactoryDependency
+
+/** The instances behind tokens. For a token that is no class, the parameter of the factory names the type. */
+type Injected<Tokens extends readonly Dependency[]> = {
+  -readonly [Index in keyof Tokens]: Tokens[Index] extends abstract new (
+    ...args: never[]
+  ) => infer Instance
+    ? Instance
+    : never
+}
+
+/** A participant, or a database for a participant without operations. */
+export type ParticipantOrDatabase = Servable | Resource<object>
+
+/** What `VerdictModule.forRoot` takes, and what the options factory of `forRootAsync` returns. */
+export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'world'>, Pick<ServeOptions, 'settings'> {
+  /**
+   * The participant that the application serves: the result of `defineParticipant`, or a database such as `postgres(source)`, which takes part under the
+   * name of `owner`.
+   * @default the application only begins transactions
+   */
+  readonly participant?: ParticipantOrDatabase
+  /**
+   * Runs migrations before the participant accepts its first call, normally in `onApplicationBootstrap`. Meanwhile Verdict resolves the prepared branches
+   * of a crashed process, which releases their locks. The application fails to start if the function throws. It requires a participant.
+   * @default nothing
+   */
+  readonly migrate?: () => unknown
+  /**
+   * Gets what happens to the participant, as data for logs and metrics. It must not throw.
+   * @default the logger of Nest gets what an operator wants to know
+   */
+  readonly onEvent?: Observer
+}
+
+/** Creates a participant from providers of the application. */
+export interface ParticipantProvider<Tokens extends readonly InjectionToken[]> {
+  /**
+   * The providers that `useFactory` gets, in this order. They may be of any module, which need not export them. They may inject the client, and they may
+   * be request-scoped: docs/nestjs.md#request-scoped-providers.
+   * @default none
+   */
+  readonly inject?: Tokens
+  /**
+   * Makes the participant: `(source: DataSource, orders: OrdersService) => defineParticipant({ … })`. A service without operations gives its database
+   * alone, which takes part under the name of `owner`: `inject: [DataSource], useFactory: postgres`.
+   *
+   * It runs in `onApplicationBootstrap`, and in some cases also earlier, so it should have no side effects: docs/nestjs.md#startup-and-shutdown.
+   */
+  readonly useFactory: (...injected: Injected<Tokens>) => ParticipantOrDatabase | Promise<ParticipantOrDatabase>
+}
+
+/** The short form of `VerdictModule.forRootAsync`: the options are constants, and `useFactory` returns the participant. */
+export interface VerdictModuleAsyncOptions<Tokens extends readonly InjectionToken[]>
+  extends Omit<VerdictModuleOptions, 'participant'>,
+    ParticipantProvider<Tokens> {
+  /**
+   * Modules with providers for `inject` that the application does not import elsewhere.
+   * @default none
+   */
+  readonly imports?: ModuleMetadata['imports']
+}
+
+/** A provider that `useClass` or `useExisting` of `VerdictModule.forRootAsync` names. */
+export interface VerdictOptionsFactory {
+  /** Returns the options of the module. */
+  createVerdictOptions(): VerdictModuleOptions | Promise<VerdictModuleOptions>
+}
+
+/** The form of `VerdictModule.forRootAsync` in which providers supply the options. It takes exactly one of `useFactory`, `useClass` and `useExisting`. */
+export interface VerdictModuleFactoryOptions<
+  Tokens extends readonly Dependency[] = readonly Dependency[],
+  ParticipantTokens extends readonly InjectionToken[] = readonly InjectionToken[],
+> {
+  /**
+   * Modules that export the providers in `inject` and `useExisting`, or the dependencies of `useClass`.
+   * @default none
+   */
+  readonly imports?: ModuleMetadata['imports']
+  /**
+   * The providers that `useFactory` gets. They must not inject the client, and must not be request-scoped.
+   * @default none
+   */
+  readonly inject?: Tokens
+  /**
+   * Returns the options.
+   * @default none
+   */
+  readonly useFactory?: (...injected: Injected<Tokens>) => VerdictModuleOptions | Promise<VerdictModuleOptions>
+  /**
+   * A class that Nest instantiates. Its method `createVerdictOptions` returns the options.
+   * @default none
+   */
+  readonly useClass?: Type<VerdictOptionsFactory>
+  /**
+   * An existing provider with the method `createVerdictOptions`.
+   * @default none
+   */
+  readonly useExisting?: InjectionToken<VerdictOptionsFactory>
+  /**
+   * Creates the participant once Nest has constructed all providers: `{ inject: [DataSource, ItemsService], useFactory: defineStock }`.
+   * @default the `participant` of the options
+   */
+  readonly participant?: ParticipantProvider<ParticipantTokens>
+}

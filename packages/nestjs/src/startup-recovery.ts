@@ -1,0 +1,125 @@
+import { setTimeout } from 'node:timers/promises'
+import { Logger } from '@nestjs/common'
+import type { ModulesContainer } from '@nestjs/core'
+import type { ServeOptions } from '@verdict/participant'
+import type { Dependency } from './options.ts'
+import type { Servable } from './startup.ts'
+import { type DataSource, findDataSource, preparedBranches, type StartingDataSource } from './typeorm-startup.ts'
+
+/** The pause between two looks at the prepared branches. A running instance resolves its own branches much faster. */
+const checkIntervalMs = 1_000
+
+/** How long the application may take to reach its participant before a warning explains what it may be waiting for. */
+const slowStartMs = 5_000
+
+const remedy =
+  'Run the migration in the option migrate of VerdictModule instead: docs/nestjs.md#migrations. Do not roll prepared transactions back by hand, because their transactions may be committed.'
+
+/** Creates the participant from the providers that exist so far. Returns undefined if the application has none. */
+export type EarlyParticipant = (
+  instanceOf: (dependency: Dependency) => unknown,
+) => Promise<{ readonly participant: Servable; readonly serveOptions: ServeOptions } | undefined>
+
+/**
+ * Keeps a migration from blocking the start forever. Prepared branches of a crashed process hold their locks until an instance of the participant resolves
+ * them, but `TypeOrmModule` runs migrations before Nest constructs the providers that the participant needs.
+ *
+ * If such branches exist, this class serves a temporary instance on a second DataSource. That instance asks the coordinators for the outcomes, as any
+ * instance does. It never accepts a call, because its `migrate` does not return. For other kinds of slow start there is only a warning.
+ */
+export class StartupRecovery {
+  readonly #logger = new Logger('Verdict')
+  readonly #modules: ModulesContainer
+  readonly #createParticipant: EarlyParticipant
+  readonly #stopping = new AbortController()
+  readonly #stopped = Promise.withResolvers<void>()
+  readonly #warning: NodeJS.Timeout
+  readonly #watching: Promise<void>
+
+  constructor(modules: ModulesContainer, createParticipant: EarlyParticipant) {
+    this.#modules = modules
+    this.#createParticipant = createParticipant
+    this.#warning = globalThis.setTimeout(() => this.#warnOfSlowStart(), slowStartMs).unref()
+    this.#watching = this.#watch()
+  }
+
+  /** Resolves once the temporary instance has stopped, if there was one. */
+  async stop(): Promise<void> {
+    clearTimeout(this.#warning)
+    this.#endWatching()
+    await this.#watching
+  }
+
+  #endWatching(): void {
+    this.#stopping.abort()
+    this.#stopped.resolve()
+  }
+
+  /** Returns false if the watching has ended meanwhile. */
+  #pause(): Promise<boolean> {
+    return setTimeout(checkIntervalMs, true, { ref: false, signal: this.#stopping.signal }).catch(() => false)
+  }
+
+  /** Never rejects. */
+  async #watch(): Promise<void> {
+    if (!(await this.#pause())) return
+    const starting = findDataSource(this.#modules)
+    if (starting === undefined) return
+    void starting.settled.then(() => this.#endWatching())
+    await Promise.resolve() // the initialization may have ended already
+    let copy: DataSource | undefined
+    try {
+      let earlier: readonly string[] = []
+      while (!this.#stopping.signal.aborted) {
+        // TypeOrmModule reports a database that is down, and retries.
+        copy ??= await starting.openCopy()?.catch(() => undefined)
+        const names = copy === undefined ? [] : await preparedBranches(copy).catch(() => [])
+        const lasting = names.filter((name) => earlier.includes(name))
+        if (copy !== undefined && lasting.length > 0) return await this.#recover(starting, copy, lasting)
+        earlier = names
+        await this.#pause()
+      }
+    } catch (error) {
+      this.#logger.error(
+        `TypeORM has not finished changing the schema, and may be waiting for the locks of prepared branches. Verdict could not start the participant early to resolve them (${String(error)}). ${remedy}`,
+      )
+    } finally {
+      await copy?.destroy().catch(() => undefined)
+    }
+  }
+
+  async #recover({ token }: StartingDataSource, copy: DataSource, names: readonly string[]): Promise<void> {
+    const early = await this.#createParticipant((dependency) =>
+      dependency === token ? copy : this.#instanceSoFar(dependency),
+    )
+    if (early === undefined || this.#stopping.signal.aborted) return
+    const { participant, serveOptions } = early
+    const count = names.filter((name) => name.startsWith(`verdict_${participant.name}_`)).length
+    if (count === 0) return
+    clearTimeout(this.#warning)
+    this.#logger.warn(
+      `TypeORM has not finished changing the schema, and may be waiting for the locks of prepared branches of ${participant.name} (${count} found). Verdict is asking the coordinators for their outcomes. If the application does not start, run "verdict status" to check that the coordinator group has a leader.`,
+    )
+    const finished = new Error('The recovery at startup has finished.')
+    const migrate = (): Promise<never> => this.#stopped.promise.then(() => Promise.reject(finished))
+    await participant.serve({ ...serveOptions, migrate }).catch((error: unknown) => {
+      if (error !== finished) throw error
+    })
+  }
+
+  /**
+   * Returns a provider, or the empty object that Nest keeps for a provider that it has not constructed yet. `ModuleRef.get` is not used, because it would
+   * cache the scope of a provider whose dependencies are not all known yet.
+   */
+  #instanceSoFar(dependency: Dependency): unknown {
+    const token = typeof dependency === 'object' ? dependency.token : dependency
+    const module = [...this.#modules.values()].findLast(({ providers }) => providers.has(token))
+    return module?.providers.get(token)?.instance
+  }
+
+  #warnOfSlowStart(): void {
+    this.#logger.warn(
+      `The application has been starting for ${slowStartMs / 1000} s, and Verdict has not started its participant yet. If a migration is running, it may be waiting for the locks of prepared branches that a crashed process left, and only the participant can release those. ${remedy}`,
+    )
+  }
+}

@@ -1,0 +1,93 @@
+import {
+  BadGatewayException,
+  BadRequestException,
+  type CallHandler,
+  ConflictException,
+  type ExecutionContext,
+  ForbiddenException,
+  GatewayTimeoutException,
+  GoneException,
+  HttpException,
+  HttpVersionNotSupportedException,
+  ImATeapotException,
+  InternalServerErrorException,
+  Logger,
+  MethodNotAllowedException,
+  MisdirectedException,
+  type NestInterceptor,
+  NotAcceptableException,
+  NotFoundException,
+  NotImplementedException,
+  PayloadTooLargeException,
+  PreconditionFailedException,
+  RequestTimeoutException,
+  ServiceUnavailableException,
+  UnauthorizedException,
+  UnprocessableEntityException,
+  UnsupportedMediaTypeException,
+} from '@nestjs/common'
+import { isInDoubt, isTransactionAborted, type TransactionAborted } from '@verdict/client'
+import { catchError, type Observable, throwError } from 'rxjs'
+
+const logger = new Logger('Verdict')
+
+/** The built-in exceptions of Nest by their HTTP status. */
+const exceptions = new Map(
+  [
+    BadGatewayException,
+    BadRequestException,
+    ConflictException,
+    ForbiddenException,
+    GatewayTimeoutException,
+    GoneException,
+    HttpVersionNotSupportedException,
+    ImATeapotException,
+    InternalServerErrorException,
+    MethodNotAllowedException,
+    MisdirectedException,
+    NotAcceptableException,
+    NotFoundException,
+    NotImplementedException,
+    PayloadTooLargeException,
+    PreconditionFailedException,
+    RequestTimeoutException,
+    ServiceUnavailableException,
+    UnauthorizedException,
+    UnprocessableEntityException,
+    UnsupportedMediaTypeException,
+  ].map((Exception) => [new Exception().getStatus(), Exception]),
+)
+
+/**
+ * Translates the errors of transactions into exceptions of Nest, for routes, resolvers and message handlers alike. An exception filter would come too
+ * late, because Nest asks the application's own catch-all filter first.
+ */
+export class TransactionErrors implements NestInterceptor {
+  intercept(_: ExecutionContext, next: CallHandler): Observable<unknown> {
+    return next.handle().pipe(catchError((error: unknown) => throwError(() => exceptionOf(error))))
+  }
+}
+
+/**
+ * Returns what the service's own code threw in the transaction, unless a retry may succeed, as after a deadlock. Otherwise returns the built-in
+ * exception for the status of the error, with its `answer` as the body.
+ */
+function exceptionOf(error: unknown): unknown {
+  if (isTransactionAborted(error)) {
+    const { cause, retryable } = error
+    if (cause instanceof HttpException || (cause !== undefined && !retryable)) return cause
+  } else if (!isInDoubt(error)) return error
+  const status = (isTransactionAborted(error) ? statusOfFailure(error) : undefined) ?? error.status
+  if (status >= 500) logger.error(error.message, error.stack) // Nest logs no HttpException
+  const body = { statusCode: status, ...error.answer }
+  const Exception = exceptions.get(status)
+  return Exception ? new Exception(body, { cause: error }) : new HttpException(body, status, { cause: error })
+}
+
+/** An exception with a status of 500 or more is a failure and not a refusal, so its reason has no status. The message of the reason names its class. */
+function statusOfFailure({ reason }: TransactionAborted): number | undefined {
+  if (reason.code !== 'operation-failed') return undefined
+  const prefix = `${reason.participant}.${reason.operation} failed: `
+  const [status] = [...exceptions].find(([, { name }]) => reason.message.startsWith(`${prefix}${name}:`)) ?? []
+  return status !== undefined && status >= 500 ? status : undefined
+}

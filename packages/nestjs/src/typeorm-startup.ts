@@ -1,0 +1,64 @@
+import type { InjectionToken } from '@nestjs/common'
+import type { ModulesContainer } from '@nestjs/core'
+
+/** The token under which `TypeOrmModule` provides the options of its DataSource. */
+const optionsToken = 'TypeOrmModuleOptions'
+
+interface DataSourceOptions {
+  readonly type?: string
+  readonly migrationsRun?: boolean
+  readonly synchronize?: boolean
+}
+
+/** The part of TypeORM's `DataSource` that is used here. */
+export interface DataSource {
+  readonly options: DataSourceOptions
+  initialize(): Promise<DataSource>
+  query(text: string): Promise<readonly { readonly data: string | Buffer }[]>
+  destroy(): Promise<void>
+}
+
+/** The default DataSource of `TypeOrmModule`, while Nest is initializing it. */
+export interface StartingDataSource {
+  readonly token: InjectionToken
+  /** Resolves when the initialization has succeeded or failed. */
+  readonly settled: Promise<unknown>
+  /** Opens a second DataSource on the same database, which does not change the schema. Returns undefined unless the first one is going to. */
+  openCopy(): Promise<DataSource> | undefined
+}
+
+const listings: Readonly<Record<string, string>> = {
+  postgres: 'select gid as data from pg_prepared_xacts where database = current_database()',
+  mysql: 'xa recover',
+  mariadb: 'xa recover',
+}
+
+/** Finds the default DataSource of the application. Nest has no public way to observe a provider that is under construction, so this reads its container. */
+export function findDataSource(modules: ModulesContainer): StartingDataSource | undefined {
+  for (const { providers } of modules.values()) {
+    const optionsProvider = providers.get(optionsToken)
+    const token = optionsProvider && [...providers.keys()].find(isDataSourceClass)
+    const settled = token && providers.get(token)?.settlementSignal?.asPromise()
+    if (token === undefined || settled === undefined) continue
+    const openCopy = (): Promise<DataSource> | undefined => {
+      const options: DataSourceOptions = Object(optionsProvider?.instance)
+      if (!(options.migrationsRun || options.synchronize) || !Object.hasOwn(listings, options.type ?? ''))
+        return undefined
+      const unchanged = { migrationsRun: false, synchronize: false, dropSchema: false, installExtensions: false }
+      const empty = { entities: [], migrations: [], subscribers: [], cache: false, logging: false, logger: undefined }
+      return new token({ ...options, ...unchanged, ...empty }).initialize()
+    }
+    return { token, settled, openCopy }
+  }
+  return undefined
+}
+
+/** Lists the names of Verdict's prepared transactions. Each name begins with `verdict_<participant>_`. */
+export async function preparedBranches(source: DataSource): Promise<readonly string[]> {
+  const rows = await source.query(listings[source.options.type ?? ''] ?? '')
+  return rows.map(({ data }) => String(data)).filter((name) => name.startsWith('verdict_'))
+}
+
+function isDataSourceClass(token: InjectionToken): token is new (options: object) => DataSource {
+  return typeof token === 'function' && typeof token.prototype?.runMigrations === 'function'
+}

@@ -1,0 +1,49 @@
+import { execFile } from 'node:child_process'
+import { cpSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { freePort } from '../../../infra/port.ts'
+import { order, startServers, writePrograms } from './nestjs-guide.ts'
+import { root, startProgram } from './program.ts'
+
+const tsc = (...args: string[]) => promisify(execFile)(join(root, 'infra/node_modules/.bin/tsc'), args)
+
+function newProject() {
+  const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-nestjs-'))
+  for (const file of ['package.json', 'tsconfig.json'])
+    cpSync(join(root, 'test/examples/swapped', file), join(folder.path, file))
+  symlinkSync(join(root, 'test/node_modules'), join(folder.path, 'node_modules'))
+  writePrograms(folder.path)
+  return folder
+}
+
+test('the services of the NestJS guide sell what is in stock, and keep no order that was refused', async () => {
+  using folder = newProject()
+  await tsc('-p', folder.path, '--noCheck')
+  await using running = new AsyncDisposableStack()
+  const servers = running.use(await startServers(folder.path))
+  const serve = async (name: string): Promise<number> => {
+    const port = await freePort()
+    running.use(
+      await startProgram([join(folder.path, 'built', name, 'main.js')], /^Listening/, servers.environment(name, port)),
+    )
+    return port
+  }
+  const [port] = await Promise.all([serve('orders'), serve('stock')])
+  expect([await order(port, 'mug'), await order(port, 'mug'), await order(port, 'hat')]).toEqual([
+    [201, { sku: 'mug' }],
+    [409, { statusCode: 409, code: 'ConflictException', message: 'No mug is left.' }],
+    [404, { statusCode: 404, code: 'NotFoundException', message: 'There is no item hat.' }],
+  ])
+  expect(await servers.orders()).toEqual([{ sku: 'mug' }])
+})
+
+test('the programs of the NestJS guide have no type errors', async () => {
+  using folder = newProject()
+  const compilerOptions = { emitDecoratorMetadata: true, erasableSyntaxOnly: false, incremental: false }
+  const settings = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*/*.ts'] }
+  writeFileSync(join(folder.path, 'types.json'), JSON.stringify(settings))
+  await expect(tsc('-p', join(folder.path, 'types.json'))).resolves.toMatchObject({ stdout: '' })
+})
