@@ -1,4 +1,4 @@
-import { setTimeout } from 'node:timers/promises'
+import { scheduler } from 'node:timers/promises'
 import { Logger } from '@nestjs/common'
 import type { ModulesContainer } from '@nestjs/core'
 import type { ServeOptions } from '@verdict/participant'
@@ -33,19 +33,19 @@ export class StartupRecovery {
   readonly #createParticipant: EarlyParticipant
   readonly #stopping = new AbortController()
   readonly #stopped = Promise.withResolvers<void>()
-  readonly #warning: NodeJS.Timeout
+  readonly #warning = new AbortController()
   readonly #watching: Promise<void>
 
   constructor(modules: ModulesContainer, createParticipant: EarlyParticipant) {
     this.#modules = modules
     this.#createParticipant = createParticipant
-    this.#warning = globalThis.setTimeout(() => this.#warnOfSlowStart(), slowStartMs).unref()
+    void this.#warnOfSlowStart()
     this.#watching = this.#watch()
   }
 
   /** Resolves once the temporary instance has stopped, if there was one. */
   async stop(): Promise<void> {
-    clearTimeout(this.#warning)
+    this.#warning.abort()
     this.#endWatching()
     await this.#watching
   }
@@ -57,7 +57,7 @@ export class StartupRecovery {
 
   /** Returns false if the watching has ended meanwhile. */
   #pause(): Promise<boolean> {
-    return setTimeout(checkIntervalMs, true, { ref: false, signal: this.#stopping.signal }).catch(() => false)
+    return wait(checkIntervalMs, this.#stopping.signal)
   }
 
   /** Never rejects. */
@@ -96,7 +96,7 @@ export class StartupRecovery {
     const { participant, serveOptions } = early
     const count = names.filter((name) => name.startsWith(`verdict_${participant.name}_`)).length
     if (count === 0) return
-    clearTimeout(this.#warning)
+    this.#warning.abort()
     this.#logger.warn(
       `TypeORM has not finished changing the schema, and may be waiting for the locks of prepared branches of ${participant.name} (${count} found). Verdict is asking the coordinators for their outcomes. If the application does not start, run "verdict status" to check that the coordinator group has a leader.`,
     )
@@ -117,9 +117,19 @@ export class StartupRecovery {
     return module?.providers.get(token)?.instance
   }
 
-  #warnOfSlowStart(): void {
+  async #warnOfSlowStart(): Promise<void> {
+    if (!(await wait(slowStartMs, this.#warning.signal))) return
     this.#logger.warn(
       `The application has been starting for ${slowStartMs / 1000} s, and Verdict has not started its participant yet. If a migration is running, it may be waiting for the locks of prepared branches that a crashed process left, and only the participant can release those. ${remedy}`,
     )
   }
+}
+
+/** Waits without keeping the process alive. Returns false if the signal has ended the wait. */
+function wait(ms: number, signal: AbortSignal): Promise<boolean> {
+  const options = { ref: false, signal }
+  return scheduler.wait(ms, options).then(
+    () => true,
+    () => false,
+  )
 }

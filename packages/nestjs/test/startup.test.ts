@@ -137,8 +137,8 @@ test('a transaction in useFactory does not wait for useFactory', async () => {
 
 test('a start that does not reach the participant within seconds logs what it may be waiting for', async () => {
   const warn = vi.spyOn(Logger.prototype, 'warn')
-  const timers = vi.spyOn(globalThis, 'setTimeout')
-  const passFiveSeconds = (): void => timers.mock.calls.find(([, ms]) => ms === 5_000)?.[0]()
-  await start(passFiveSeconds, () => database.join())
+  vi.spyOn(scheduler, 'wait').mockResolvedValue()
+  const slowProvider = () => vi.waitUntil(() => warn.mock.calls.length)
+  await start(slowProvider, () => database.join())
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/prepared branches.*option migrate/))
 })
