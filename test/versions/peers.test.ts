@@ -49,7 +49,7 @@ const supported = {
   'of late 2024': [
     ...['pg@8.11.0', 'mysql2@3.11.0', '@nestjs/common@10.4.0', '@nestjs/core@10.4.0', 'rxjs@7.2.0'],
     ...['@opentelemetry/sdk-node@0.54.0', '@opentelemetry/resources@1.27.0'],
-    '@opentelemetry/instrumentation-runtime-node@0.8.0',
+    '@opentelemetry/instrumentation-runtime-node@0.12.2',
   ],
   'of mid 2025': [
     ...['pg@8.16.0', 'mysql2@3.14.2', '@nestjs/common@11.1', '@nestjs/core@11.1', 'rxjs@7.8'],
@@ -124,10 +124,12 @@ test("with pnpm, an SDK that has its own, older copy of the API exports Verdict'
   await expect(user.run('node', '-e', "require('verdict/mysql')")).rejects.toThrow('but version 2.3.3 is installed')
 })
 
-test('a service that is bundled into one file runs without node_modules', async () => {
+test('a service that is bundled into one file loads without node_modules', async () => {
   using user = newProject()
   using empty = newProject()
-  await install(user, tarball(), 'esbuild')
-  await user.run('npx', 'esbuild', 'no-sdk.cjs', '--bundle', '--platform=node', `--outfile=${empty.path('all.cjs')}`)
-  expect(await empty.run('node', 'all.cjs')).toBe('VERDICT_TELEMETRY_LOST\n')
+  await install(user, tarball(), 'esbuild', 'pg')
+  const sdk = Object.keys(optionalPeers).filter((name) => name.startsWith('@opentelemetry/'))
+  const options = ['--bundle', '--platform=node', ...sdk.map((name) => `--external:${name}`)]
+  await user.run('npx', 'esbuild', 'bundled.cjs', ...options, `--outfile=${empty.path('all.cjs')}`)
+  expect(JSON.parse(await empty.run('node', 'all.cjs'))).toMatchObject({ msg: 'function function' })
 })

@@ -47,6 +47,7 @@ async function main() {
   })
   await client.close()
   await verdict.stop()
+  await metricReader.forceFlush() // older SDKs do not collect when they shut down
   await sdk.shutdown()
   const spans = batches.flat().filter((span) => span.spanContext().traceId === traceId)
   const scopes = collections.flatMap(({ scopeMetrics }) => scopeMetrics.map(({ scope }) => scope.name))
