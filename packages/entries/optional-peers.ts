@@ -63,10 +63,10 @@ function installedVersion(name: string): string | undefined {
     // Not imported, so that a service's bundler does not try to follow these paths.
     const { createRequire } = process.getBuiltinModule('node:module')
     const { existsSync, readFileSync } = process.getBuiltinModule('node:fs')
-    const { dirname, join } = process.getBuiltinModule('node:path')
+    const path = process.getBuiltinModule('node:path')
     const main = createRequire(import.meta.filename).resolve(name)
-    for (let folder = dirname(main); folder !== dirname(folder); folder = dirname(folder)) {
-      const file = join(folder, 'package.json')
+    for (let folder = path.dirname(main); folder !== path.dirname(folder); folder = path.dirname(folder)) {
+      const file = path.join(folder, 'package.json')
       if (!existsSync(file)) continue
       const manifest = JSON.parse(readFileSync(file, 'utf8')) as { readonly name?: string; readonly version?: string }
       if (manifest.name === name) return manifest.version

@@ -41,7 +41,10 @@ export const trace: api.TraceAPI = overriding(api.trace, {
   getActiveSpan: () => api.trace.getSpan(context.active()),
   getTracerProvider: () => registered().trace ?? api.trace.getTracerProvider(),
   getTracer(name, version) {
-    const tracer = following(trace.getTracerProvider, (provider) => provider.getTracer(name, version))
+    const tracer = following(
+      () => trace.getTracerProvider(),
+      (provider) => provider.getTracer(name, version),
+    )
     return {
       startSpan(title, options, within = context.active()) {
         if (!isChecked) checkProviders()
