@@ -52,7 +52,11 @@ const onMysql = (programs: ReturnType<typeof mysqlPrograms>) =>
     urlOf: (server: string, name: string) => `${server}/${name}`,
     async run(uri: string, text: string): Promise<unknown[]> {
       const connection = await createConnection({ uri, multipleStatements: true })
-      return (await connection.query(text).finally(() => connection.end()))[0] as unknown[]
+      try {
+        return (await connection.query(text))[0] as unknown[]
+      } finally {
+        await connection.end()
+      }
     },
     resource: (uri: string): Resource<Session> => mysql({ uri }),
     prefix: 'verdict_',

@@ -13,7 +13,7 @@ interface Told {
   readonly name: string
   readonly kind: string
   readonly scope: string
-  readonly attributes?: Readonly<Record<string, unknown>>
+  readonly attributes?: Readonly<Record<string, string>>
 }
 
 const folder = join(import.meta.dirname, 'driver')
@@ -69,7 +69,7 @@ test.each([{}, { addSqlCommenterCommentToQueries: true }])(
 function expectOnlyStatementsOfService(spans: readonly Told[]): void {
   const ofDriver = spans.filter(({ scope }) => scope.startsWith('@opentelemetry/instrumentation-'))
   const lines = ofDriver.map(({ name, parent, attributes }) => {
-    return `${spans.find(({ id }) => id === parent)?.name}: ${String(attributes?.['db.query.text'] ?? name)}`
+    return `${spans.find(({ id }) => id === parent)?.name}: ${attributes?.['db.query.text'] ?? name}`
   })
   expect([...new Set(lines)].toSorted()).toEqual([
     'payments/charge: select 1',
