@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
 import { mysql, schemaSql as mysqlSchemaSql } from '@verdict/mysql'
 import { type BranchNote, defineParticipant, type Resource, type ResourceFacts } from '@verdict/participant'
@@ -137,6 +138,15 @@ describe.each([
     expect(losses).toContainEqual(message)
     expect(await kind.run(url, 'select sku from orders')).toEqual([])
     expect(JSON.stringify(await resource.examine?.())).toMatch(/dropped|tables of Verdict are missing/)
+  })
+
+  test("the error of one of Verdict's statements does not contain the statement's values", async () => {
+    const { resource } = await start()
+    await kind.run(url, kind.dropAll)
+    const { id } = makeNote()
+    const error = await resource.look(id).catch((thrown: unknown) => thrown)
+    expect(error).toBeInstanceOf(Error)
+    expect(inspect(error)).not.toContain(id)
   })
 
   test.each([[['call']], [['schedule']], [['call', 'schedule']]])(
