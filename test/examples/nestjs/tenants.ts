@@ -30,7 +30,7 @@ const defineGreeter = (greeter: Greeter) =>
   defineParticipant({
     name: 'greeter',
     resource: memoryResource(),
-    operations: { greet: (_: { tenant?: string }) => greeter.tenant.name },
+    operations: { greet: (_input: { tenant?: string }) => greeter.tenant.name },
     refusals: HttpException,
   })
 
