@@ -185,6 +185,21 @@ test('R9: a look reports no outcome while the writer is silent, and asks again a
   expect(again.value).toMatchObject({ outcome: 'committed' })
 })
 
+test.each([400, 5_000])(
+  'R9: more looks than the leader searches for are all answered within %i ms',
+  async (budgetMs) => {
+    const stage = await Stage.set()
+    const run = stage.client.begin(async (verdict) => {
+      const ids: string[] = []
+      while (ids.length < 800) await verdict.transaction((tx) => ids.push(tx.id))
+      const found = await Promise.all(ids.map((id) => verdict.look(id, { budgetMs })))
+      return new Set(found.map(({ kind }) => kind))
+    })
+    await stage.until(() => run.done)
+    expect(run.error ?? run.value).toEqual(new Set(['none']))
+  },
+)
+
 test('R9: a look does not abort a running transaction', async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>

@@ -7,6 +7,15 @@ import { patientTiming } from '../core/resend.ts'
 import type { ClientContext } from './group.ts'
 import { type NoReply, request, withoutPeriod } from './request.ts'
 
+/** The longest pause between two attempts of a look. */
+const maxResendMs = 2_000
+
+/** How long the group may take for a look that needs no search. */
+const replyMs = 300
+
+/** An attempt this close to the deadline may be the last one, because a pause is stretched by up to a half. */
+const lastAttemptMs = 1.5 * maxResendMs + replyMs
+
 export interface RecordRequest {
   readonly id: TransactionId
   /** Its branch list, for an `InDoubt`. Without a list it is not known who decided the transaction, so participants are asked, too. */
@@ -36,17 +45,23 @@ async function requestRecord(
 ): Promise<RecordReply> {
   const group = groupOf(id)
   const mostMs = Math.round(deadlineMs - world.clock.nowMs())
-  const search = list === undefined ? searchFor(id, mostMs) : {}
+  const { searchMs = 0 } = list === undefined ? searchFor(id, mostMs) : {}
+  // The leader ignores a look if its owner runs too many searches. So the last attempt requests only the group's record.
+  const search = (): ReturnType<typeof searchFor> => {
+    const leftMs = deadlineMs - world.clock.nowMs()
+    const isLast = mostMs - leftMs >= searchMs && leftMs <= lastAttemptMs
+    return searchMs === 0 || isLast ? {} : searchFor(id, leftMs)
+  }
   const asked = await request(world, inbox, {
     subject: subjects.look(group, owner),
-    message: () => ({ type: 'look', ids: [id], ...search }),
+    message: () => ({ type: 'look', ids: [id], ...search() }),
     from: (by) => by.kind === 'replica' && by.group === group,
     read: (answer) => {
       if (answer.type !== 'looked') return undefined
       const found = answer.found.find((one) => one.id === id)
       return found === undefined ? undefined : { kind: 'answer', value: { ...answer, found } }
     },
-    timing: patientTiming(300 + (search.searchMs ?? 0)),
+    timing: patientTiming(searchMs === 0 ? replyMs : searchMs + Math.min(replyMs, searchMs / 5), maxResendMs),
     deadlineMs,
     signal,
     costs,
