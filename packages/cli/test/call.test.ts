@@ -177,3 +177,16 @@ test.each([
     err: expect.stringContaining(message),
   })
 })
+
+test('before it ends a call for another service, the command warns that the service may have received it', async () => {
+  const { receipt } = await verdict.client.transaction(async (tx) => {
+    await tx.local(orders, ({ table }) => table.put('placed 9', 'placed'))
+    tx.after<typeof orders>('mailer' as 'orders').publish('placed 9')
+  })
+  const key = `${receipt.id}.1`
+  const order = ['orders', key, '--by', 'alice', '--because', 'the mailer is down']
+  expect(await run('call', 'stop', ...order, '--yes')).toMatchObject({ code: 0 })
+  const { err } = await run('call', 'discard', ...order)
+  expect(err).toContain('If mailer has the option preparedTransactions: false')
+  expect(err).toContain(`begins with "${key}."`)
+})

@@ -183,7 +183,7 @@ async function end(
   printCall(context, participant, shown, options)
   const fault = ended ? undefined : whyNotEndable(participant, shown, how)
   if (fault !== undefined) throw new CommandError('failure', `Nothing was done. ${fault}`)
-  if (!yes) throw new CommandError('unsafe', `Nothing was done. ${whatFirst(key, how)}`)
+  if (!yes) throw new CommandError('unsafe', `Nothing was done. ${whatFirst(participant, shown, how)}`)
   if (!ended) throw new CommandError('failure', notKnown[how])
   context.terminal.err(done[how])
 }
@@ -199,10 +199,16 @@ function whyNotEndable(participant: string, { key, state, undo }: ShownCall, how
     : undefined
 }
 
-function whatFirst(key: CallKey, how: CallEnd['how']): string {
-  return how === 'stopped'
-    ? 'Say --yes to stop the call.'
-    : `A try may have had its effect elsewhere, without a record here: look there for the key ${key} first, then say --yes.`
+function whatFirst(participant: string, { key, operation }: ShownCall, how: CallEnd['how']): string {
+  if (how === 'stopped') return 'Say --yes to stop the call.'
+  const advice = `A try may have had its effect elsewhere, without a record here: look there for the key ${key} first, then say --yes.`
+  // The name of a call that is stored for another participant begins with that participant's name.
+  if (!operation.includes('.')) return advice
+  const [called] = operation.split('.')
+  return (
+    `${advice} If ${called} has the option preparedTransactions: false, it may have received the call, and will make it even if you end it here. ` +
+    `It has received the call if its table verdict.call has a row whose key begins with "${key}.". Then retry the call at ${participant} instead.`
+  )
 }
 
 const done: Readonly<Record<CallEnd['how'], string>> = {
