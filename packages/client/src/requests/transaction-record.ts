@@ -46,11 +46,11 @@ async function requestRecord(
   const group = groupOf(id)
   const mostMs = Math.round(deadlineMs - world.clock.nowMs())
   const { searchMs = 0 } = list === undefined ? searchFor(id, mostMs) : {}
-  // The leader ignores a look if its owner runs too many searches. So the last attempt requests only the group's record.
+  // The leader ignores a look if its owner runs too many searches. So late attempts request only the group's record.
   const search = (): ReturnType<typeof searchFor> => {
     const leftMs = deadlineMs - world.clock.nowMs()
-    const isLast = mostMs - leftMs >= searchMs && leftMs <= lastAttemptMs
-    return searchMs === 0 || isLast ? {} : searchFor(id, leftMs)
+    const isLate = mostMs - leftMs >= searchMs && leftMs <= Math.max(mostMs / 2, lastAttemptMs)
+    return searchMs === 0 || isLate ? {} : searchFor(id, leftMs)
   }
   const asked = await request(world, inbox, {
     subject: subjects.look(group, owner),
