@@ -1,6 +1,9 @@
 /**
- * Checks the version of an optional peer when code that needs it is loaded. package.json accepts any version, because npm refuses to install
- * Verdict beside a peer outside the declared range, even in a service that never uses that peer through Verdict.
+ * Checks the version of an optional peer when code that needs it is loaded.
+ *
+ * package.json names the peers only in `peerDependenciesMeta`, which pnpm and Yarn take for optional peers of any version, and npm ignores. With an
+ * entry in `peerDependencies`, npm refuses to install Verdict beside a version outside the range. Even with the range `*`, it resolves the newest
+ * version of a peer that is not installed, and fails if that version conflicts with the service's packages.
  */
 
 /** The versions of a peer that Verdict works with. */

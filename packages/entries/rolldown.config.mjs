@@ -15,7 +15,7 @@ const manifest = JSON.parse(readFileSync(join(folder, '../../package.json'), 'ut
 const declared = Object.keys({
   ...manifest.dependencies,
   ...manifest.optionalDependencies,
-  ...manifest.peerDependencies,
+  ...manifest.peerDependenciesMeta,
 })
 
 /** Returns the package of an import: `mysql2` for `mysql2/promise`. */
@@ -88,7 +88,7 @@ const peerChecks = 'chunks/optional-peers'
 /** Returns the checks that run before a file loads anything, for faults whose own errors would not name the cause. */
 function before({ isEntry, name, fileName, imports }) {
   if (name === 'bin' || name === peerChecks) return '' // the command checks Node in its own way
-  const peers = Object.keys(manifest.peerDependencies).filter((peer) => imports.map(packageOf).includes(peer))
+  const peers = Object.keys(manifest.peerDependenciesMeta).filter((peer) => imports.map(packageOf).includes(peer))
   const checks = `./${posix.relative(posix.dirname(fileName), peerChecks)}.cjs`
   return [
     ...(isEntry ? [oldNode] : []),

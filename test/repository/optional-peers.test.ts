@@ -4,7 +4,7 @@ import { checkPeer, optionalPeers } from '../../packages/entries/optional-peers.
 
 test('package.json accepts any version of each peer, and each has a range that is checked when it is used', () => {
   const names = Object.keys(optionalPeers)
-  expect(manifest.peerDependencies).toEqual(Object.fromEntries(names.map((name) => [name, '*'])))
+  expect(manifest).not.toHaveProperty('peerDependencies')
   expect(manifest.peerDependenciesMeta).toEqual(Object.fromEntries(names.map((name) => [name, { optional: true }])))
 })
 

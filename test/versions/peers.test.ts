@@ -110,6 +110,16 @@ describe('beside peers that are too old', () => {
     expectTelemetry(user()))
 })
 
+test.each([['@opentelemetry/sdk-node@0.203.0'], ['@nestjs/common@10.4.0']])(
+  'Verdict installs beside %s when the other peers of its family are absent',
+  async (peer) => {
+    using user = newProject()
+    await install(user, peer)
+    await install(user, tarball())
+    expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
+  },
+)
+
 test('an older SDK can be installed after Verdict', async () => {
   using user = newProject()
   await install(user, tarball())

@@ -97,7 +97,7 @@ test('the image has no secret, and runs `verdict replica` of the package that wa
   expect(said).toBe(`/packed/${manifest.name}-${manifest.version}.tgz\n`)
   const libraries = [...deployed('Dockerfile').matchAll(/@opentelemetry\/[\w-]+/g)].map(([name]) => name)
   expect(libraries.toSorted()).toEqual(
-    Object.keys(manifest.peerDependencies).filter((name) => name.startsWith('@opentelemetry/')),
+    Object.keys(manifest.peerDependenciesMeta).filter((name) => name.startsWith('@opentelemetry/')),
   )
 })
 

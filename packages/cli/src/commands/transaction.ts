@@ -194,7 +194,7 @@ const nothingRecorded = {
     'nothing is recorded. That does not mean aborted: it may be under way, or its commit was never asked for. Its client may run ' +
     'it again under this id, and under no other: so it takes effect at most once.',
   once:
-    'nothing is recorded. That does not mean aborted: it may be under way, or committed. If only one participant has written, it ' +
+    'nothing is recorded. That does not mean aborted: it may be under way, or committed. A transaction that a service refused before the commit also leaves no record. If only one participant has written, it ' +
     'decides, and the group has no record. No participant has reported such a commit, but one that is down or slow, or runs 0.3.0 or older, cannot. ' +
     "Check that participant's own data, or let its client ask with the doubt that it was given; to do its " +
     'work anew without knowing could do it twice.',
