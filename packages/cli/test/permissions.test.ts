@@ -64,12 +64,13 @@ test.each([
 ])(
   'with the flags %j a replica has the roles %j, and only operators may send operator commands',
   async (flags, roles) => {
+    const rolesOf = (user: GroupUsers['users'][number]) => [...user.roles, ...(user.additionalRoles ?? [])]
     const { users } = JSON.parse(
       (await printed('--manifest', manifest, ...names, ...flags, '--json')).out,
     ) as GroupUsers
-    expect(users.slice(0, replicas.length).map((user) => user.roles)).toEqual(replicas.map(() => roles))
+    expect(users.slice(0, replicas.length).map(rolesOf)).toEqual(replicas.map(() => roles))
     const operating = users.filter(({ publish }) => publish.some((subject) => subject.includes('.operate.')))
-    expect(operating).toEqual(users.filter((user) => user.roles.includes('operator')))
+    expect(operating).toEqual(users.filter((user) => rolesOf(user).includes('operator')))
   },
 )
 

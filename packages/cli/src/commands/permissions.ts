@@ -27,6 +27,8 @@ export interface ServiceNames {
 export interface NatsUser {
   readonly user: string
   readonly roles: readonly Role['kind'][]
+  /** Further roles whose permissions a replica's login has. They are not in `roles`, because released programs compare that with `['replica']`. */
+  readonly additionalRoles?: readonly Role['kind'][]
   readonly publish: readonly string[]
   readonly subscribe: readonly string[]
 }
@@ -64,7 +66,9 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
     const known = users.get(user)
     users.set(user, {
       user,
-      roles: [...new Set([...(known?.roles ?? []), role.kind])],
+      ...(role.kind === 'operator' && role.owner === commandsOfReplicas && known?.roles.includes('replica')
+        ? { roles: known.roles, additionalRoles: [role.kind] }
+        : { ...known, roles: [...new Set([...(known?.roles ?? []), role.kind])] }),
       publish: [...new Set([...(known?.publish ?? []), ...publish])],
       subscribe: [...new Set([...(known?.subscribe ?? []), ...subscribe])],
     })
@@ -86,7 +90,7 @@ export function describeForServer({ group, users }: GroupUsers, passwords?: read
     subjects.map((subject) => `          ${JSON.stringify(subject)}\n`).join('')
   const blocks = users.map(
     (each) => `    {
-      # ${each.roles.join(', ')}
+      # ${[...each.roles, ...(each.additionalRoles ?? [])].join(', ')}
       user: ${JSON.stringify(each.user)}
       password: $${passwordOf(each)}
       permissions: {
