@@ -3,9 +3,9 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { configDefaults, type TestProjectConfiguration, type ViteUserConfig } from 'vitest/config'
-import { OrderOfFiles } from './infra/order-of-files.ts'
-import { roomForNewObjects, startOptions } from './infra/process.ts'
-import { quickTests, testsInMemory } from './infra/quick-tests.ts'
+import { roomForNewObjects, startOptions } from './infra/servers/process.ts'
+import { OrderOfFiles } from './infra/test-runner/order-of-files.ts'
+import { quickTests, testsInMemory } from './infra/test-runner/quick-tests.ts'
 
 /** After so long a test hangs. A busy machine, on which a server needs 10 s to start, must not fail one. */
 const testTimeout = 180_000
@@ -37,7 +37,10 @@ const maxWorkers = Math.ceil(availableParallelism() * 1.5) + 1
 /** Node runs the sources itself, which takes half as long in a process that is used once. Only mocks need Vite, or a parser of vitest's, for that. */
 const native = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  execArgv: [...startOptions, `--import=${pathToFileURL(join(import.meta.dirname, 'infra', 'quiet-imports.ts')).href}`],
+  execArgv: [
+    ...startOptions,
+    `--import=${pathToFileURL(join(import.meta.dirname, 'infra', 'test-runner', 'quiet-imports.ts')).href}`,
+  ],
 }
 
 interface PartOptions {
@@ -67,8 +70,8 @@ function part(
       isolate,
       execArgv: [roomForNewObjects],
       // At a low priority a test takes several times as long on a busy machine.
-      ...(simulated && { setupFiles: ['./infra/low-priority.ts'], testTimeout: 3 * testTimeout }),
-      ...(startsProcesses.includes(name) && { globalSetup: './infra/bundled-packages.ts' }),
+      ...(simulated && { setupFiles: ['./infra/test-runner/low-priority.ts'], testTimeout: 3 * testTimeout }),
+      ...(startsProcesses.includes(name) && { globalSetup: './infra/test-runner/bundled-packages.ts' }),
       ...(!isTransformed && native),
     },
   }
@@ -106,9 +109,14 @@ const config: ViteUserConfig = {
   oxc: { decorator: { legacy: true } },
   ssr: { resolve: { conditions: ['@verdict/source'] } },
   test: {
-    globalSetup: './infra/setup.ts',
-    setupFiles: './infra/seeded-properties.ts',
-    reporters: ['default', './infra/file-times.ts', './test/mutants/renamed-tests.ts', './infra/closing-line.ts'],
+    globalSetup: './infra/test-runner/setup.ts',
+    setupFiles: './infra/test-runner/seeded-properties.ts',
+    reporters: [
+      'default',
+      './infra/test-runner/file-times.ts',
+      './test/mutants/renamed-tests.ts',
+      './infra/test-runner/closing-line.ts',
+    ],
     sequence: { sequencer: OrderOfFiles },
     allowOnly: false,
     testTimeout,

@@ -1,5 +1,5 @@
 import { faultInVersion } from '../../packages/mysql/src/server-kind.ts'
-import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, versionOf } from '../mysql.ts'
+import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, versionOf } from '../servers/mysql.ts'
 
 /** The server for the points of the shop's customers: MariaDB, else MySQL. Undefined where there is none that Verdict takes, neither installed nor to be fetched. */
 export async function findLoyaltyServer(): Promise<MysqlPrograms | undefined> {

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { createWriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../process.ts'
+import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../servers/process.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const stopTimeoutMs = 15_000 // a service drains for at most ten seconds; then it is killed

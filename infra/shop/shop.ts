@@ -2,11 +2,11 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { MysqlPrograms } from '../mysql.ts'
-import type { MysqlDatabase } from '../mysql-database.ts'
-import { type NatsServer, startNats } from '../nats.ts'
-import { type PostgresServer, startPostgres } from '../postgres.ts'
-import { Guard, startOptions } from '../process.ts'
+import type { MysqlPrograms } from '../servers/mysql.ts'
+import type { MysqlDatabase } from '../servers/mysql-database.ts'
+import { type NatsServer, startNats } from '../servers/nats.ts'
+import { type PostgresServer, startPostgres } from '../servers/postgres.ts'
+import { Guard, startOptions } from '../servers/process.ts'
 import { Service } from './service-process.ts'
 
 const root = join(import.meta.dirname, '..', '..')
@@ -230,7 +230,7 @@ async function startLoyaltyDatabase(
   onProgress: (what: string) => void,
 ): Promise<MysqlDatabase | undefined> {
   if (programs === undefined) return undefined
-  const { startMysqlDatabase } = await import('../mysql-database.ts') // with a driver that other shops do not load
+  const { startMysqlDatabase } = await import('../servers/mysql-database.ts') // with a driver that other shops do not load
   try {
     return await startMysqlDatabase(programs, 'loyalty')
   } catch {

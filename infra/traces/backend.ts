@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { ended, Guard, lineOf } from '../process.ts'
+import { ended, Guard, lineOf } from '../servers/process.ts'
 
 const exportEveryMs = 500 // less is lost with a process that is killed, and seen sooner, than with the SDK's five seconds
 const metricsEveryMs = 2_000 // so that a demo of some seconds has more than one point to draw

@@ -4,15 +4,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { systemRandom } from '@verdict/runtime'
-import { type MysqlServer, mariaDbPrograms, startMysql } from '../../infra/mysql.ts'
-import { cleanEnvironment, ended, Guard, lineOf } from '../../infra/process.ts'
+import { type MysqlServer, mariaDbPrograms, startMysql } from '../../infra/servers/mysql.ts'
+import { cleanEnvironment, ended, Guard, lineOf } from '../../infra/servers/process.ts'
 import { runProgram } from '../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../packages/cli/src/requests/connection.ts'
 
-export { startConfiguredNats } from '../../infra/configured-nats.ts'
-export { startNats } from '../../infra/nats.ts'
-export { makeCertificates, makeNkey, makeOperator } from '../../infra/nats-keys.ts'
-export { startPostgres } from '../../infra/postgres.ts'
+export { startConfiguredNats } from '../../infra/servers/configured-nats.ts'
+export { startNats } from '../../infra/servers/nats.ts'
+export { makeCertificates, makeNkey, makeOperator } from '../../infra/servers/nats-keys.ts'
+export { startPostgres } from '../../infra/servers/postgres.ts'
 
 const replicaProgram = [
   '--conditions=@verdict/source',

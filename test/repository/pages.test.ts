@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { expect, test } from 'vitest'
-import { withoutMissingFiles } from '../../infra/pack.ts'
+import { withoutMissingFiles } from '../../infra/release/pack.ts'
 import { type Source, sources } from './sources.ts'
 
 const root = join(import.meta.dirname, '..', '..')
@@ -71,9 +71,9 @@ test('a link to nothing is found', () => {
 
 test('a packed page names the files that only the repository has, and links to the others', () => {
   const text =
-    '[guide](guide.md#limits) [one](../test/one.txt) [pack.ts](../infra/pack.ts#L1) `[a](b)`\n```\n[c](d)\n```'
+    '[guide](guide.md#limits) [one](../test/one.txt) [pack.ts](../infra/release/pack.ts#L1) `[a](b)`\n```\n[c](d)\n```'
   const packed = withoutMissingFiles('docs/sample.md', text, (path) => path === 'docs/guide.md')
   expect(packed).toBe(
-    '[guide](guide.md#limits) one (`test/one.txt` in the repository) `infra/pack.ts` in the repository `[a](b)`\n```\n[c](d)\n```',
+    '[guide](guide.md#limits) one (`test/one.txt` in the repository) `infra/release/pack.ts` in the repository `[a](b)`\n```\n[c](d)\n```',
   )
 })

@@ -1,5 +1,5 @@
 import { describe } from 'vitest'
-import { mysqlPrograms } from '../../infra/mysql.ts'
+import { mysqlPrograms } from '../../infra/servers/mysql.ts'
 import { describeMysql } from '../../packages/testing/test/conformance/mysql-suite.ts'
 
 // The oldest version that is allowed, and one of the next series with long support.

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { mysqlPrograms } from '../../infra/mysql.ts'
+import { mysqlPrograms } from '../../infra/servers/mysql.ts'
 import { newProject } from '../processes/install/new-project.ts'
 
 const files = [

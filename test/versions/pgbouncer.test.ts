@@ -1,5 +1,5 @@
 import { describe, test } from 'vitest'
-import { noPgBouncer, pgBouncerProgram } from '../../infra/pgbouncer.ts'
+import { noPgBouncer, pgBouncerProgram } from '../../infra/servers/pgbouncer.ts'
 import { describePostgres } from '../../packages/testing/test/conformance/postgres-suite.ts'
 
 const program = pgBouncerProgram()

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { describeBrokers } from '../../../infra/both-brokers.ts'
-import type { NatsServer } from '../../../infra/nats.ts'
+import { describeBrokers } from '../../../infra/servers/both-brokers.ts'
+import type { NatsServer } from '../../../infra/servers/nats.ts'
 import { Wire } from './wire.ts'
 
 const connect = 'CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true}\r\n'

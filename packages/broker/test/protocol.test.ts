@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { describeBrokers } from '../../../infra/both-brokers.ts'
-import type { NatsServer } from '../../../infra/nats.ts'
+import { describeBrokers } from '../../../infra/servers/both-brokers.ts'
+import type { NatsServer } from '../../../infra/servers/nats.ts'
 import { Wire } from './wire.ts'
 
 const plain = 'CONNECT {"verbose":false,"pedantic":false}\r\n'

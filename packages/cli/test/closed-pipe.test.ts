@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { startOptions } from '../../../infra/process.ts'
+import { startOptions } from '../../../infra/servers/process.ts'
 
 const main = join(import.meta.dirname, '..', 'src', 'main.ts')
 

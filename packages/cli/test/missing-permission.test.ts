@@ -10,7 +10,7 @@ import { connectNats, type NatsStatus, systemClock, systemRandom } from '@verdic
 import { memoryResource } from '@verdict/testing'
 import { afterAll, beforeEach, expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { type ConfiguredNats, startConfiguredNats } from '../../../infra/configured-nats.ts'
+import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { memoryStore } from '../../testing/src/memory-store.ts'
 import { type NatsUser, usersOf } from '../src/commands/permissions.ts'
 import { runProgram } from '../src/program.ts'

@@ -2,7 +2,7 @@ import type { Resource } from '@verdict/participant'
 import { participantName, type Reason } from '@verdict/protocol'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/mysql.ts'
+import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { type MysqlSession, mysql } from '../src/index.ts'
 

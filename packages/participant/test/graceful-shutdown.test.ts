@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { natsVariables } from '@verdict/runtime'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type NatsServer, startNats } from '../../../infra/nats.ts'
-import { ended, Guard, startOptions } from '../../../infra/process.ts'
+import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
+import { ended, Guard, startOptions } from '../../../infra/servers/process.ts'
 
 async function isOpen(port: number): Promise<boolean> {
   const socket = connect(port, '127.0.0.1')

@@ -1,6 +1,6 @@
 import { connectNats } from '@verdict/runtime'
 import { expect, test } from 'vitest'
-import { startConfiguredNats } from '../../../infra/configured-nats.ts'
+import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { defineParticipant, type ParticipantEvent } from '../src/index.ts'
 import { MemoryStore } from './memory-store.ts'
 import { me } from './names.ts'

@@ -1,7 +1,7 @@
 import { type Call, decodePacket, encodePacket, type InboxToken, type Message, makeToken } from '@verdict/protocol'
 import { connectNats } from '@verdict/runtime'
 import { expect, test, vi } from 'vitest'
-import { startNats } from '../../../infra/nats.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
 import { defineParticipant } from '../src/index.ts'
 import { MemoryStore } from './memory-store.ts'
 import { id, me, nonceOf, owner, payloadOf } from './names.ts'

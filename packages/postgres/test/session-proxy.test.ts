@@ -6,7 +6,7 @@ import {
   type PgBouncerOptions,
   pgBouncerProgram,
   startPgBouncer,
-} from '../../../infra/pgbouncer.ts'
+} from '../../../infra/servers/pgbouncer.ts'
 import { ClientFactory } from '../src/client-factory.ts'
 import { Connection, connectorOf } from '../src/connection.ts'
 import { isPassing, reasonOf } from '../src/error-reason.ts'

@@ -1,7 +1,11 @@
 import type { BranchNote, OpenBranch, Resource, ResourceFacts } from '@verdict/participant'
 import { participantName } from '@verdict/protocol'
 import pg from 'pg'
-import { type PostgresServer, type PostgresOptions as ServerOptions, startPostgres } from '../../../infra/postgres.ts'
+import {
+  type PostgresServer,
+  type PostgresOptions as ServerOptions,
+  startPostgres,
+} from '../../../infra/servers/postgres.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { type PostgresOptions, type PostgresSession, postgres } from '../src/resource.ts'
 

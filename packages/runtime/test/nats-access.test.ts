@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { usernamePasswordAuthenticator } from '@nats-io/transport-node'
 import { connectNats, type NatsAccess, NatsConnectionError, withoutLogins } from '@verdict/runtime'
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { type ConfiguredNats, startConfiguredNats } from '../../../infra/configured-nats.ts'
-import { makeCertificates, makeNkey, makeOperator } from '../../../infra/nats-keys.ts'
+import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
+import { makeCertificates, makeNkey, makeOperator } from '../../../infra/servers/nats-keys.ts'
 import { until } from './until.ts'
 
 type Ways = Readonly<Record<string, (place: string) => { access: NatsAccess; variables?: Record<string, string> }>>

@@ -1,6 +1,6 @@
 import { connectNats, type NatsStatus } from '@verdict/runtime'
 import { expect, test } from 'vitest'
-import { startConfiguredNats } from '../../../infra/configured-nats.ts'
+import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { bytes } from './bus-contract.ts'
 import { until } from './until.ts'
 

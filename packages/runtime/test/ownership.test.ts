@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { startOptions } from '../../../infra/process.ts'
+import { startOptions } from '../../../infra/servers/process.ts'
 import { OwnedElsewhereError, Ownership } from '../src/ownership.ts'
 
 let folder: string

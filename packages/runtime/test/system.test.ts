@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { systemClock, systemRandom } from '@verdict/runtime'
 import { expect, test } from 'vitest'
-import { startOptions } from '../../../infra/process.ts'
+import { startOptions } from '../../../infra/servers/process.ts'
 import { until } from './until.ts'
 
 test('a timer fires once, and not early by the clock that roles use', async () => {

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net'
 import { describe, expect, test, vi } from 'vitest'
-import { startNats } from '../../../infra/nats.ts'
-import { ended, lineOf, startOptions } from '../../../infra/process.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
+import { ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { reconnectIfSilent, wasFrozen } from '../src/nats/wake-check.ts'
 
 const until = (condition: () => boolean) => vi.waitUntil(condition, { timeout: 20_000, interval: 10 })

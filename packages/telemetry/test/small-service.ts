@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
-import { cleanEnvironment } from '../../../infra/process.ts'
+import { cleanEnvironment } from '../../../infra/servers/process.ts'
 
 /** The fields of a log line that the tests read. */
 export interface Line {

@@ -3,7 +3,7 @@ import { createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { describe, expect, test } from 'vitest'
-import { freePort } from '../../../infra/port.ts'
+import { freePort } from '../../../infra/servers/port.ts'
 import { Collector } from './collector.ts'
 import { type Line, runSmallService } from './small-service.ts'
 

@@ -4,7 +4,7 @@ import { postgres } from '@verdict/postgres'
 import { groupOf } from '@verdict/protocol'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { type InProcess, startInProcess } from '../src/index.ts'
 
 let server: PostgresServer

@@ -18,7 +18,7 @@ import {
 import type { ReplicaId } from '@verdict/raft'
 import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
 import { expect, test, vi } from 'vitest'
-import { startConfiguredNats } from '../../../infra/configured-nats.ts'
+import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { memoryResource } from '../src/index.ts'
 import { memoryStore } from '../src/memory-store.ts'
 import { endCall } from './operator.ts'

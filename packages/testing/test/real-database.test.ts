@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { connect } from '@verdict/client'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, expect, expectTypeOf, test, vi } from 'vitest'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
-import { ended } from '../../../infra/process.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { ended } from '../../../infra/servers/process.ts'
 import { startInProcess } from '../src/index.ts'
 
 let server: PostgresServer

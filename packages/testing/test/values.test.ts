@@ -12,7 +12,7 @@ import { startInProcess } from '@verdict/testing'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
-import { startNats } from '../../../infra/nats.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
 import { anyValue, promised, Stuck, scramble } from '../../protocol/test/any-value.ts'
 import { memoryStore } from '../src/memory-store.ts'
 

@@ -4,7 +4,7 @@ import { postgres } from '@verdict/postgres'
 import type { OperationContract } from '@verdict/protocol'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { type InProcess, memoryDatabase, memoryResource, startInProcess } from '../src/index.ts'
 
 // `orders` runs on a PostgreSQL whose max_prepared_transactions is 0. The resource of `stock` can prepare.

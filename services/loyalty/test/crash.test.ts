@@ -1,8 +1,8 @@
 import { type Connection, createConnection } from 'mysql2/promise'
 import { crashTest } from 'verdict/testing'
 import { afterAll, beforeAll, describe, test } from 'vitest'
-import { mariaDbPrograms } from '../../../infra/mysql.ts'
-import { type MysqlDatabase, startMysqlDatabase } from '../../../infra/mysql-database.ts'
+import { mariaDbPrograms } from '../../../infra/servers/mysql.ts'
+import { type MysqlDatabase, startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
 import { defineLoyalty, schema } from '../src/loyalty.ts'
 
 const programs = mariaDbPrograms()

@@ -1,7 +1,7 @@
 import pg from 'pg'
 import { crashTest } from 'verdict/testing'
 import { afterAll, beforeAll, test } from 'vitest'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { defineOrders, schema } from '../src/orders.ts'
 
 let server: PostgresServer

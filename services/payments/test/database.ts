@@ -1,5 +1,5 @@
 import pg from 'pg'
-import { startPostgres } from '../../../infra/postgres.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { schema } from '../src/payments.ts'
 
 /** A PostgreSQL server with the tables of payments, for the tests of one file. */

@@ -1,4 +1,4 @@
-import { startPostgres } from '../../../infra/postgres.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { openAccounts, readBooks } from './bank.ts'
 
 /** The database of one bank, on a server of its own. */

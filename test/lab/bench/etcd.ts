@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { ended, Guard } from '../../../infra/process.ts'
+import { ended, Guard } from '../../../infra/servers/process.ts'
 
 const memberNames = ['e1', 'e2', 'e3'] as const
 const readyTimeoutMs = 60_000

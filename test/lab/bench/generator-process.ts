@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface, type Interface } from 'node:readline'
-import { cleanEnvironment, ended, Guard } from '../../../infra/process.ts'
+import { cleanEnvironment, ended, Guard } from '../../../infra/servers/process.ts'
 
 /**
  * What each transaction does. `read-write`: it reads at one bank and writes at the other. `logged`: the same, and its function reads the id, so that the

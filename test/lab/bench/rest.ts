@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { startNats } from '../../../infra/nats.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
 import { type Ran, watchProcesses } from './machine.ts'
 import { startGroup } from './system.ts'
 

@@ -7,8 +7,8 @@ import {
   mariaDbPrograms,
   mysqlPrograms,
   startMysql,
-} from '../../../infra/mysql.ts'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
+} from '../../../infra/servers/mysql.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import type { Disk } from './disk.ts'
 import type { Host } from './hosts.ts'
 

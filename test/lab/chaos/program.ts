@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { createWriteStream, existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { cleanEnvironment, ended, Guard, lineOf } from '../../../infra/process.ts'
+import { cleanEnvironment, ended, Guard, lineOf } from '../../../infra/servers/process.ts'
 import type { Host } from './hosts.ts'
 
 const restartPauseMs = 500 // as a supervisor does: quick, and no storm while what it needs is down

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { defineParticipant } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
-import { ended, startOptions } from '../../../infra/process.ts'
-import { query } from '../../../infra/query.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { ended, startOptions } from '../../../infra/servers/process.ts'
+import { query } from '../../../infra/servers/query.ts'
 import { root, startDev } from '../../processes/readme/program.ts'
 
 /** How long a writer thinks between reading and writing back. */

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, isLeaseLost, isTransactionAborted, LeaseUnavailable } from '@verdict/client'
-import { query } from '../../../infra/query.ts'
+import { query } from '../../../infra/servers/query.ts'
 import type { Keeper } from './lock-test.ts'
 
 const [, , kind, name, pauseMs, north, south] = process.argv

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Browser, chromium } from 'playwright-core'
-import { debianFolder, installedProgram } from '../../../infra/programs.ts'
+import { debianFolder, installedProgram } from '../../../infra/servers/programs.ts'
 
 /** The browser loads nothing but the tested pages, and shows no dialogs. */
 const flags = [

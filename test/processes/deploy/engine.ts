@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { vi } from 'vitest'
-import { type ConfiguredNats, startConfiguredNats } from '../../../infra/configured-nats.ts'
+import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { type Ended, ReplicaProcess } from '../../../packages/cli/test/replica/replica.ts'
 import { type ComposeService, compose, deployed, type Environment, image, replicas } from './files.ts'
 

@@ -1,7 +1,7 @@
 import { createPool } from 'mysql2'
 import pg from 'pg'
-import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/mysql.ts'
-import { startPostgres } from '../../../infra/postgres.ts'
+import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
 
 export const serverNames = ['postgres', 'mysql', 'mariadb'] as const
 export type ServerName = (typeof serverNames)[number]

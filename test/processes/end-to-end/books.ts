@@ -5,8 +5,8 @@ import { expect, vi } from 'vitest'
 import { auditArguments } from '../../../infra/demo/audit-arguments.ts'
 import { readInventory } from '../../../infra/demo/audit-inventory.ts'
 import type { Ledger } from '../../../infra/demo/ledger.ts'
-import type { PostgresServer } from '../../../infra/postgres.ts'
-import { query } from '../../../infra/query.ts'
+import type { PostgresServer } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 
 const audit = join(import.meta.dirname, '..', '..', '..', 'infra', 'demo', 'audit.ts')

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { startOptions } from '../../../infra/process.ts'
+import { startOptions } from '../../../infra/servers/process.ts'
 import { killLeaders } from '../../lab/chaos/leader-kills.ts'
 
 const chaos = join(import.meta.dirname, '..', '..', 'lab', 'chaos', 'chaos.ts')

@@ -4,8 +4,8 @@ import { type PostgresSession, postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
-import { query } from '../../../infra/query.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
 
 const input = z.object({ cents: z.number().int() })
 

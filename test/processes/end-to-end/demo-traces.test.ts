@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
-import { startOptions } from '../../../infra/process.ts'
+import { startOptions } from '../../../infra/servers/process.ts'
 import { newOrders, penniless } from './order.ts'
 
 const program = join(import.meta.dirname, '..', '..', '..', 'infra', 'demo', 'main.ts')

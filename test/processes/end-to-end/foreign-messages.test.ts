@@ -8,7 +8,7 @@ import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
 import { memoryResource } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { type NatsServer, startNats } from '../../../infra/nats.ts'
+import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { startGroup } from './group.ts'
 import { until } from './until.ts'
 

@@ -8,8 +8,8 @@ import { connectNats, natsVariables, systemClock, systemRandom } from '@verdict/
 import pg from 'pg'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { startNats } from '../../../infra/nats.ts'
-import { startPostgres } from '../../../infra/postgres.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { startGroup } from './group.ts'
 
 type Stock = typeof import('./hot-reload/stock.ts').stock

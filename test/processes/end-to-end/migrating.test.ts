@@ -1,9 +1,9 @@
 import { connect } from '@verdict/client'
 import { connectNats, natsVariables, systemClock, systemRandom } from '@verdict/runtime'
 import { expect, test, vi } from 'vitest'
-import { startNats } from '../../../infra/nats.ts'
-import { startPostgres } from '../../../infra/postgres.ts'
-import { query } from '../../../infra/query.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
 import { startGroup } from './group.ts'
 
 test('a migration as a service starts gets the table that a branch of its last life had locked', async () => {

@@ -6,7 +6,7 @@ import { defineParticipant, type ParticipantEvent, type Serving } from '@verdict
 import { memoryResource } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
-import { type NatsServer, startNats } from '../../../infra/nats.ts'
+import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { ReplicaProcess, verdict } from '../../../packages/cli/test/replica/replica.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-nats-lost-'))

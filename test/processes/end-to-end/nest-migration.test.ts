@@ -9,8 +9,8 @@ import { VerdictModule } from 'verdict/nestjs'
 import { postgres } from 'verdict/postgres'
 import { memoryResource, startInProcess } from 'verdict/testing'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
-import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/mysql.ts'
-import { startPostgres } from '../../../infra/postgres.ts'
+import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
 
 class AddName1700000000000 {
   async up(runner: QueryRunner): Promise<void> {

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { freePort } from '../../../infra/port.ts'
-import { query } from '../../../infra/query.ts'
+import { freePort } from '../../../infra/servers/port.ts'
+import { query } from '../../../infra/servers/query.ts'
 import { Shop } from '../../../infra/shop/shop.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { Books } from './books.ts'

@@ -5,7 +5,7 @@ import { type InProcess, startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 
 // What a caller is told when an operation fails, kind by kind: the cause, who met it, whether trying again helps, and nothing of what it brought.
 

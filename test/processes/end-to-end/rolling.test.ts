@@ -1,6 +1,6 @@
 import { connect } from '@verdict/client'
 import { beforeEach, expect, test } from 'vitest'
-import { whyNoNatsServer } from '../../../infra/nats.ts'
+import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { System } from './rolling/system.ts'
 import { Transfers } from './rolling/transfers.ts'
 import { until } from './until.ts'

@@ -1,5 +1,5 @@
-import { startNats } from '../../../infra/nats.ts'
-import { startPostgres } from '../../../infra/postgres.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
 
 // Starts servers, says where they are, and ends as a crash does.
 const nats = await startNats()

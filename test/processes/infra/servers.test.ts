@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { connect } from '@nats-io/transport-node'
 import { Client } from 'pg'
 import { expect, test, vi } from 'vitest'
-import { startNats } from '../../../infra/nats.ts'
-import { startPostgres } from '../../../infra/postgres.ts'
-import { query } from '../../../infra/query.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
 
 test('a NATS server that was killed comes back under the same address', async ({ skip }) => {
   await using server = await startNats()

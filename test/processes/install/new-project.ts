@@ -3,7 +3,7 @@ import { copyFileSync, cpSync, mkdtempDisposableSync, symlinkSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { pack } from '../../../infra/pack.ts'
+import { pack } from '../../../infra/release/pack.ts'
 
 const run = promisify(execFile)
 const root = join(import.meta.dirname, '..', '..', '..')

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
-import { startNats } from '../../../infra/nats.ts'
-import { ended, Guard, lineOf } from '../../../infra/process.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
+import { ended, Guard, lineOf } from '../../../infra/servers/process.ts'
 import type { newProject } from './new-project.ts'
 
 /** Makes a group of one replica in a user's project, starts it with this Node, and returns what `verdict status` then says. */

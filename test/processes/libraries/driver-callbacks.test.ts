@@ -6,7 +6,7 @@ import { startInProcess } from '@verdict/testing'
 import { createPool, createPoolCluster } from 'mysql2'
 import pg from 'pg'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { mariaDbPrograms, startMysql } from '../../../infra/mysql.ts'
+import { mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
 // The callbacks of pools that take no part in transactions run in the context of their caller, which decides where their writes go.

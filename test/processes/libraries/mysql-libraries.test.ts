@@ -12,7 +12,7 @@ import { createPool as createPromisePool, type Pool, type RowDataPacket } from '
 import { DataTypes, Sequelize } from 'sequelize'
 import { DataSource, type DataSourceOptions, EntitySchema } from 'typeorm'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { type MysqlServer, mysqlPrograms, startMysql } from '../../../infra/mysql.ts'
+import { type MysqlServer, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 
 // The database objects that a service has by each library take part in transactions as they are.
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { ended, Guard, startOptions } from '../../../infra/process.ts'
+import { ended, Guard, startOptions } from '../../../infra/servers/process.ts'
 import { Load } from './load.ts'
 import { Machines } from './machines.ts'
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Membership, RaftSettings, ReplicaId } from '@verdict/raft'
 import { connectNats, type NatsBus } from '@verdict/runtime'
-import { type NatsServer, startNats } from '../../../infra/nats.ts'
+import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { ReplicaProcess, type ReplicaProcessOptions } from './replica-process.ts'
 import { askSubject, type Question, type Reply, type Status } from './wire.ts'
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { startNats } from '../../../infra/nats.ts'
-import { startOptions } from '../../../infra/process.ts'
+import { startNats } from '../../../infra/servers/nats.ts'
+import { startOptions } from '../../../infra/servers/process.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const program = join(import.meta.dirname, 'counter.ts')

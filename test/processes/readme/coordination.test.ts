@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync } from 'nod
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ended, startOptions } from '../../../infra/process.ts'
+import { ended, startOptions } from '../../../infra/servers/process.ts'
 import { documented, shapeOf } from '../../../packages/cli/test/reference.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { type Program, root, startDev, startProgram } from './program.ts'

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { freePort } from '../../../infra/port.ts'
-import { type PostgresServer, startPostgres } from '../../../infra/postgres.ts'
-import { query } from '../../../infra/query.ts'
+import { freePort } from '../../../infra/servers/port.ts'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
 import { root, startDev, startProgram } from './program.ts'
 
 const run = promisify(execFile)

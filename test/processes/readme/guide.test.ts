@@ -11,9 +11,9 @@ import {
   maxPayloadBytes,
 } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { startPostgres } from '../../../infra/postgres.ts'
-import { ended, startOptions } from '../../../infra/process.ts'
-import { query } from '../../../infra/query.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { ended, startOptions } from '../../../infra/servers/process.ts'
+import { query } from '../../../infra/servers/query.ts'
 import type { Inventory } from './guide/inventory.ts'
 import type { Payments } from './guide/payments.ts'
 import { root, startDev } from './program.ts'

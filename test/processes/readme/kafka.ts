@@ -2,8 +2,8 @@ import { execFile, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { TestRunner } from 'vitest'
-import { ended, Guard, lineOf } from '../../../infra/process.ts'
-import { condaForgeCommands, installedProgram } from '../../../infra/programs.ts'
+import { ended, Guard, lineOf } from '../../../infra/servers/process.ts'
+import { condaForgeCommands, installedProgram } from '../../../infra/servers/programs.ts'
 
 /** A server on 127.0.0.1 that speaks Kafka's protocol, and keeps one topic in memory. */
 export interface KafkaServer extends AsyncDisposable {

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { startPostgres } from '../../../infra/postgres.ts'
-import { query } from '../../../infra/query.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
 import { root, startDev } from './program.ts'
 
 const page = readFileSync(join(root, 'docs/nestjs.md'), 'utf8')

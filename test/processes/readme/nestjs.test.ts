@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { freePort } from '../../../infra/port.ts'
+import { freePort } from '../../../infra/servers/port.ts'
 import { order, startServers, writePrograms } from './nestjs-guide.ts'
 import { root, startProgram } from './program.ts'
 

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { natsVariables } from '@verdict/runtime'
-import { freePort } from '../../../infra/port.ts'
-import { ended, Guard, lineOf, startOptions } from '../../../infra/process.ts'
+import { freePort } from '../../../infra/servers/port.ts'
+import { ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
 
 /** The root of the repository. */
 export const root: string = join(import.meta.dirname, '..', '..', '..')

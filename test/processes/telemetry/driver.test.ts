@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { createConnection } from 'mysql2/promise'
 import { expect, test } from 'vitest'
-import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/mysql.ts'
-import { startPostgres } from '../../../infra/postgres.ts'
-import { query } from '../../../infra/query.ts'
+import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
 
 interface Told {
   readonly id: string

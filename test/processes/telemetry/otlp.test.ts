@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { createLog, startTelemetry } from '@verdict/telemetry'
 import { expect, test, vi } from 'vitest'
-import { startPostgres } from '../../../infra/postgres.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { picture, withoutOrder } from './picture.ts'
 import { Receiver } from './receiver.ts'
 import { fileOf, scenarios } from './scenarios.ts'

@@ -4,8 +4,8 @@ import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { natsVariables } from '@verdict/runtime'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type NatsServer, startNats } from '../../../infra/nats.ts'
-import { cleanEnvironment, ended, lineOf, startOptions } from '../../../infra/process.ts'
+import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
+import { cleanEnvironment, ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { Collector } from '../../../packages/telemetry/test/collector.ts'
 
 let nats: NatsServer

@@ -1,7 +1,7 @@
 import { mysql } from '@verdict/mysql'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type MysqlServer, mariaDbPrograms, startMysql } from '../../../infra/mysql.ts'
+import { type MysqlServer, mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { callsOfPreparedBranch, checkCallsAndSchedule } from './deferred-calls.ts'
 import type { RecordedMysqlJournal } from './mysql-journal-text.ts'
 import { type RecordedRows, Recording } from './recording.ts'

@@ -9,9 +9,9 @@ import type { GroupStatus, MadeGroup } from '@verdict/cli'
 import { parseManifest } from '@verdict/coordinator'
 import { type Epoch, makeId, ownerName } from '@verdict/protocol'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { type NatsServer, startNats } from '../../../../infra/nats.ts'
-import { freePort } from '../../../../infra/port.ts'
-import { cleanEnvironment, ended, lineOf } from '../../../../infra/process.ts'
+import { type NatsServer, startNats } from '../../../../infra/servers/nats.ts'
+import { freePort } from '../../../../infra/servers/port.ts'
+import { cleanEnvironment, ended, lineOf } from '../../../../infra/servers/process.ts'
 import { ReplicaProcess, runReplica, verdict } from './replica.ts'
 
 const names = ['n1', 'n2', 'n3'] as const

@@ -1,4 +1,4 @@
-import { mariaDbPrograms } from '../../../../infra/mysql.ts'
+import { mariaDbPrograms } from '../../../../infra/servers/mysql.ts'
 import { describeMysql } from './mysql-suite.ts'
 
 describeMysql('mariadb', mariaDbPrograms())

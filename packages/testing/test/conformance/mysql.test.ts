@@ -1,4 +1,4 @@
-import { mysqlPrograms } from '../../../../infra/mysql.ts'
+import { mysqlPrograms } from '../../../../infra/servers/mysql.ts'
 import { describeMysql } from './mysql-suite.ts'
 
 describeMysql('mysql', mysqlPrograms())

@@ -4,7 +4,7 @@ import { type CrashReport, type CrashTest, crashTest } from '@verdict/testing'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { type PostgresServer, startPostgres } from '../../../../infra/postgres.ts'
+import { type PostgresServer, startPostgres } from '../../../../infra/servers/postgres.ts'
 
 vi.setConfig({ testTimeout: 120_000 }) // some seventy processes of a service each, with their own connections
 

@@ -2,9 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { natsProgram } from '../../../../infra/nats.ts'
-import { freePort } from '../../../../infra/port.ts'
-import { ended, Guard, lineOf } from '../../../../infra/process.ts'
+import { natsProgram } from '../../../../infra/servers/nats.ts'
+import { freePort } from '../../../../infra/servers/port.ts'
+import { ended, Guard, lineOf } from '../../../../infra/servers/process.ts'
 
 const size = 3
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs'
 import { basename, delimiter, join } from 'node:path'
 
-const tools = join(import.meta.dirname, '..', '.tools')
+const tools = join(import.meta.dirname, '..', '..', '.tools')
 
 /** How long each step of a download may take: a machine without a network shall say so, and not hang. */
 const maxStepMs = 60_000

@@ -6,9 +6,9 @@ import { copyFileSync, globSync, mkdirSync, mkdtempSync, readFileSync, writeFile
 import { basename, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { rolldown } from 'rolldown'
-import { bundledPackages, Guard } from './process.ts'
+import { bundledPackages, Guard } from '../servers/process.ts'
 
-const root = join(import.meta.dirname, '..')
+const root = join(import.meta.dirname, '..', '..')
 const condition = '@verdict/source'
 /** Libraries that programs import as well: they get them from the bundle, too. */
 const libraries = ['zod', '@opentelemetry/api']
@@ -20,7 +20,7 @@ const replaceable = ['lmdb', '@nats-io/transport-node']
 /** Before the first test of a part, for vitest. */
 export default async function setup(): Promise<void> {
   if (process.env[bundledPackages] !== undefined) return // another part has made it
-  const parent = join(import.meta.dirname, 'dist')
+  const parent = join(import.meta.dirname, '..', 'dist')
   mkdirSync(parent, { recursive: true })
   const folder = mkdtempSync(join(parent, 'packages-'))
   new Guard('KILL', folder) // removes it when this process ends

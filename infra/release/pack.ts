@@ -23,7 +23,7 @@ interface Packed {
   readonly filename: string
 }
 
-const root = resolve(import.meta.dirname, '..')
+const root = resolve(import.meta.dirname, '..', '..')
 const read = (folder: string): Manifest =>
   JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8')) as Manifest
 
@@ -32,7 +32,10 @@ export function pack(into: string): ReadonlyMap<string, string> {
   const draft = mkdtempSync(join(tmpdir(), 'verdict-pack-'))
   try {
     mkdirSync(into, { recursive: true })
-    execFileSync(process.execPath, ['infra/prepare.mjs'], { cwd: root, env: { ...process.env, VERDICT_CLONE: '' } })
+    execFileSync(process.execPath, ['infra/release/prepare.mjs'], {
+      cwd: root,
+      env: { ...process.env, VERDICT_CLONE: '' },
+    })
     const whole = read('.')
     const packages = new Map([[whole.name, verdict(whole, join(draft, whole.name))]])
     for (const entry of Object.keys(whole.exports)) {

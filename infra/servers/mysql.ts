@@ -8,7 +8,7 @@ import { ended, Guard, lineOf } from './process.ts'
 import { condaForgeCommands, debianFolder, installedProgram } from './programs.ts'
 
 const run = promisify(execFile)
-const tools = join(import.meta.dirname, '..', '.tools')
+const tools = join(import.meta.dirname, '..', '..', '.tools')
 
 /** A MySQL or MariaDB server of one's own on 127.0.0.1, with a data folder of its own. */
 export interface MysqlServer extends AsyncDisposable {

@@ -9,7 +9,7 @@ const readyTimeoutMs = 60_000 // a server that initialises its disk on a busy tw
 const rememberedLines = 20 // enough of a log to see why a server did not start
 
 /** Where Node keeps the sources that it has compiled: with them a process starts in half the time. */
-export const compiledSources = join(import.meta.dirname, '..', '.tools', 'compiled')
+export const compiledSources = join(import.meta.dirname, '..', '..', '.tools', 'compiled')
 
 /** An option of Node: with room for 16 MB of new objects from the start, a process collects garbage less often while it loads its modules. */
 export const roomForNewObjects = '--min-semi-space-size=16'

@@ -1,6 +1,6 @@
-import { whyNoNatsServer } from './nats.ts'
-import { postgresPrograms } from './postgres.ts'
-import { compiledSources } from './process.ts'
+import { whyNoNatsServer } from '../servers/nats.ts'
+import { postgresPrograms } from '../servers/postgres.ts'
+import { compiledSources } from '../servers/process.ts'
 
 /**
  * Fetches the servers that tests start, before the first test, so that no test's time limit pays for a download. What cannot be had is said here in

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 
 const run = promisify(execFile)
-const tools = join(import.meta.dirname, '..', '.tools')
+const tools = join(import.meta.dirname, '..', '..', '.tools')
 const timeout = 60_000 // initdb needs 1 s alone, and was seen to need 10 s on a busy machine
 const suffix = process.platform === 'win32' ? '.exe' : ''
 
