@@ -42,7 +42,7 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
     { run: 'bench', what: 'a transfer over two services, beside its floor' },
     { run: 'bench:telemetry', what: 'the same with and without telemetry' },
     { run: 'bench:raft', what: 'the consensus log alone, beside etcd where that is on PATH' },
-    { run: 'compare', what: 'Raft and Paxos in the same scenes: the figures of docs/consensus.md' },
+    { run: 'compare', what: 'Raft and Paxos in the same scenes: the figures of docs/internals/consensus.md' },
     { run: 'bench:branches', what: 'what 2 to 128 branches, and many in doubt, cost a leader' },
     { run: 'bench:growth', what: 'what a transaction costs as branches, doubts, journals and values grow' },
     { run: 'bench:failover', what: 'how soon another replica leads after kill -9' },
@@ -51,8 +51,8 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
   ],
   And: [
     { run: 'build', what: '`dist/` of each package of packages/, as before there was one package' },
-    { run: 'coordinator', what: 'one replica, from source: docs/configuration.md#a-replica-as-a-process' },
-    { run: 'pictures', what: 'the pictures of docs/tracing.md anew, by the Chromium on PATH or in CHROMIUM' },
+    { run: 'coordinator', what: 'one replica, from source: docs/operate/configuration.md#a-replica-as-a-process' },
+    { run: 'pictures', what: 'the pictures of docs/guides/tracing.md anew, by the Chromium on PATH or in CHROMIUM' },
   ],
 }
 

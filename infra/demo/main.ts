@@ -212,7 +212,7 @@ async function audit(shop: Shop, ledger: Ledger): Promise<number> {
 }
 
 async function showTraces(backend: TraceBackend): Promise<void> {
-  screen.title('The traces of three transactions (docs/tracing.md says how to read them)')
+  screen.title('The traces of three transactions (docs/guides/tracing.md says how to read them)')
   const examples = await findExamples(backend, interrupted.signal)
   for (const { what, traceId } of examples) screen.say(`${what.padEnd(24)} ${backend.pageOf(traceId)}`)
   if (!examples.some(({ what }) => what === 'recovered'))

@@ -1,4 +1,4 @@
-# A group of three replicas, NATS and PostgreSQL, on one machine. docs/deployment.md has the steps.
+# A group of three replicas, NATS and PostgreSQL, on one machine. docs/operate/deployment.md has the steps.
 name: verdict
 
 x-replica: &replica

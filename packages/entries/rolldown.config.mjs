@@ -21,7 +21,7 @@ const declared = Object.keys({
 /** Returns the package of an import: `mysql2` for `mysql2/promise`. */
 const packageOf = (id) => id.split('/', id.startsWith('@') ? 2 : 1).join('/')
 
-/** Leaves the packages that package.json declares out of the bundle. docs/guide.md says which others are in it, and why. */
+/** Leaves the packages that package.json declares out of the bundle. docs/guides/transactions.md says which others are in it, and why. */
 const declaredPackages = (...except) => ({
   name: 'declared-packages',
   resolveId: (id) => (declared.includes(packageOf(id)) && !except.includes(id) ? false : undefined),

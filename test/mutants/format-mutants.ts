@@ -1,6 +1,6 @@
 import { attack, type Mutant, test } from './mutant.ts'
 
-/** Formats of groups and versions of packets (docs/upgrading.md). */
+/** Formats of groups and versions of packets (docs/operate/upgrading.md). */
 export const formatMutants: readonly Mutant[] = [
   {
     fault: 'a kind of command is written to a group that does not have it yet',

@@ -14,7 +14,7 @@ import type { Told } from './run.ts'
 /** Names branch lists by letters, because equal lists are easier to see than equal digests. */
 export type ListName = (digest: Digest) => string
 
-// How transcripts show what is said and what is on disk: one line each, in the words of docs/protocol.md.
+// How transcripts show what is said and what is on disk: one line each, in the words of docs/internals/protocol.md.
 
 /** To whom it goes: `leader` is whichever replica leads. */
 export function describeAddressee(mail: ModelMessage, clientOf: (run: number) => string): string {

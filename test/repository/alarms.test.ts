@@ -103,7 +103,7 @@ const dashboard = JSON.parse(page('infra/deploy/grafana/verdict.json').text) as 
 const targets = dashboard.panels.flatMap(({ title, targets }) => targets.map((target) => ({ title, ...target })))
 
 const rules = page('infra/deploy/prometheus/rules.yaml')
-const operations = page('docs/operations.md')
+const operations = page('docs/operate/monitoring.md')
 
 /** The alarms in the first table of the manual, each with the section that its row links to. */
 function documentedIn(operations: Source): ReadonlyMap<string, string> {

@@ -81,7 +81,7 @@ export class Replayer {
     const { from, replyTo } = message
     const isReplica = this.#group.hasHad(from)
     if (!isReplica && this.#random.chance(0.3)) {
-      // Participants and clients may send wrong content. Replicas fail only by crashing (docs/protocol.md).
+      // Participants and clients may send wrong content. Replicas fail only by crashing (docs/internals/protocol.md).
       const isAlike = (other: DepartingMessage): boolean =>
         other.from === from && (other.replyTo === undefined) === (replyTo === undefined)
       this.send({ ...message, payload: this.#random.pick(this.#recent.filter(isAlike)).payload })

@@ -1,4 +1,4 @@
-/** Builds and runs the code of docs/nextjs.md on real Next.js, with the packed Verdict. */
+/** Builds and runs the code of docs/guides/nextjs.md on real Next.js, with the packed Verdict. */
 import { spawn } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -14,7 +14,7 @@ import { root, startDev } from '../processes/readme/program.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
 
-const page = readFileSync(join(root, 'docs/nextjs.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/guides/nextjs.md'), 'utf8')
 const shown = [...page.matchAll(/^```tsx?\n\/\/ (\S+)\n([\s\S]*?)^```/gm)].map(([, file = '', code = '']) => [
   file,
   code,

@@ -27,7 +27,7 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "No replica of main leads: nothing can be decided, and prepared branches keep their locks."
-              runbook_url: docs/operations.md#no-replica-leads
+              runbook_url: docs/operate/monitoring.md#no-replica-leads
   - name: a group whose replicas are all down says nothing, and has no leader
     interval: 1m
     input_series:
@@ -45,14 +45,14 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "No replica of main leads: nothing can be decided, and prepared branches keep their locks."
-              runbook_url: docs/operations.md#no-replica-leads
+              runbook_url: docs/operate/monitoring.md#no-replica-leads
       - eval_time: 12h
         alertname: VerdictNoLeader
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "No replica of main leads: nothing can be decided, and prepared branches keep their locks."
-              runbook_url: docs/operations.md#no-replica-leads
+              runbook_url: docs/operate/monitoring.md#no-replica-leads
       - eval_time: 15m
         alertname: VerdictUnwatched
         exp_alerts: []
@@ -62,7 +62,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: "Prometheus gets no metrics of any replica under the names that these alarms know: they cannot be relied on."
-              runbook_url: docs/operations.md#alarms-to-set
+              runbook_url: docs/operate/monitoring.md#alarms-to-set
   - name: a silent replica; one that is back within minutes raises no alarm
     interval: 1m
     input_series:
@@ -82,7 +82,7 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "The leader of main does not hear 1 of its replicas: the group may not survive the next loss."
-              runbook_url: docs/operations.md#a-silent-replica
+              runbook_url: docs/operate/monitoring.md#a-silent-replica
   - name: a hazard, until an operator has resolved it
     interval: 1m
     input_series:
@@ -98,7 +98,7 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "A resource could not honour an outcome of main (transactions: 2): an operator has to correct its data."
-              runbook_url: docs/operations.md#a-hazard
+              runbook_url: docs/operate/monitoring.md#a-hazard
       - eval_time: 13m
         alertname: VerdictHazard
         exp_alerts: []
@@ -119,7 +119,7 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "A transaction of main was decided 7m 0s ago, and a participant has not acknowledged it."
-              runbook_url: docs/operations.md#decided-and-not-settled-for-long
+              runbook_url: docs/operate/monitoring.md#decided-and-not-settled-for-long
   - name: a branch that waits for its outcome
     interval: 1m
     input_series:
@@ -137,7 +137,7 @@ tests:
           - exp_labels: { severity: critical, job: pay, verdict_participant: payments }
             exp_annotations:
               summary: "A branch of payments has waited 7m 0s for its outcome, and holds its locks."
-              runbook_url: docs/operations.md#in-doubt-at-a-participant
+              runbook_url: docs/operate/monitoring.md#in-doubt-at-a-participant
   - name: deferred calls that have failed, or that no instance makes
     interval: 1m
     input_series:
@@ -159,7 +159,7 @@ tests:
           - exp_labels: { severity: warning, job: mail, verdict_participant: mailer }
             exp_annotations:
               summary: "Deferred calls of mailer have failed for good, and wait for an operator (calls: 2)."
-              runbook_url: docs/operations.md#a-deferred-call-has-failed
+              runbook_url: docs/operate/monitoring.md#a-deferred-call-has-failed
       - eval_time: 10m
         alertname: VerdictCallsWait
         exp_alerts: []
@@ -169,7 +169,7 @@ tests:
           - exp_labels: { severity: warning, job: mail, verdict_participant: mailer }
             exp_annotations:
               summary: "A deferred call of mailer has been due for 12m 0s, and no instance makes it."
-              runbook_url: docs/operations.md#deferred-calls-wait
+              runbook_url: docs/operate/monitoring.md#deferred-calls-wait
   - name: what participants say that they wait for in vain
     interval: 1m
     input_series:
@@ -189,7 +189,7 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "Participants tell main of branches that wait for an outcome, and get none (branches: 3)."
-              runbook_url: docs/operations.md#in-doubt-at-a-participant
+              runbook_url: docs/operate/monitoring.md#in-doubt-at-a-participant
   - name: a branch that is quarantined, told by its service and by the group
     interval: 1m
     input_series:
@@ -211,11 +211,11 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "main knows of a branch in quarantine: its store is another one now, or an older copy."
-              runbook_url: docs/operations.md#a-branch-in-quarantine
+              runbook_url: docs/operate/monitoring.md#a-branch-in-quarantine
           - exp_labels: { severity: critical, job: pay }
             exp_annotations:
               summary: "pay knows of a branch in quarantine: its store is another one now, or an older copy."
-              runbook_url: docs/operations.md#a-branch-in-quarantine
+              runbook_url: docs/operate/monitoring.md#a-branch-in-quarantine
   - name: a branch that is failing, told by its service and by the group
     interval: 1m
     input_series:
@@ -237,11 +237,11 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "main knows of a resource that refuses to end a branch: its disk may be full, or a right is missing."
-              runbook_url: docs/operations.md#a-resource-that-refuses
+              runbook_url: docs/operate/monitoring.md#a-resource-that-refuses
           - exp_labels: { severity: critical, job: pay }
             exp_annotations:
               summary: "pay knows of a resource that refuses to end a branch: its disk may be full, or a right is missing."
-              runbook_url: docs/operations.md#a-resource-that-refuses
+              runbook_url: docs/operate/monitoring.md#a-resource-that-refuses
   - name: a poisoned transaction, also between two tries
     interval: 1m
     input_series:
@@ -261,7 +261,7 @@ tests:
           - exp_labels: { severity: critical, job: pay }
             exp_annotations:
               summary: "Something throws whenever it deals with a transaction that pay knows of: a log has the error."
-              runbook_url: docs/operations.md#a-poisoned-transaction
+              runbook_url: docs/operate/monitoring.md#a-poisoned-transaction
       - eval_time: 20m
         alertname: VerdictPoisoned
         exp_alerts: []
@@ -282,7 +282,7 @@ tests:
           - exp_labels: { severity: warning, job: main, verdict_limit: maxUnderway }
             exp_annotations:
               summary: "main goes on refusing what is beyond its limit maxUnderway."
-              runbook_url: docs/operations.md#refused-by-a-limit
+              runbook_url: docs/operate/monitoring.md#refused-by-a-limit
   - name: messages that cannot be used, and a single one
     interval: 1m
     input_series:
@@ -300,4 +300,4 @@ tests:
           - exp_labels: { severity: warning, job: main, verdict_sender: payments }
             exp_annotations:
               summary: "main goes on getting messages from payments that it cannot use."
-              runbook_url: docs/operations.md#messages-that-cannot-be-used
+              runbook_url: docs/operate/monitoring.md#messages-that-cannot-be-used

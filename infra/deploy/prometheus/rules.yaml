@@ -1,4 +1,4 @@
-# Alarms for groups of Verdict and for the services that take part. docs/operations.md says what to do at each, docs/reference/telemetry.md how Prometheus gets the metrics.
+# Alarms for groups of Verdict and for the services that take part. docs/operate/monitoring.md says what to do at each, docs/reference/telemetry.md how Prometheus gets the metrics.
 # Metrics have the names that OTEL_METRICS_EXPORTER=prometheus gives them. A job is one group, or one service.
 groups:
   - name: verdict
@@ -12,7 +12,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No replica of {{ $labels.job }} leads: nothing can be decided, and prepared branches keep their locks."
-          runbook_url: docs/operations.md#no-replica-leads
+          runbook_url: docs/operate/monitoring.md#no-replica-leads
 
       - alert: VerdictUnwatched
         expr: absent(verdict_raft_leading)
@@ -20,7 +20,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Prometheus gets no metrics of any replica under the names that these alarms know: they cannot be relied on."
-          runbook_url: docs/operations.md#alarms-to-set
+          runbook_url: docs/operate/monitoring.md#alarms-to-set
 
       - alert: VerdictReplicaSilent
         expr: sum by (job) (verdict_raft_followers_silent) > 0
@@ -28,28 +28,28 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The leader of {{ $labels.job }} does not hear {{ $value }} of its replicas: the group may not survive the next loss."
-          runbook_url: docs/operations.md#a-silent-replica
+          runbook_url: docs/operate/monitoring.md#a-silent-replica
 
       - alert: VerdictHazard
         expr: sum by (job) (verdict_coordinator_hazards_open) > 0
         labels: { severity: critical }
         annotations:
           summary: "A resource could not honour an outcome of {{ $labels.job }} (transactions: {{ $value }}): an operator has to correct its data."
-          runbook_url: docs/operations.md#a-hazard
+          runbook_url: docs/operate/monitoring.md#a-hazard
 
       - alert: VerdictNotSettled
         expr: max by (job) (verdict_coordinator_in_doubt_age) > 300
         labels: { severity: critical }
         annotations:
           summary: "A transaction of {{ $labels.job }} was decided {{ $value | humanizeDuration }} ago, and a participant has not acknowledged it."
-          runbook_url: docs/operations.md#decided-and-not-settled-for-long
+          runbook_url: docs/operate/monitoring.md#decided-and-not-settled-for-long
 
       - alert: VerdictInDoubt
         expr: max by (job, verdict_participant) (verdict_participant_in_doubt_age) > 300
         labels: { severity: critical }
         annotations:
           summary: "A branch of {{ $labels.verdict_participant }} has waited {{ $value | humanizeDuration }} for its outcome, and holds its locks."
-          runbook_url: docs/operations.md#in-doubt-at-a-participant
+          runbook_url: docs/operate/monitoring.md#in-doubt-at-a-participant
 
       - alert: VerdictOverdue
         expr: sum by (job) (verdict_coordinator_troubles{verdict_trouble="overdue"}) > 0
@@ -57,7 +57,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Participants tell {{ $labels.job }} of branches that wait for an outcome, and get none (branches: {{ $value }})."
-          runbook_url: docs/operations.md#in-doubt-at-a-participant
+          runbook_url: docs/operate/monitoring.md#in-doubt-at-a-participant
 
       # Each instance of a service reads the same table.
       - alert: VerdictCallFailed
@@ -65,14 +65,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Deferred calls of {{ $labels.verdict_participant }} have failed for good, and wait for an operator (calls: {{ $value }})."
-          runbook_url: docs/operations.md#a-deferred-call-has-failed
+          runbook_url: docs/operate/monitoring.md#a-deferred-call-has-failed
 
       - alert: VerdictCallsWait
         expr: max by (job, verdict_participant) (verdict_participant_calls_due_age) > 600
         labels: { severity: warning }
         annotations:
           summary: "A deferred call of {{ $labels.verdict_participant }} has been due for {{ $value | humanizeDuration }}, and no instance makes it."
-          runbook_url: docs/operations.md#deferred-calls-wait
+          runbook_url: docs/operate/monitoring.md#deferred-calls-wait
 
       # Both sides tell of a stuck branch: the service that has it, and the group that waits for it. Either may be without metrics.
       - alert: VerdictQuarantined
@@ -83,7 +83,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} knows of a branch in quarantine: its store is another one now, or an older copy."
-          runbook_url: docs/operations.md#a-branch-in-quarantine
+          runbook_url: docs/operate/monitoring.md#a-branch-in-quarantine
 
       - alert: VerdictFailing
         expr: >-
@@ -93,7 +93,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} knows of a resource that refuses to end a branch: its disk may be full, or a right is missing."
-          runbook_url: docs/operations.md#a-resource-that-refuses
+          runbook_url: docs/operate/monitoring.md#a-resource-that-refuses
 
       - alert: VerdictPoisoned
         # It is left alone between two tries, and may not be counted meanwhile.
@@ -103,7 +103,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Something throws whenever it deals with a transaction that {{ $labels.job }} knows of: a log has the error."
-          runbook_url: docs/operations.md#a-poisoned-transaction
+          runbook_url: docs/operate/monitoring.md#a-poisoned-transaction
 
       - alert: VerdictLimitMet
         expr: sum by (job, verdict_limit) (rate(verdict_limit_refusals_total[5m])) > 0
@@ -111,7 +111,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} goes on refusing what is beyond its limit {{ $labels.verdict_limit }}."
-          runbook_url: docs/operations.md#refused-by-a-limit
+          runbook_url: docs/operate/monitoring.md#refused-by-a-limit
 
       - alert: VerdictUnusableMessages
         expr: sum by (job, verdict_sender) (rate(verdict_messages_unusable_total[5m])) > 0
@@ -119,4 +119,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} goes on getting messages from {{ $labels.verdict_sender }} that it cannot use."
-          runbook_url: docs/operations.md#messages-that-cannot-be-used
+          runbook_url: docs/operate/monitoring.md#messages-that-cannot-be-used

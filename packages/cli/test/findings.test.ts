@@ -97,7 +97,7 @@ test.each(Object.entries(situations))('%s: says what is wrong, what becomes of i
 })
 
 test('each thing that is wrong has a section in the manual', () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/operations.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/monitoring.md'), 'utf8')
   const headings = [...page.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => heading)
   const troubles = (['failing', 'quarantined', 'overdue', 'poisoned'] as const).map((kind) => {
     return { id: id(1), participant: participantName('payments'), kind, note: '', ageMs: 60_000 }

@@ -1,2 +1,2 @@
-/** For participants and tools that speak the protocol themselves (docs/wire.md): messages, names and limits. */
+/** For participants and tools that speak the protocol themselves (docs/internals/wire.md): messages, names and limits. */
 export * from '@verdict/protocol'

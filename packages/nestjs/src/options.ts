@@ -43,7 +43,7 @@ export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'w
 export interface ParticipantProvider<Tokens extends readonly InjectionToken[]> {
   /**
    * The providers that `useFactory` gets, in this order. They may be of any module, which need not export them. They may inject the client, and they may
-   * be request-scoped: docs/nestjs.md#request-scoped-providers.
+   * be request-scoped: docs/guides/nestjs.md#request-scoped-providers.
    * @default none
    */
   readonly inject?: Tokens
@@ -51,7 +51,7 @@ export interface ParticipantProvider<Tokens extends readonly InjectionToken[]> {
    * Makes the participant: `(source: DataSource, orders: OrdersService) => defineParticipant({ … })`. A service without operations gives its database
    * alone, which takes part under the name of `owner`: `inject: [DataSource], useFactory: postgres`.
    *
-   * It runs in `onApplicationBootstrap`, and in some cases also earlier, so it should have no side effects: docs/nestjs.md#startup-and-shutdown.
+   * It runs in `onApplicationBootstrap`, and in some cases also earlier, so it should have no side effects: docs/guides/nestjs.md#startup-and-shutdown.
    */
   readonly useFactory: (...injected: Injected<Tokens>) => ParticipantOrDatabase | Promise<ParticipantOrDatabase>
 }

@@ -13,7 +13,7 @@ const checkIntervalMs = 1_000
 const slowStartMs = 5_000
 
 const remedy =
-  'Run the migration in the option migrate of VerdictModule instead: docs/nestjs.md#migrations. Do not roll prepared transactions back by hand, because their transactions may be committed.'
+  'Run the migration in the option migrate of VerdictModule instead: docs/guides/nestjs.md#migrations. Do not roll prepared transactions back by hand, because their transactions may be committed.'
 
 /** Creates the participant from the providers that exist so far. Returns undefined if the application has none. */
 export type EarlyParticipant = (

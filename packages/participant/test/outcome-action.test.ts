@@ -182,7 +182,7 @@ test('R13: an expired branch is kept while its group may have deleted the record
   expect(actionFor({ state: 'nothing' }, told)).toEqual(ignore)
 })
 
-/** The words of docs/wire.md for rows, and for the action. */
+/** The words of docs/internals/wire.md for rows, and for the action. */
 const documented = {
   rows: {
     '`prepared`, same digest and token': [rows.prepared],
@@ -206,9 +206,9 @@ const documented = {
 } as const satisfies { rows: Record<string, Row[]>; endings: Record<string, OutcomeAction['kind']> }
 
 test.each(Object.entries(documented.rows))(
-  'docs/wire.md states the action for an outcome and a row %s',
+  'docs/internals/wire.md states the action for an outcome and a row %s',
   (name, found) => {
-    const page = readFileSync(new URL('../../../docs/wire.md', import.meta.url), 'utf8')
+    const page = readFileSync(new URL('../../../docs/internals/wire.md', import.meta.url), 'utf8')
     const cells = page.split(`\n| ${name} | `)[1]?.split(' |')
     const said = cells?.slice(0, 2).map((cell) => Reflect.get(documented.endings, cell.trim()))
     for (const row of found) expect(said).toEqual([committed, aborted].map((told) => actionFor(row, told).kind))

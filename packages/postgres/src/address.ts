@@ -47,7 +47,7 @@ export interface Address {
 export interface PoolOption {
   /**
    * The service's own `pg.Pool`, instead of an address. Branches get connections of their own, made as the pool makes its own:
-   * docs/libraries.md#sessions-as-your-pool-makes-them.
+   * docs/guides/libraries.md#sessions-as-your-pool-makes-them.
    * @default the options above
    */
   readonly pool?: Pick<pg.Pool, 'options'> | undefined

@@ -47,7 +47,7 @@ export function obstacle(settings: ServerSettings): Fault | undefined {
   if (maxPreparedTransactions === 0 && settings.mayPrepare !== false) {
     return {
       what: 'max_prepared_transactions is 0, so nothing can be prepared; expected some hundreds.',
-      cure: `${changing('max_prepared_transactions', 200)} and restart it. If you cannot, set the option preparedTransactions: false of postgres(). The service can then write only where it is the only writer: docs/without-prepared-transactions.md.`,
+      cure: `${changing('max_prepared_transactions', 200)} and restart it. If you cannot, set the option preparedTransactions: false of postgres(). The service can then write only where it is the only writer: docs/guides/without-prepared-transactions.md.`,
     }
   }
   if (foreignOwner !== null && !isSuperuser) return notTheOwner(role, foreignOwner)

@@ -14,7 +14,7 @@ export const cannotPrepare =
 export function needsTwoPhases(participant: ParticipantName): Reason {
   return reason(
     reasonCodes.resourceRefused,
-    `${participant} cannot take part in a two-phase commit, because ${cannotPrepare}. A transaction needs one if another service also writes or stores a deferred call, if it has an id from newId(), if it uses a lock or a setting, if its callback reads tx.id and it has several participants, or if it is a submit to several services. Split the transaction, or raise max_prepared_transactions and remove the option: docs/without-prepared-transactions.md.`,
+    `${participant} cannot take part in a two-phase commit, because ${cannotPrepare}. A transaction needs one if another service also writes or stores a deferred call, if it has an id from newId(), if it uses a lock or a setting, if its callback reads tx.id and it has several participants, or if it is a submit to several services. Split the transaction, or raise max_prepared_transactions and remove the option: docs/guides/without-prepared-transactions.md.`,
     false,
   )
 }

@@ -15,7 +15,7 @@ const consequences: Readonly<Record<string, string>> = {
   store: 'the database has lost the identity by which the coordinator group knows it',
 }
 
-const prevention = 'Exclude the tables from your schema tool: docs/libraries.md#schema-tools.'
+const prevention = 'Exclude the tables from your schema tool: docs/guides/libraries.md#schema-tools.'
 
 function describeLoss(tables: readonly string[]): string {
   const lost = tables.flatMap((table) => consequences[table.replace(/^verdict[._]/, '')] ?? [])

@@ -26,7 +26,7 @@ export interface InProcessOptions {
    */
   readonly namespace?: string
   /**
-   * Services under test by their names, with the databases that they have: docs/testing.md. They are served. Until this Verdict stops, `connect` and
+   * Services under test by their names, with the databases that they have: docs/guides/testing.md. They are served. Until this Verdict stops, `connect` and
    * `serve` use it wherever code of this process names neither servers nor a world. Without `participants` they do so only where `VERDICT_NATS_URL`
    * is not set.
    * @default none are served

@@ -1,4 +1,4 @@
-// Uses the request-scoped provider of docs/nestjs.md in concurrent operations, and prints their results.
+// Uses the request-scoped provider of docs/guides/nestjs.md in concurrent operations, and prints their results.
 import { HttpException, Injectable, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import {

@@ -9,7 +9,7 @@ import { compareWrites } from './writes.ts'
 
 export const usage = `npm run compare -- [COMPARISON] [--write]
 
-Prints one figure of Raft and one of Paxos. Without a comparison, it runs all that docs/consensus.md has. All but the last run on virtual
+Prints one figure of Raft and one of Paxos. Without a comparison, it runs all that docs/internals/consensus.md has. All but the last run on virtual
 time, and print the same each time.
 
   lines [--seeds 30]               lines of the core that run in both + those that run in this one alone
@@ -21,7 +21,7 @@ time, and print the same each time.
   writes [--in-flight 1]           writes per second of real processes, as a share of Raft's mean: two groups of each, because rates
                                    differ from one start to the next, and etcd if it is on PATH
 
-  --write  also writes the figures into docs/consensus.md
+  --write  also writes the figures into docs/internals/consensus.md
 `
 
 const comparisons: Readonly<Record<string, (options: ComparisonOptions) => Promise<Figures>>> = {

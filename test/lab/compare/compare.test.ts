@@ -9,7 +9,7 @@ test('the page has comparisons that are quick to repeat', () => {
   expect(quick.length).toBeGreaterThan(3)
 })
 
-test.each(quick)('docs/consensus.md has the present figures of "%s": npm run compare -- --write', async (command) => {
+test.each(quick)('docs/internals/consensus.md has the present figures of "%s": npm run compare -- --write', async (command) => {
   expect(await runComparison(command)).toEqual(figures.get(command))
 })
 

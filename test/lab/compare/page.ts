@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import type { Figures } from './comparison.ts'
 
-/** What docs/consensus.md compares, by topic and by the command that measures it. */
+/** What docs/internals/consensus.md compares, by topic and by the command that measures it. */
 export const topics: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Understandability: {
     lines: 'lines of code that run in random histories',

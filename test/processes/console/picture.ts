@@ -3,7 +3,7 @@ import type { Browser } from 'playwright-core'
 import { Console } from '../../../packages/cli/src/console/console.ts'
 import { situations } from '../../../packages/cli/test/situations.ts'
 
-/** Makes the picture of docs/operations.md: the console while several things are wrong. */
+/** Makes the picture of docs/operate/monitoring.md: the console while several things are wrong. */
 export async function photographConsole(browser: Browser, folder: string): Promise<void> {
   await using served = await Console.start({
     name: 'main',

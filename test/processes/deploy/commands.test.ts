@@ -85,9 +85,9 @@ function verdictIn([program = '', ...words]: readonly string[]): readonly string
 }
 
 test.each([
-  ['docs/deployment.md', 25],
-  ['docs/operations.md', 20],
-  ['docs/configuration.md', 1],
+  ['docs/operate/deployment.md', 25],
+  ['docs/operate/monitoring.md', 20],
+  ['docs/operate/configuration.md', 1],
   ['infra/deploy/helm/README.md', 10],
 ])('every command that %s shows is one', async (path, least) => {
   const commands = commandsOf(readFileSync(join(import.meta.dirname, '../../..', path), 'utf8'))

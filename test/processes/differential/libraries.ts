@@ -438,7 +438,7 @@ async function openPostgresJs({ url }: Target): Promise<Library> {
 /** Opens a library with new connections. */
 export type OpenLibrary = (target: Target) => Promise<Library>
 
-/** The libraries that docs/libraries.md lists for a server, by name. */
+/** The libraries that docs/guides/libraries.md lists for a server, by name. */
 export function librariesOf(server: ServerName): Readonly<Record<string, OpenLibrary>> {
   const common = {
     drizzle: openDrizzle,

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { type Ended, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 
-const manual = readFileSync(join(import.meta.dirname, '..', '..', '..', 'docs', 'operations.md'), 'utf8')
+const manual = readFileSync(join(import.meta.dirname, '..', '..', '..', 'docs', 'operate', 'monitoring.md'), 'utf8')
 
-/** The commands that docs/operations.md shows under `<!-- name -->`, each as its words, with this id in the place of `ID`. */
+/** The commands that docs/operate/monitoring.md shows under `<!-- name -->`, each as its words, with this id in the place of `ID`. */
 export function documentedCommands(name: string, id = 'ID'): string[][] {
   const block = new RegExp(`<!-- ${name} -->\n\`\`\`sh\n([^]*?)\`\`\``).exec(manual)?.[1]
-  if (block === undefined) throw new Error(`docs/operations.md shows no command as ${name}.`)
+  if (block === undefined) throw new Error(`docs/operate/monitoring.md shows no command as ${name}.`)
   return block
     .trimEnd()
     .split('\n')

@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs'
 import { connect, type Msg, type NatsConnection } from '@nats-io/transport-node'
 import { messagesIn, packetsIn } from './frames.ts'
 
-const documentation = new URL('../../../docs/wire.md', import.meta.url)
+const documentation = new URL('../../../docs/internals/wire.md', import.meta.url)
 const name = '[a-z0-9-]+'
 const token = '[a-z2-7]{20}'
 const group = `${name}_[a-z2-7]{13}`
 
-/** What the letters of docs/wire.md stand for. */
+/** What the letters of docs/internals/wire.md stand for. */
 const placeholders: Readonly<Record<string, string>> = {
   v: 'verdict\\.v1',
   g: group,
@@ -39,7 +39,7 @@ export interface Heard {
   readonly reply: string
 }
 
-/** Listens to everything that is said over NATS, and holds it against the table of messages in docs/wire.md. */
+/** Listens to everything that is said over NATS, and holds it against the table of messages in docs/internals/wire.md. */
 export class MessageRecorder {
   /** What is not in the table, as subject and reason. */
   readonly strangers: string[] = []
@@ -118,7 +118,7 @@ function strangeContent(data: Uint8Array, messages: readonly string[]): string |
 
 function readTable(): Row[] {
   const [, table = ''] = readFileSync(documentation, 'utf8').split('| message | subject | publisher |\n')
-  if (table === '') throw new Error('docs/wire.md has no table of messages with their subjects')
+  if (table === '') throw new Error('docs/internals/wire.md has no table of messages with their subjects')
   const lines = table.split('\n\n')[0]?.split('\n').slice(1) ?? []
   return lines.map((line) => {
     const [, messages = '', subjects = ''] = line.split('|').map((cell) => cell.trim())

@@ -1,5 +1,5 @@
 /**
- * Makes the pictures of docs/operations.md and docs/tracing.md: photographs the console, places orders in the shop, and photographs the pages that a
+ * Makes the pictures of docs/operate/monitoring.md and docs/guides/tracing.md: photographs the console, places orders in the shop, and photographs the pages that a
  * trace backend shows of them.
  */
 import { mkdirSync } from 'node:fs'

@@ -8,7 +8,7 @@ import { until } from './until.ts'
 
 const takeUpMs = 30_000 // the budget of an order, and as much again for its spans to arrive
 
-// Transactions whose traces are looked at, by the tests and by the pictures of docs/tracing.md. Each gives the transaction's id.
+// Transactions whose traces are looked at, by the tests and by the pictures of docs/guides/tracing.md. Each gives the transaction's id.
 
 export async function committed(shop: Shop): Promise<string> {
   const key = await newKey(shop)

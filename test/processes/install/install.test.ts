@@ -72,7 +72,7 @@ test('`verdict dev` reports that its telemetry cannot be exported', async () => 
 test('each link of a packed page leads to a packed file', () => {
   const packed = user.path('node_modules/verdict')
   const pages = globSync('{README,docs/**/*}.md', { cwd: packed })
-  expect(pages).toContain('docs/guide.md')
+  expect(pages).toContain('docs/guides/transactions.md')
   const missing = pages.flatMap((page) => {
     const text = readFileSync(join(packed, page), 'utf8').replaceAll(/^```[\s\S]*?^```/gm, '')
     const files = [...text.matchAll(/\]\((?!https?:)([^)\s#]+)/g)].map(([, file = '']) => file)

@@ -53,7 +53,7 @@ test('branches go where the pool of the service goes, with its password and its 
   expect(pool.totalCount).toBe(0)
 })
 
-const page = readFileSync(join(import.meta.dirname, '../../../docs/libraries.md'), 'utf8')
+const page = readFileSync(join(import.meta.dirname, '../../../docs/guides/libraries.md'), 'utf8')
 const programOf = (name: string): string => readFileSync(join(import.meta.dirname, `programs/${name}.ts`), 'utf8')
 
 test.each(Object.keys(shops).filter((name) => !name.includes(' on ')))(

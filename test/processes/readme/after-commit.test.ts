@@ -27,7 +27,7 @@ import { type Cards, defineCards, defineOrders, type Orders } from './card-servi
 import { startKafka } from './kafka.ts'
 import { root, startDev } from './program.ts'
 
-const page = readFileSync(join(root, 'docs/after-commit.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/guides/outbox.md'), 'utf8')
 const programs = join(import.meta.dirname, 'after-commit')
 const resources = new AsyncDisposableStack()
 const patient = { timeout: 30_000 }

@@ -1,4 +1,4 @@
-/** A service that charges cards, and one that cancels orders. The test of docs/after-commit.md kills the first one between request and commit. */
+/** A service that charges cards, and one that cancels orders. The test of docs/guides/outbox.md kills the first one between request and commit. */
 import { defineParticipant } from 'verdict'
 import { postgres } from 'verdict/postgres'
 import { cancel } from './after-commit/cancel.ts'

@@ -8,7 +8,7 @@ import { documented, shapeOf } from '../../../packages/cli/test/reference.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { type Program, root, startDev, startProgram } from './program.ts'
 
-const page = readFileSync(join(root, 'docs/coordination.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/guides/locks.md'), 'utf8')
 const folder = join(import.meta.dirname, 'coordination')
 const programs = readdirSync(folder).filter((file) => file !== 'standing.ts')
 const resources = new AsyncDisposableStack()

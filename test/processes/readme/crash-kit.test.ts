@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { faults } from '../../../packages/testing/src/crash-kit/fault-messages.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
-const page = readFileSync(join(root, 'docs/testing.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/guides/testing.md'), 'utf8')
 
 test("the crash kit's example is the test of the shop's payments", () => {
   const shown = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, program]) => program)

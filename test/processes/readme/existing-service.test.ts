@@ -12,7 +12,7 @@ import { root, startDev, startProgram } from './program.ts'
 const run = promisify(execFile)
 const tool = (name: string): string => join(root, 'infra/node_modules/.bin', name)
 const examples = join(root, 'test/examples')
-const page = readFileSync(join(root, 'docs/existing-service.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/start/existing-service.md'), 'utf8')
 const patches = ['stock', 'orders'].map((name) => {
   const path = join(examples, 'shop', `${name}.patch`)
   const text = readFileSync(path, 'utf8')
@@ -137,7 +137,7 @@ test('the page shows every line that changes, and says how many there are', () =
 })
 
 test('from the first word of the README to the first transaction there are fewer than 1,000', () => {
-  const [toPage = '', more] = readFileSync(join(root, 'README.md'), 'utf8').split('(docs/existing-service.md)')
+  const [toPage = '', more] = readFileSync(join(root, 'README.md'), 'utf8').split('(docs/start/existing-service.md)')
   const [path = '', rest] = page.split('\n## Where yours is another\n')
   expect([more, rest]).not.toContain(undefined)
   expect(`${toPage} ${path}`.split(/\s+/).length).toBeLessThan(1_000)

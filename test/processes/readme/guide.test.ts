@@ -18,7 +18,7 @@ import type { Inventory } from './guide/inventory.ts'
 import type { Payments } from './guide/payments.ts'
 import { root, startDev } from './program.ts'
 
-const guide = readFileSync(join(root, 'docs/guide.md'), 'utf8')
+const guide = readFileSync(join(root, 'docs/guides/transactions.md'), 'utf8')
 const program = (name: string): string => join(import.meta.dirname, 'guide', `${name}.ts`)
 
 test.each(['payments', 'inventory', 'checkout'])('the guide shows the %s that is type-checked and run here', (name) => {

@@ -4,7 +4,7 @@ import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { root, startDev } from './program.ts'
 
-const page = readFileSync(join(root, 'docs/nestjs.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/guides/nestjs.md'), 'utf8')
 
 /** Writes every program of the NestJS guide into a folder, under the file names in its first line. */
 export function writePrograms(folder: string): void {

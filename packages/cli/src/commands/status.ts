@@ -137,7 +137,7 @@ export type ReplicaStatus =
       readonly oldestMs: number | null
       /** The group's format, as far as this replica has applied the log. */
       readonly format: number
-      /** The newest format that this replica reads: docs/upgrading.md. */
+      /** The newest format that this replica reads: docs/operate/upgrading.md. */
       readonly newestFormat: number
       /** Processes with locks, leaderships or registrations. */
       readonly sessions: number

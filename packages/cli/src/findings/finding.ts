@@ -22,7 +22,7 @@ export interface Finding {
   readonly command?: SuggestedCommand
   /** What looks like help, and does harm. */
   readonly never?: string
-  /** The heading in docs/operations.md under which there is more. */
+  /** The heading in docs/operate/monitoring.md under which there is more. */
   readonly manual?: string
 }
 
@@ -47,7 +47,7 @@ export const blinkMs = 3_000
 /** An outcome that is older is late: transactions usually end within milliseconds. */
 export const lateMs = 30_000
 
-/** Never to be done while the group exists: docs/operations.md. */
+/** Never to be done while the group exists: docs/operate/monitoring.md. */
 export const neverByHand = 'Do not end prepared transactions by hand: each may be committed already.'
 
 /** `1 transaction`, `1,200 transactions`. */

@@ -7,7 +7,7 @@ const blockedWithoutLeader =
   'These transactions, and the rows that they have locked. Transactions of one service alone go on.'
 
 const ifMostAreLost =
-  'Only if the disks of most replicas are lost for good: `verdict group restore`, as docs/operations.md says.'
+  'Only if the disks of most replicas are lost for good: `verdict group restore`, as docs/operate/monitoring.md says.'
 
 /** No replica leads: too few reply, or they are electing. */
 export function leaderless({ replicas, leaderlessMs }: Observation): Finding {

@@ -4,7 +4,7 @@ export type ParticipantErrorCode =
   | 'bad-definition'
   /**
    * `serve` was called for a definition that is served already, or for one whose resource works for another participant. Define another one, with a
-   * resource of its own, or start another process. After hot reloading take over: docs/configuration.md#code-that-is-replaced-while-it-runs.
+   * resource of its own, or start another process. After hot reloading take over: docs/operate/configuration.md#code-that-is-replaced-while-it-runs.
    */
   | 'already-serving'
   /** `tx.local` was given a participant that this process does not serve. Await its `serve` before the first transaction. */

@@ -25,7 +25,7 @@ export const answerMs = 1_000
 const newlyMs = 10_000
 
 const lossOfTables =
-  'Dropped tables take with them the deferred calls that were waiting, and the record of which transactions committed: docs/libraries.md#schema-tools.'
+  'Dropped tables take with them the deferred calls that were waiting, and the record of which transactions committed: docs/guides/libraries.md#schema-tools.'
 
 export interface StoreCheckPorts {
   readonly participant: ParticipantName

@@ -22,7 +22,7 @@ export const protocolErrors = {
   'payload-too-large': { retryable: false },
   /** A received message was damaged, or a field of it is not what the protocol says. It was counted and dropped, and changed nothing. */
   'malformed-message': { retryable: false },
-  /** A message of another version of the protocol arrived. Run releases that speak the same version: docs/upgrading.md. */
+  /** A message of another version of the protocol arrived. Run releases that speak the same version: docs/operate/upgrading.md. */
   'unsupported-version': { retryable: false },
 } as const
 

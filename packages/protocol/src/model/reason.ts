@@ -56,7 +56,7 @@ export const reasonCodes = {
   operatorAborted: 'operator-aborted',
   /**
    * Time ran out before every branch had voted, or every call had a reply. The message says which participants were missing, and what is known of
-   * them. Or a participant had no call for longer than it waits: docs/guide.md#limits.
+   * them. Or a participant had no call for longer than it waits: docs/guides/transactions.md#limits.
    */
   budgetSpent: 'budget-spent',
   /** A branch was not there as the list names it: it had timed out, or had executed other calls. */

@@ -82,7 +82,7 @@ export const labels = {
   limit: 'verdict.limit',
   /** What an outcome came to at a participant: `committed`, `aborted`, `discarded`, `hazard`. */
   ending: 'verdict.ending',
-  /** What could not be applied: docs/operations.md#a-hazard. */
+  /** What could not be applied: docs/operate/monitoring.md#a-hazard. */
   hazard: 'verdict.hazard',
   /**
    * Whose message could not be used: a participant, a client's owner, a replica or a group, as the message's subject names it. The first 100 names,

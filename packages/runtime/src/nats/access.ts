@@ -28,13 +28,13 @@ export interface NatsCredentials {
 export interface NatsAccess {
   /**
    * Addresses of NATS, in an array or with commas between them; the others of a cluster are learnt from the first. `tls://` insists on TLS. An
-   * address may have a login, as `nats://user:password@host`. See docs/configuration.md#logging-in-to-nats.
+   * address may have a login, as `nats://user:password@host`. See docs/operate/configuration.md#logging-in-to-nats.
    * @default VERDICT_NATS_URL
    */
   readonly servers?: string | readonly string[] | undefined
   /**
-   * The login at NATS: docs/configuration.md#logging-in-to-nats.
-   * @default the environment's: docs/configuration.md#settings
+   * The login at NATS: docs/operate/configuration.md#logging-in-to-nats.
+   * @default the environment's: docs/operate/configuration.md#settings
    */
   readonly credentials?: NatsCredentials | undefined
   /**

@@ -40,7 +40,7 @@ const unheard = headers(503, 'Unheard')
 type RefusedUse =
   /**
    * NATS does not let this user subscribe to a subject that `serve` or `connect` needs. Give it the permissions that the message names:
-   * docs/configuration.md#permissions-that-are-missing.
+   * docs/operate/configuration.md#permissions-that-are-missing.
    */
   | 'may-not-listen'
   /** The same for publishing. */

@@ -17,7 +17,7 @@ import { runPoint } from './run-point.ts'
 import { TestEnvironment } from './test-environment.ts'
 
 /**
- * Runs one call of a participant through every crash point of the protocol, in this process and within seconds: docs/testing.md#the-crash-kit.
+ * Runs one call of a participant through every crash point of the protocol, in this process and within seconds: docs/guides/testing.md#the-crash-kit.
  *
  * ```ts
  * const report = await crashTest({ define, call: { operation: 'charge', input }, reset, state })

@@ -16,7 +16,7 @@ export const faultKinds = {
   unsteady: '`reset` does not bring back the same data.',
 } as const
 
-/** The kinds of faults: docs/testing.md#the-crash-kit. */
+/** The kinds of faults: docs/guides/testing.md#the-crash-kit. */
 export type FaultKind = keyof typeof faultKinds
 
 /** A fault at one crash point. */

@@ -39,7 +39,7 @@ export type StoreErrorCode =
   /** The store is older than what the replica has promised, as after a restored backup. Leave this replica out, as one whose store is damaged. */
   | 'outdated'
   /**
-   * The store holds as much as it may (`maxMapBytes`, and for a coordinator `VERDICT_MAX_STORE_SIZE`: docs/configuration.md#settings). The group goes on
+   * The store holds as much as it may (`maxMapBytes`, and for a coordinator `VERDICT_MAX_STORE_SIZE`: docs/operate/configuration.md#settings). The group goes on
    * while a majority is up. Raise the size, then start again.
    */
   | 'full'
