@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { participantName, type StatusReport } from '@verdict/protocol'
 import { expect, test } from 'vitest'
@@ -96,15 +96,14 @@ test.each(Object.entries(situations))('%s: says what is wrong, what becomes of i
   expect(textOf(judge(seen)[0])).toBe(words[name as keyof typeof situations])
 })
 
-test('each thing that is wrong has a section in the manual', () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/monitoring.md'), 'utf8')
-  const headings = [...page.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => heading)
+test('each finding that reports a problem links to a page of the manual that exists', () => {
+  const isPage = (path = ''): boolean => path.endsWith('.md') && existsSync(join(import.meta.dirname, '../../..', path))
   const troubles = (['failing', 'quarantined', 'overdue', 'poisoned'] as const).map((kind) => {
     return { id: id(1), participant: participantName('payments'), kind, note: '', ageMs: 60_000 }
   })
   const all = [...Object.values<Observation>(situations), reporting(situations.well, { troubles, collecting })]
   const wrong = all.flatMap((seen) => judge(seen)).filter(({ level }) => level !== 'well')
-  expect(wrong.map(({ key, manual }) => [key, headings.includes(manual)])).toEqual(wrong.map(({ key }) => [key, true]))
+  expect(wrong.map(({ key, manual }) => [key, isPage(manual)])).toEqual(wrong.map(({ key }) => [key, true]))
 })
 
 test('the worst comes first, and the rest after it', () => {

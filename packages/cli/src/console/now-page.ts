@@ -42,7 +42,7 @@ function writeAnswers({ data, blocked, itself, you, command, never, said, manual
 <dl><div><dt>Data</dt><dd>${data}</dd></div>
 <div><dt>Blocked</dt><dd>${blocked}</dd></div>
 <div><dt>By itself</dt><dd>${itself}</dd></div>
-<div><dt>You</dt><dd>${writeText(you)}${command && writeCommand(command)}${never !== undefined && markup`<p class="never">${never}</p>`}${manual !== undefined && markup`<p class="effect">More in docs/operate/monitoring.md: <i>${manual}</i></p>`}</dd></div></dl>`
+<div><dt>You</dt><dd>${writeText(you)}${command && writeCommand(command)}${never !== undefined && markup`<p class="never">${never}</p>`}${manual !== undefined && markup`<p class="effect">See the manual: <i>${manual}</i></p>`}</dd></div></dl>`
 }
 
 function writeCommand({ text, effect, about }: SuggestedCommand): Markup {

@@ -22,7 +22,7 @@ export interface Finding {
   readonly command?: SuggestedCommand
   /** What looks like help, and does harm. */
   readonly never?: string
-  /** The heading in docs/operate/monitoring.md under which there is more. */
+  /** The path of the page that explains what to do, from the root of the package. */
   readonly manual?: string
 }
 

@@ -66,7 +66,7 @@ function nothingKnown({ why, forMs, lostNats }: Unseen): Finding {
     level: 'act',
     sinceMs: forMs,
     said: { by: 'verdict', text: why },
-    manual: 'The login of commands',
+    manual: 'docs/operate/security.md',
     never: neverByHand,
   } as const
   if (forMs < blinkMs)
@@ -94,7 +94,7 @@ function nothingKnown({ why, forMs, lostNats }: Unseen): Finding {
   return {
     ...common,
     key: 'nats',
-    manual: 'No access to NATS',
+    manual: 'docs/operate/runbooks/nats-unreachable.md',
     sentence: 'There is no access to NATS. From here, nothing is known of the group.',
     data: 'Not known from here. Without NATS nothing is decided, and nothing is lost.',
     blocked:

@@ -32,7 +32,7 @@ export function leaderless({ replicas, leaderlessMs }: Observation): Finding {
     )}.`,
     ...(first && { command: startReplica(first.replica, supervisorOf(voters), ifMostAreLost) }),
     never: `${neverByHand} Do not make a new group either.`,
-    manual: 'No replica leads',
+    manual: 'docs/operate/runbooks/no-leader.md',
   }
 }
 
@@ -68,7 +68,7 @@ function withoutLeader(voters: readonly ObservedReplica[], leaderlessMs = 0): Fi
     itself: 'Once most replicas reach each other over NATS, one of them leads within a second.',
     ...seeReadiness(lacking ?? voters[0]),
     never: neverByHand,
-    manual: 'No replica leads',
+    manual: 'docs/operate/runbooks/no-leader.md',
   }
 }
 
@@ -169,7 +169,7 @@ function silentReplica(
     data: 'Safe.',
     itself: `Once ${replica} is back, it copies what it has missed.`,
     you: `Start ${replica}.`,
-    manual: 'A silent replica',
+    manual: 'docs/operate/runbooks/replica-silent.md',
     command: startReplica(
       replica,
       startedBy,

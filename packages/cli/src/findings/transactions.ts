@@ -52,7 +52,7 @@ export function hazards({ withHazards, hazardous }: StatusReport, atMs: number):
           'Ends the alarm, and keeps your name and reason. It changes no data and no outcome. Without `--yes` it only shows the transaction.',
         about: { kind: 'transaction', name: id },
       },
-      manual: 'A hazard',
+      manual: 'docs/operate/runbooks/hazard.md',
     }
   })
 }
@@ -75,7 +75,7 @@ export function unaccounted({ unaccounted: branches = [] }: StatusReport): reado
         text: 'verdict group reconcile',
         effect: 'Changes nothing. Lists these transactions, and says for each what speaks for which outcome.',
       },
-      manual: 'A lost group',
+      manual: 'docs/operate/backup-and-restore.md',
       never: neverByHand,
     },
   ]
@@ -90,7 +90,7 @@ const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => A
     data: 'Safe. The outcome is decided, and waits in the database.',
     itself: 'It is tried again once a minute.',
     you: 'Correct what the database complains about. Nothing else is needed.',
-    manual: 'A resource that refuses',
+    manual: 'docs/operate/runbooks/failing.md',
   }),
   quarantined: (participant, id) => ({
     level: 'act',
@@ -102,7 +102,7 @@ const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => A
       effect: `Lets ${participant} roll back its part, and keeps your name and reason. Without \`--yes\` it only shows the transaction.`,
       about: { kind: 'transaction', name: id },
     },
-    manual: 'A branch in quarantine',
+    manual: 'docs/operate/runbooks/quarantined.md',
   }),
   overdue: () => ({
     level: 'wait',
@@ -113,7 +113,7 @@ const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => A
       text: 'verdict group reconcile',
       effect: 'Changes nothing. Lists transactions that a restored group has no outcome of.',
     },
-    manual: 'In doubt at a participant',
+    manual: 'docs/operate/runbooks/in-doubt.md',
   }),
   poisoned: (_, id) => ({
     level: 'act',
@@ -125,7 +125,7 @@ const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => A
       effect: 'Tries it at once. Decides nothing.',
       about: { kind: 'transaction', name: id },
     },
-    manual: 'A poisoned transaction',
+    manual: 'docs/operate/runbooks/poisoned.md',
   }),
 }
 
@@ -198,7 +198,7 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
         ? `See what keeps ${participant} or its database busy.`
         : `Start ${participant}, or its database. If both run, its log says why, as a missing permission of NATS.`,
       never: neverByHand,
-      manual: 'Decided and not settled for long',
+      manual: 'docs/operate/runbooks/not-settled.md',
     }
   })
 }
@@ -238,7 +238,7 @@ export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[]
           'Rolls it back everywhere, unless it is decided meanwhile: then that stands. Without `--yes` it only shows the transaction.',
         about: { kind: 'transaction', name: id },
       },
-      manual: 'Not decided for long',
+      manual: 'docs/operate/runbooks/not-decided.md',
     }
   })
 }
@@ -260,7 +260,7 @@ export function refusedStores({ refusedStores: stores = [] }: StatusReport): rea
       effect: `Lets ${participant} start on another database once. What is prepared in the old one stays there. Without \`--yes\` it only shows what the group remembers.`,
       about: { kind: 'store', name: participant },
     },
-    manual: 'A service on another store',
+    manual: 'docs/operate/runbooks/other-store.md',
   }))
 }
 
@@ -278,7 +278,7 @@ export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
           blocked: `The calls, if ${participant} does not run.`,
           itself: 'It is asked again every 30 s.',
           you: `Start ${participant}. If it runs, the login of this console lacks the permissions of a client.`,
-          manual: 'A deferred call has failed',
+          manual: 'docs/operate/runbooks/call-failed.md',
         },
   )
 }
@@ -317,7 +317,7 @@ export function failedCalls({ calls = [] }: Observation): readonly Finding[] {
               about,
             },
           }),
-      manual: 'A deferred call has failed',
+      manual: 'docs/operate/runbooks/call-failed.md',
     }
   })
 }
