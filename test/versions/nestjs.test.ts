@@ -40,7 +40,7 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
     await user.run('npm', 'install', '--no-audit', '--no-fund', `${packed.tarballs.get('verdict')}`, ...packages)
     writePrograms(user.path('guide'))
     cpSync(join(root, 'test/examples/nestjs'), user.path('guide'), { recursive: true })
-    cpSync(join(root, 'test/examples/swapped/tsconfig.json'), user.path('guide/tsconfig.json'))
+    cpSync(join(root, 'examples/express-and-nestjs/tsconfig.json'), user.path('guide/tsconfig.json'))
     writeFileSync(user.path('guide/package.json'), JSON.stringify({ type }))
     await user.run('npx', 'tsc', '-p', 'guide').catch((error: { stdout: string }) => expect.fail(error.stdout))
     servers = resources.use(await startServers(user.path('guide')))

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -28,7 +28,8 @@ import { startKafka } from './kafka.ts'
 import { root, startDev } from './program.ts'
 
 const page = readFileSync(join(root, 'docs/guides/outbox.md'), 'utf8')
-const programs = join(import.meta.dirname, 'after-commit')
+const programs = join(root, 'examples/outbox')
+const shown = ['orders', 'charge', 'cancel', 'notify', 'publish', 'produce'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
 const patient = { timeout: 30_000 }
 let folder: string
@@ -50,7 +51,7 @@ beforeAll(async () => {
 
 afterAll(() => resources.disposeAsync())
 
-test.each(readdirSync(programs))('the page shows %s as it runs here', (file) => {
+test.each(shown)('the page shows %s as it runs here', (file) => {
   expect(page).toContain(`\`\`\`ts\n// ${file}\n${readFileSync(join(programs, file), 'utf8')}\`\`\``)
 })
 
@@ -105,7 +106,7 @@ test('an event is once in the stream, though it was published twice', async () =
   const { streams } = await jetstreamManager(nats)
   await streams.add({ name: 'orders', subjects: ['orders.>'] })
   process.env['NATS_URL'] = `127.0.0.1:${server.port}`
-  const { publish } = await import('./after-commit/publish.ts')
+  const { publish } = await import('../../../examples/outbox/publish.ts')
   const key = await callTwice((context) => publish({ subject: 'orders.placed', data: { order: 7 } }, context))
   const { state } = await streams.info('orders')
   expect(state.messages).toBe(1)
@@ -118,7 +119,7 @@ test('an event is once in the stream, though it was published twice', async () =
 test('a Kafka message has the key of its call, each time', async () => {
   await using kafka = await startKafka('orders')
   process.env['KAFKA_BROKER'] = kafka.broker
-  const { produce } = await import('./after-commit/produce.ts')
+  const { produce } = await import('../../../examples/outbox/produce.ts')
   const key = await callTwice((context) => produce({ topic: 'orders', data: { order: 7 } }, context))
   const message = { headers: `idempotency-key=${key}`, value: '{"order":7}' }
   expect(await kafka.read()).toEqual([message, message])
@@ -150,7 +151,7 @@ async function startHttp(statusOf: (body: unknown, times: number) => number | un
 
 test('a webhook that fails, and then does not answer, gets the request again under its key', async () => {
   await using hook = await startHttp((_, times) => [500, undefined, 204][times - 1])
-  const { notify } = await import('./after-commit/notify.ts')
+  const { notify } = await import('../../../examples/outbox/notify.ts')
   await callAfterCommit((context) => notify({ url: hook.url, data: { order: 7 } }, context), 500)
   expect(hook.requests).toHaveLength(3)
   expect(new Set(hook.requests.map(({ key }) => key)).size).toBe(1)
@@ -239,7 +240,9 @@ test('the first program of the page sends a mail, also if the mail server refuse
   })
   const listening = server.listen(0, '127.0.0.1')
   await once(listening, 'listening')
-  start('after-commit/orders.ts', { SMTP_URL: `smtp://127.0.0.1:${(listening.address() as AddressInfo).port}` })
+  start('../../../examples/outbox/orders.ts', {
+    SMTP_URL: `smtp://127.0.0.1:${(listening.address() as AddressInfo).port}`,
+  })
   await vi.waitFor(() => expect(mails).toHaveLength(2), patient)
   const [first, second] = mails.map((mail) => /^Message-ID:\s+<\S+\.1@example\.com>$/im.exec(mail)?.[0])
   expect(first).toBeDefined()

@@ -1,8 +1,8 @@
 /** A service that charges cards, and one that cancels orders. The test of docs/guides/outbox.md kills the first one between request and commit. */
 import { defineParticipant } from 'verdict'
 import { postgres } from 'verdict/postgres'
-import { cancel } from './after-commit/cancel.ts'
-import { charge } from './after-commit/charge.ts'
+import { cancel } from '../../../examples/outbox/cancel.ts'
+import { charge } from '../../../examples/outbox/charge.ts'
 
 export function defineCards(connectionString: string) {
   return defineParticipant({ name: 'cards', resource: postgres({ connectionString }), operations: { charge } })

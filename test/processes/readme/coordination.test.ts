@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -9,8 +9,8 @@ import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { type Program, root, startDev, startProgram } from './program.ts'
 
 const page = readFileSync(join(root, 'docs/guides/locks.md'), 'utf8')
-const folder = join(import.meta.dirname, 'coordination')
-const programs = readdirSync(folder).filter((file) => file !== 'standing.ts')
+const folder = join(root, 'examples/locks')
+const programs = ['instances', 'jobs', 'leader', 'nightly', 'routing', 'slots', 'worker'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
 let dev: Program & { readonly setting: Readonly<Record<string, string>> }
 
@@ -21,7 +21,7 @@ beforeAll(async () => {
   resources.defer(() => own.remove())
   dev = resources.use(await startDev(own.path))
   const env = { ...process.env, ...dev.setting }
-  const inventory = spawn(process.execPath, [...startOptions, join(folder, '../guide/inventory.ts')], {
+  const inventory = spawn(process.execPath, [...startOptions, join(folder, 'inventory.ts')], {
     cwd: own.path,
     env,
     stdio: 'inherit',
@@ -59,7 +59,7 @@ const start = (name: string, ready: RegExp): Promise<Program> =>
 test.each(programs)('the page shows %s as it runs here, in at most 20 lines', (file) => {
   const program = readFileSync(join(folder, file), 'utf8')
   expect(program.trimEnd().split('\n').length).toBeLessThanOrEqual(20)
-  expect(page).toContain(`\`\`\`ts\n// ${file}\n${program.replaceAll('../guide/', './')}\`\`\``)
+  expect(page).toContain(`\`\`\`ts\n// ${file}\n${program}\`\`\``)
 })
 
 test('a job is done once, however often it is started', async () => {
@@ -95,7 +95,7 @@ test('routing changes with the stock, and instances are found', async () => {
 test('an operator sees the holders, and takes a lock from a process that hangs', async () => {
   await using _leader = await start('leader', /leading/)
   await using _worker = await start('worker', /working/)
-  await using _instance = await start('standing', /registered/)
+  await using _instance = await startProgram([join(import.meta.dirname, 'standing.ts')], /registered/, dev.setting)
   expect(await shown('lock list')).toMatchObject({ locks: [{ name: 'shards/1', waiting: 0 }] })
   expect(await shown('election show', 'restock')).toMatchObject({ elections: [{ leader: { owner: 'restock' } }] })
   expect(await shown('service list')).toMatchObject({ services: [{ name: 'render', instances: [{ value: 'here' }] }] })

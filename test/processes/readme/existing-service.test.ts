@@ -11,7 +11,7 @@ import { root, startDev, startProgram } from './program.ts'
 
 const run = promisify(execFile)
 const tool = (name: string): string => join(root, 'infra/node_modules/.bin', name)
-const examples = join(root, 'test/examples')
+const examples = join(root, 'examples/express-and-nestjs')
 const page = readFileSync(join(root, 'docs/start/existing-service.md'), 'utf8')
 const patches = ['stock', 'orders'].map((name) => {
   const path = join(examples, 'shop', `${name}.patch`)
@@ -46,7 +46,8 @@ async function left(): Promise<readonly unknown[]> {
 function copyOf(example: string) {
   const folder = mkdtempDisposableSync(join(tmpdir(), `verdict-${example}-`))
   cpSync(join(examples, example), folder.path, { recursive: true })
-  symlinkSync(join(root, 'test/node_modules'), join(folder.path, 'node_modules'))
+  for (const file of ['package.json', 'tsconfig.json']) cpSync(join(examples, file), join(folder.path, file))
+  symlinkSync(join(examples, 'node_modules'), join(folder.path, 'node_modules'))
   return folder
 }
 

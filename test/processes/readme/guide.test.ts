@@ -11,15 +11,15 @@ import {
   maxPayloadBytes,
 } from '@verdict/protocol'
 import { expect, test } from 'vitest'
+import type { Inventory } from '../../../examples/quickstart/inventory.ts'
+import type { Payments } from '../../../examples/quickstart/payments.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { ended, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import type { Inventory } from './guide/inventory.ts'
-import type { Payments } from './guide/payments.ts'
 import { root, startDev } from './program.ts'
 
 const guide = readFileSync(join(root, 'docs/guides/transactions.md'), 'utf8')
-const program = (name: string): string => join(import.meta.dirname, 'guide', `${name}.ts`)
+const program = (name: string): string => join(root, 'examples/quickstart', `${name}.ts`)
 
 test.each(['payments', 'inventory', 'checkout'])('the guide shows the %s that is type-checked and run here', (name) => {
   expect(guide).toContain(`\`\`\`ts\n// ${name}.ts\n${readFileSync(program(name), 'utf8')}\`\`\``)

@@ -13,7 +13,7 @@ const tsc = (...args: string[]) => promisify(execFile)(join(root, 'infra/node_mo
 function newProject() {
   const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-nestjs-'))
   for (const file of ['package.json', 'tsconfig.json'])
-    cpSync(join(root, 'test/examples/swapped', file), join(folder.path, file))
+    cpSync(join(root, 'examples/express-and-nestjs', file), join(folder.path, file))
   symlinkSync(join(root, 'test/node_modules'), join(folder.path, 'node_modules'))
   writePrograms(folder.path)
   return folder

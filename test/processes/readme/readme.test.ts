@@ -25,7 +25,8 @@ test("the README's program is the one that `npm run first` runs, in fewer than 2
 })
 
 test('what it shows of services is what changes in those that join', () => {
-  const after = (name: string): string => read(`test/examples/shop/${name}.patch`).replaceAll(/^[+ ] */gm, '')
+  const after = (name: string): string =>
+    read(`examples/express-and-nestjs/shop/${name}.patch`).replaceAll(/^[+ ] */gm, '')
   expect(after('stock')).toContain(joining?.replaceAll(/^ */gm, ''))
   expect(after('orders')).toContain(order?.replaceAll(/^ */gm, ''))
 })

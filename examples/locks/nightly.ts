@@ -1,5 +1,5 @@
 import { connect } from 'verdict'
-import type { Inventory } from '../guide/inventory.ts'
+import type { Inventory } from './inventory.ts'
 
 const verdict = await connect<{ inventory: Inventory }>({ owner: 'nightly' })
 const done = verdict.setting<string>('nightly/done')

@@ -1,5 +1,5 @@
 import { connect, type Lease, LeaseUnavailable } from 'verdict'
-import type { Inventory } from '../guide/inventory.ts'
+import type { Inventory } from './inventory.ts'
 
 const verdict = await connect({ owner: 'worker' })
 /** Locks the first free shard. */

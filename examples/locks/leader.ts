@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { connect } from 'verdict'
-import type { Inventory } from '../guide/inventory.ts'
+import type { Inventory } from './inventory.ts'
 
 const verdict = await connect<{ inventory: Inventory }>({ owner: 'restock' })
 const shutdown = new AbortController()

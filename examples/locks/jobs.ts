@@ -1,5 +1,5 @@
 import { connect, LeaseUnavailable } from 'verdict'
-import type { Inventory } from '../guide/inventory.ts'
+import type { Inventory } from './inventory.ts'
 
 const verdict = await connect<{ inventory: Inventory }>({ owner: 'jobs' })
 for (const sku of ['pot', 'cup', 'pan']) {

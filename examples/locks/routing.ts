@@ -1,6 +1,6 @@
 import { connect } from 'verdict'
 import { z } from 'zod'
-import type { Inventory } from '../guide/inventory.ts'
+import type { Inventory } from './inventory.ts'
 
 const verdict = await connect<{ inventory: Inventory }>({ owner: 'routing' })
 const routing = verdict.setting('orders/routing', z.object({ warehouse: z.enum(['north', 'south']) }))

@@ -1,0 +1,22 @@
+import { defineParticipant, refuse } from 'verdict'
+import { lmdb } from 'verdict/lmdb'
+import { z } from 'zod'
+
+const inventory = defineParticipant({
+  name: 'inventory',
+  resource: lmdb({ path: './stock' }),
+  operations: {
+    add: {
+      input: z.object({ sku: z.string(), quantity: z.number().int() }),
+      async run({ sku, quantity }, { store }) {
+        const left = Number((await store.getForUpdate(sku)) ?? 10) + quantity // ten of each in the beginning
+        if (left < 0) throw refuse('out-of-stock', { sku, missing: -left })
+        await store.put(sku, left)
+        return left
+      },
+    },
+  },
+})
+export type Inventory = typeof inventory
+
+await inventory.serve({ until: 'SIGTERM' })
