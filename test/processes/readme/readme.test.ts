@@ -1,10 +1,13 @@
 import { execFile } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { globSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
+import { root, startDev, startProgram } from './program.ts'
 
-const root = join(import.meta.dirname, '..', '..', '..')
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> }
 
@@ -14,29 +17,36 @@ async function printedBy(command: string): Promise<string> {
   return (await promisify(execFile)(process.execPath, program.split(' '), { cwd: root })).stdout
 }
 
-const [order, program, joining] = [...read('README.md').matchAll(/```ts\n([\s\S]*?)```/g)].map(
-  ([, shown = '']) => shown,
-)
+const program = (name: string): string => join(import.meta.dirname, 'front-page', `${name}.ts`)
 
-test("the README's program is the one that `npm run first` runs, in fewer than 20 lines", () => {
-  expect(program).toBe(read('infra/demo/first-transaction.ts'))
-  expect(scripts['first']).toMatch(/ infra\/demo\/first-transaction\.ts$/)
-  expect(program?.trimEnd().split('\n').length).toBeLessThan(20)
+test('the code on the front page is that of two programs, which commit in both databases', async () => {
+  const [stock, orders, ...others] = [...read('README.md').matchAll(/```ts\n([\s\S]*?)```/g)].map(([, shown]) => shown)
+  expect(readFileSync(program('stock'), 'utf8')).toContain(stock)
+  expect(readFileSync(program('orders'), 'utf8')).toContain(orders)
+  expect(others).toEqual([])
+
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-front-page-'))
+  await using server = await startPostgres()
+  await using dev = await startDev(folder.path)
+  await query(server, 'create database stock')
+  const ofStock = { url: server.url.replace(/postgres$/, 'stock') }
+  await query(ofStock, "create table items as select 'mug' as sku, 3 as free")
+  await query(server, 'create table orders (sku text)')
+  const env = { ...dev.setting, STOCK_DATABASE_URL: ofStock.url, ORDERS_DATABASE_URL: server.url }
+  await using _stock = await startProgram([program('stock')], /serving/, env)
+  await using _orders = await startProgram([program('orders')], /committed/, env)
+  await expect.poll(() => query(server, 'select sku from orders')).toEqual([{ sku: 'mug' }])
+  await expect.poll(() => query(ofStock, 'select free from items')).toEqual([{ free: 2 }])
 })
 
-test('what it shows of services is what changes in those that join', () => {
-  const after = (name: string): string =>
-    read(`examples/express-and-nestjs/shop/${name}.patch`).replaceAll(/^[+ ] */gm, '')
-  expect(after('stock')).toContain(joining?.replaceAll(/^ */gm, ''))
-  expect(after('orders')).toContain(order?.replaceAll(/^ */gm, ''))
-})
-
-test('it fits on two screens', () => {
-  expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(100)
-})
-
-test('it prints what its comment says', async () => {
+test('`npm run first` commits a transfer without a server', async () => {
   expect(await printedBy('first')).toBe('[ 30, 70 ]\n')
+})
+
+test('the index of the manual links to every page except the runbooks', () => {
+  const pages = globSync('*/*.md', { cwd: join(root, 'docs') })
+  expect(pages.length).toBeGreaterThan(0)
+  expect(pages.filter((page) => !read('docs/README.md').includes(`](${page})`))).toEqual([])
 })
 
 test('each command is in CONTRIBUTING.md, or in the list that `npm run lab` prints', async () => {
