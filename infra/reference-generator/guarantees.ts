@@ -10,24 +10,24 @@ interface Guarantee {
   readonly except?: Readonly<Partial<Record<keyof typeof testedResources, string>>>
 }
 
-const freedByCrash = '**a crash of the server frees it**'
+const freedByCrash = '**a server crash releases the lock**'
 
 const guarantees: readonly Guarantee[] = [
   {
-    text: 'What was committed outlives a crash',
+    text: 'Committed changes survive a crash',
     sentence:
       'committed: effects and a lone row with digest, token and results are durable, and outlive a crash of the store',
   },
   {
-    text: 'A vote outlives a crash, with all that it was given for',
+    text: 'A prepared branch survives a crash, with all its changes',
     sentence: 'prepared: effects and row are durable, and outlive a crash of the store',
   },
   {
-    text: 'What was changed stays locked until the outcome, also over a crash',
+    text: 'Changed data stays locked until the outcome, even across a crash',
     sentence: 'prepared: locks are kept until finish, also over a crash of the store',
   },
   {
-    text: 'What was only read, `for update`, stays locked until the outcome',
+    text: 'Data that was only read with `for update` stays locked until the outcome',
     sentence: 'prepared: a key that was read to be changed stays locked until finish, though nothing was written',
     except: { mysql: freedByCrash, mariadb: freedByCrash },
   },
@@ -36,23 +36,23 @@ const guarantees: readonly Guarantee[] = [
     sentence: 'finish aborted: effects are gone and a row that says aborted is durable',
   },
   {
-    text: 'A repeated request takes effect once, also after a crash',
+    text: 'A repeated request takes effect once, even after a crash',
     sentence: 'exists: the id has a row that says committed, also after a crash of the store',
   },
   {
-    text: 'A branch gets its outcome, also if the reply to its vote was lost',
+    text: 'A branch gets its outcome even if the reply to its prepare was lost',
     sentence: 'busy: a branch that was prepared after all is shown by look and inDoubt, and no rollback ends it',
   },
   {
-    text: 'Any instance ends what another one has prepared',
+    text: 'Any instance can finish a branch that another instance prepared',
     sentence: 'finish ends a branch that another instance prepared',
   },
   {
-    text: 'A server that takes over ends what the one before has prepared',
+    text: 'After a failover, the new server can finish branches that the old one prepared',
     sentence: 'history: an abort ends a branch that the store prepared before a failover',
   },
   {
-    text: 'A store that cannot keep its word is refused at the start',
+    text: 'A database that cannot provide these guarantees is rejected at startup',
     sentence: 'start refuses a store that cannot keep its promise, and says what to correct',
   },
   {
@@ -60,7 +60,7 @@ const guarantees: readonly Guarantee[] = [
     sentence: 'prepared or refused, and never read-only: a branch with an effect that writes no row',
   },
   {
-    text: 'Calls after the commit outlive a crash',
+    text: 'Deferred calls survive a crash',
     sentence: 'deferred calls of a prepared branch that is committed, after a crash',
   },
 ]
@@ -79,7 +79,7 @@ export function writeGuarantees(): string {
   )
   return table(
     ['', ...resources.map(([, { title }]) => title)],
-    [...rows, ['Sentences that the suite tests', ...counts]],
+    [...rows, ['Rules that the conformance suite tests', ...counts]],
   )
 }
 

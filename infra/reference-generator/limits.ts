@@ -44,7 +44,7 @@ export function writeLimits(_: readonly string[], { page, declarations }: Contex
       name.endsWith('Bytes') ? inBytes(value) : value.toLocaleString('en'),
     ])
   })
-  return table(['what', 'at most'], rows)
+  return table(['limit', 'maximum'], rows)
 }
 
 function inBytes(value: number): string {

@@ -32,7 +32,7 @@ export function writeNames([name = '']: readonly string[], { page, declarations,
     const [first = ''] = docOf(one, name).split('\n\n')
     return [section === undefined ? code(one.usage) : link(code(one.usage), section, page), cell(first, page)]
   })
-  return table(['name', 'what it is'], rows)
+  return table(['name', 'description'], rows)
 }
 
 /** The entries of `verdict` that begin with a doc comment: services do not need them. */
@@ -42,7 +42,7 @@ export function writeEntries(_: readonly string[], { page }: Context): string {
     const [, doc] = /^\/\*\* (.*) \*\//.exec(readFileSync(`${entries}/${name}.ts`, 'utf8')) ?? []
     return doc === undefined ? [] : [[code(`verdict/${name}`), cell(doc, page)]]
   })
-  return table(['entry', 'what it is'], rows)
+  return table(['entry', 'description'], rows)
 }
 
 /** The options of a function. Several types are given together. */

@@ -24,7 +24,7 @@ export function writeSpans(_: readonly string[], { page, declarations }: Context
     explained.set(name, doc)
     return [code(name), code(home), code(kind), listed(attributes), listed(events), isNew ? cell(doc, page) : '']
   })
-  return table(['Span', 'Package', 'Kind', 'Attributes', 'Events', 'What it is'], rows)
+  return table(['Span', 'Package', 'Kind', 'Attributes', 'Events', 'Description'], rows)
 }
 
 /** Every event on a span that the scenarios of the tests emit. */
@@ -43,7 +43,7 @@ export function writeAttributes(_: readonly string[], { page, declarations }: Co
     code(name),
     cell(doc, page),
   ])
-  return table(['Attribute', 'Values, meaning'], rows)
+  return table(['Attribute', 'Description'], rows)
 }
 
 export function writeMetrics(): string {

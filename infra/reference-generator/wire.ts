@@ -78,7 +78,7 @@ export function writeMessages(chosen: readonly string[], { page, declarations }:
     const [schema, field] = [schemas.get(name), fields.get(name)]
     if (schema === undefined || field === undefined) throw new Error(`there is no message ${name}`)
     const rows = read(schema).inner.map((row) => ({ ...row, field: row.field.slice(1) }))
-    const body = rows.length === 0 ? 'It has no field but `type`.' : fieldTable(rows, field, page)
+    const body = rows.length === 0 ? 'Its only field is `type`.' : fieldTable(rows, field, page)
     return `### ${code(name)}\n\n${cell(field.doc, page)}\n\n${body}`
   })
   return sections.join('\n\n')

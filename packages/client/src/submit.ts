@@ -32,7 +32,7 @@ import { plannedOperation } from './interactive-transaction.ts'
 import { commitWithinLimit, findEarlierRun } from './requests/commit.ts'
 import type { ClientContext, Group } from './requests/group.ts'
 
-/** A call for `submit`, with the type of its value. */
+/** A call to pass to `submit`. The type parameter is the type of its result. */
 export interface PlannedCall<Output = unknown> {
   readonly participant: ParticipantName
   readonly operation: Operation
@@ -40,14 +40,14 @@ export interface PlannedCall<Output = unknown> {
   readonly '~value'?: Output
 }
 
-/** The operations of a participant, as functions that plan a call. */
+/** The operations of a participant, as functions that describe a call for `submit`. */
 export type PlannedCalls<P extends ParticipantContract> = {
   readonly [O in keyof P['operations']]: (
     ...input: Arguments<InputOf<P['operations'][O]>>
   ) => PlannedCall<OutputOf<P['operations'][O]>>
 }
 
-/** The values of planned calls, in their order. */
+/** The result types of a list of planned calls, in the same order. */
 export type ValuesOf<C extends readonly PlannedCall[]> = {
   readonly [K in keyof C]: C[K] extends PlannedCall<infer Output> ? Output : never
 }
@@ -65,7 +65,7 @@ export interface Submitted<Values> {
   readonly receipt: Receipt
 }
 
-/** The operations of a participant as functions that plan calls: `call<Payments>('payments').debit({ … })`. */
+/** Returns a participant's operations as functions that describe a call for `submit`: `call<Payments>('payments').debit({ … })`. */
 export function planCall<P extends ParticipantContract>(
   context: ClientContext,
   participant: P['name'],

@@ -3,9 +3,9 @@ import type { Registry, Transaction } from './interactive-transaction.ts'
 import type { PlannedCall, Submitted, ValuesOf } from './submit.ts'
 import type { Executed, Replayed } from './transaction.ts'
 
-/** What runs transactions: a client, or a lease that they require. */
+/** An object that can run transactions: a client, or a lease that the transactions then require. */
 export interface TransactionRunner<R extends Registry<R> = object> {
-  /** As that of the client. Run by a lease, it commits only if the lease still holds. */
+  /** Works like the client's `transaction`. When called on a lease, the transaction commits only if the lease is still held. */
   transaction<T>(
     work: (tx: Transaction<R>) => Promise<T> | T,
     options: KeptTransactionOptions,
@@ -14,7 +14,7 @@ export interface TransactionRunner<R extends Registry<R> = object> {
     work: (tx: Transaction<R>) => Promise<T> | T,
     options?: TransactionOptions & { id?: never },
   ): Promise<Executed<T>>
-  /** As that of the client. Run by a lease, it commits only if the lease still holds. */
+  /** Works like the client's `submit`. When called on a lease, the transaction commits only if the lease is still held. */
   submit<const C extends readonly PlannedCall[]>(
     calls: C,
     options?: SubmitOptions & (KeptTransactionOptions | (TransactionOptions & { readonly id?: never })),

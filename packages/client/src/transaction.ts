@@ -38,7 +38,7 @@ const busyLooks = 5
 
 const busyPauseMs = 200
 
-/** A transaction that this run committed, with the value of its function. */
+/** The result of a transaction that this attempt committed, including the callback's return value. */
 export interface Executed<T> {
   readonly outcome: 'committed'
   readonly replayed: false
@@ -47,7 +47,7 @@ export interface Executed<T> {
   readonly receipt: Receipt
 }
 
-/** A transaction that an earlier run under the same id committed. The function did not run, or had no effect. */
+/** The result of a transaction that an earlier attempt with the same id had already committed. This time the callback did not run, or had no effect. */
 export interface Replayed {
   readonly outcome: 'committed'
   readonly replayed: true

@@ -36,7 +36,7 @@ const minKeptEpochs = 3
 /** Epochs in ids have 32 bits: records must not be kept until these run out. */
 const maxKeptEpochs = 2 ** 30
 
-/** The manifest has a later version, or is none. The exit code is 2. */
+/** The manifest is invalid or has a newer version. The exit code is 2. */
 export class ManifestError extends Error {
   override readonly name = 'ManifestError'
   readonly code = 'bad-manifest'

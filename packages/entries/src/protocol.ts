@@ -1,2 +1,2 @@
-/** For participants and tools that speak the protocol themselves (docs/internals/wire.md): messages, names and limits. */
+/** Messages, names and limits, for participants and tools that implement the protocol themselves (docs/internals/wire.md). */
 export * from '@verdict/protocol'

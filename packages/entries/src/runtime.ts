@@ -1,2 +1,2 @@
-/** For programs on `verdict/raft`: a clock, random numbers and a bus. */
+/** A clock, random numbers and a message bus, for programs that use `verdict/raft`. */
 export * from '@verdict/runtime'

@@ -9,7 +9,7 @@ import { faultInOptions, type OptionNames } from './options.ts'
 
 // `after`, as the function of a transaction and each operation have it.
 
-/** When a call is made that waits for the commit. */
+/** Options that control when a deferred call is made. */
 export interface AfterOptions {
   /**
    * The earliest time, at most a year ahead. It excludes `delayMs`.

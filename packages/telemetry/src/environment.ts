@@ -1,18 +1,18 @@
 import { readFileSync } from 'node:fs'
 import type { Log } from './log.ts'
 
-/** What `startTelemetry` takes. */
+/** Options of `startTelemetry`. */
 export interface TelemetryOptions {
-  /** The service's name: `service.name`, unless the environment has another. */
+  /** The name of the service. It is used as `service.name` unless the environment sets another. */
   readonly service: string
-  /** `service.version`. */
+  /** The version of the service, used as `service.version`. */
   readonly version: string
   /**
-   * What else distinguishes this process from others, in everything that it sends.
+   * Additional attributes that identify this process. They are attached to all telemetry that it sends.
    * @default none
    */
   readonly attributes?: Readonly<Record<string, string>>
-  /** Where bad settings and errors of the SDK are logged. */
+  /** The logger for invalid settings and SDK errors. */
   readonly log: Log
 }
 

@@ -7,7 +7,7 @@ export interface LogMethod {
   (fields: unknown, message?: string, ...values: unknown[]): void
 }
 
-/** A service's log, a logger of pino. */
+/** A service's logger, which is a pino logger. */
 export interface Log {
   /** Lines below it are not written; it can be changed. */
   level: string
@@ -27,27 +27,27 @@ export interface Log {
   flush(done?: (error?: Error) => void): void
 }
 
-/** What `createLog` takes. */
+/** Options of `createLog`. */
 export interface LogOptions {
-  /** The service's name, on every line. */
+  /** The name of the service, included in every line. */
   readonly name: string
-  /** `trace`, `debug`, `info`, `warn`, `error`, `fatal` or `silent`. Lines below it are not written. */
+  /** The lowest level to write: `trace`, `debug`, `info`, `warn`, `error`, `fatal` or `silent`. */
   readonly level: string
   /**
-   * What else every line carries.
+   * Additional fields to include in every line.
    * @default process and host
    */
   readonly base?: Readonly<Record<string, string>>
   /**
-   * Where the lines go.
+   * The stream to write the lines to.
    * @default stdout
    */
   readonly destination?: { write(line: string): void }
 }
 
 /**
- * Makes a service's log: one JSON object a line. A line that is written while a span is active names it (`trace_id`, `span_id`, `trace_flags`). With
- * telemetry on, the record also goes to the backend.
+ * Creates a logger that writes one JSON object per line. Lines written while a span is active include `trace_id`, `span_id` and `trace_flags`. If
+ * telemetry is enabled, log records are also sent to the telemetry backend.
  */
 export function createLog({ name, level, base, destination = standardOutput() }: LogOptions): Log {
   const records = logs.getLogger(name) // a proxy, which finds an SDK that is started later

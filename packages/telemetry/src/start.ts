@@ -17,7 +17,7 @@ const maxStopMs = 2_000
 /** What `startTelemetry` resolves to. */
 export interface Telemetry {
   /**
-   * Sends what is left, within two seconds, and never rejects. Only a program needs it that calls `process.exit` itself:
+   * Exports the remaining telemetry within two seconds, and never rejects. You need it only if your program calls `process.exit`:
    * docs/reference/telemetry.md#in-a-service-of-your-own.
    */
   stop(): Promise<void>
@@ -29,20 +29,19 @@ const packages = '@opentelemetry/sdk-node @opentelemetry/resources @opentelemetr
 const off: Telemetry = { stop: async () => {} }
 
 /**
- * Starts OpenTelemetry as the `OTEL_*` variables say: docs/reference/telemetry.md. It loads nothing when they request nothing. With a variable that
- * cannot be used, the service logs it and runs without telemetry.
+ * Starts OpenTelemetry as configured by the `OTEL_*` environment variables: docs/reference/telemetry.md. If they enable nothing, the SDK is not loaded.
+ * If a variable is invalid, the problem is logged and the service runs without telemetry.
  *
- * The first thing that a service does. Instruments that are made before the SDK is there stay dead, and imports are hoisted, so the `main.ts` of a
- * service imports this package and what its settings need, awaits this function, and only then imports the service:
+ * Call it before anything else, because instruments that are created before the SDK starts never record anything. Static imports are hoisted, so
+ * `main.ts` should import only this package and its configuration, await this function, and then import the service dynamically:
  *
  * ```ts
  * const telemetry = await startTelemetry({ service: 'payments', version, log })
  * const { serve } = await import('./serve.ts')
  * ```
  *
- * A module with a side effect as the first import would not do: a module that awaits (the SDK is loaded only when it is wanted) does not hold up its
- * siblings. `node --import` would, and is left to users: instrumentations of drivers are registered there, before all of this, and find the SDK once
- * it is started.
+ * Importing a module with a side effect first does not work, because a module that awaits (the SDK is loaded on demand) does not delay its sibling
+ * imports. You can use `node --import` to register driver instrumentations earlier. They find the SDK once it has started.
  */
 export async function startTelemetry(options: TelemetryOptions): Promise<Telemetry> {
   const { env } = process

@@ -20,24 +20,25 @@ import type { SessionManager } from './session-manager.ts'
 /** How a lock or an office is claimed. */
 export interface ClaimOptions {
   /**
-   * Stops waiting. That of `lead` also aborts the signal of the leadership.
+   * Cancels the wait. If you pass it to `lead`, it also aborts the leadership's `signal`.
    * @default none
    */
   readonly signal?: AbortSignal
   /**
-   * How long to wait for earlier claims, from 0 ms on. With 0 the lock is free now, or the call throws `LeaseUnavailable`.
+   * How long to wait for processes that are ahead in the queue: 0 ms or more. With 0, the call throws `LeaseUnavailable` unless the lock is free now.
    * @default 30,000 for a lock, no limit for an election
    */
   readonly waitMs?: number
   /**
-   * When another process may get the lease of a silent one: `'expired'`, after `leaseTtlMs`; `'disconnected'`, within a second after its connection
-   * was lost, which a busy process may survive. Transactions that require the lease are safe with both.
+   * When another process may take over the lease if the holder stops responding. `'expired'`: after `leaseTtlMs`. `'disconnected'`: within a second
+   * after the holder loses its connection, even though a busy holder may still be running. Transactions that require the lease are safe with either
+   * value.
    * @default 'expired'
    */
   readonly releaseWhen?: 'expired' | 'disconnected'
   /**
-   * `'settled'`: waits until all that earlier holders committed under it can be read everywhere. `'granted'`: starts as soon as it is free, though a
-   * service may be down that has not applied some of that.
+   * When the new holder may start. `'settled'`: once everything that previous holders committed under the lease is visible in every service.
+   * `'granted'`: as soon as the lease is free, even if a service is down and has not yet applied some of those commits.
    * @default 'settled'
    */
   readonly startWhen?: 'settled' | 'granted'

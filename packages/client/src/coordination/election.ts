@@ -12,31 +12,31 @@ import type { SessionManager } from './session-manager.ts'
 /** The leader of an election, with the value that it publishes. */
 export interface Leading<V> {
   readonly value: V
-  /** Grows with each claim. */
+  /** The fencing token, which increases with each new holder. */
   readonly token: number
 }
 
-/** How a process takes part in an election. */
+/** Options for taking part in an election. */
 export interface LeadOptions<V> extends ClaimOptions {
   /**
-   * The value that others see of the leader.
+   * The value that this process publishes while it is the leader.
    * @default nothing
    */
   readonly value?: V
 }
 
-/** An election: of all processes that take part one leads, as long as it lives. */
+/** A leader election. One of the processes that take part is the leader, for as long as that process is alive. */
 export interface Election<V, R extends Registry<R> = object> {
-  /** Its name. */
+  /** The name of the election. */
   readonly name: string
   /**
-   * Waits until this process leads, and does the work. If the leadership is lost meanwhile, the result is dropped, and the process takes part again
-   * once the work has ended: so the work never runs twice at once here.
+   * Waits until this process is the leader, then runs the callback. If leadership is lost while the callback runs, its result is discarded, and the
+   * process rejoins the election after the callback has finished. The callback therefore never runs twice at the same time in one process.
    */
   lead<T>(work: (office: Lease<R>) => Promise<T> | T, options?: LeadOptions<V>): Promise<T>
-  /** The present leader: `value` and `token`. */
+  /** Returns the current leader's `value` and `token`. */
   leader(): Promise<Leading<V> | undefined>
-  /** Keeps the present leader up to date. */
+  /** Watches the election and reports changes of leader. */
   watch(options?: WatchOptions): Promise<Watch<Leading<V> | undefined>>
 }
 

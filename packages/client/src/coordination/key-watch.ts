@@ -4,18 +4,18 @@ import { readKey, requestKey } from './read-key.ts'
 import type { SessionManager } from './session-manager.ts'
 
 /**
- * The present value of a key, kept up to date until the watch is disposed of. `for await` gives this value first, then what follows. A slow reader
- * misses what was in between.
+ * A value that is kept up to date until you dispose of the watch. `for await` yields the current value first and then later values. A slow reader skips
+ * intermediate values.
  */
 export interface Watch<T> extends AsyncIterable<T>, Disposable {
-  /** The present value. */
+  /** The current value. */
   readonly current: T
 }
 
-/** How long a key is read or watched. */
+/** Options for reading or watching a value. */
 export interface WatchOptions {
   /**
-   * Stops the request, or ends the watch and the loops over it.
+   * Cancels the request, or stops the watch and any loops over it.
    * @default none
    */
   readonly signal?: AbortSignal

@@ -8,17 +8,23 @@ import { type ClaimRequest, claim, namesOf } from './claim.ts'
 import type { HeldClaim } from './session.ts'
 import type { SessionManager } from './session-manager.ts'
 
-/** A lock or a leadership that this process holds. It renews itself. Disposing of it releases it, and never throws because it is lost. */
+/**
+ * A lock or leadership that this process holds. It is renewed automatically. Disposing of a lease releases it, and does not throw if the lease was
+ * already lost.
+ */
 export interface Lease<R extends Registry<R> = object> extends LeaseRef, TransactionRunner<R>, AsyncDisposable {
-  /** What is held: a lock, or a leadership (`'election'`). */
+  /** Whether the lease is for a lock (`'lock'`) or a leadership (`'election'`). */
   readonly kind: 'lock' | 'election'
-  /** The fencing token. It grows with each claim, so that a store outside Verdict can refuse a smaller one. */
+  /** The fencing token. It increases with each new holder, so a system outside Verdict can reject requests that carry an older token. */
   readonly token: number
-  /** Aborted with a `LeaseLost` when the lease is lost. Only `transaction` and `submit` prove that it holds. */
+  /**
+   * Aborts with a `LeaseLost` error when the lease is lost. A signal that has not aborted is no proof that the lease is still held: only `transaction`
+   * and `submit` guarantee that.
+   */
   readonly signal: AbortSignal
-  /** Checks the clocks, and throws `LeaseLost` if the lease is lost. It is right also after the process was suspended. */
+  /** Throws `LeaseLost` if the lease is lost. It checks the clocks, so it is also correct right after the process was suspended. */
   throwIfLost(): void
-  /** Gives the lease back; so does the end of an `await using`. */
+  /** Releases the lease. `await using` calls it for you. */
   release(): Promise<void>
 }
 

@@ -9,24 +9,24 @@ import { readKey } from './read-key.ts'
 import type { HeldClaim } from './session.ts'
 import type { SessionManager } from './session-manager.ts'
 
-/** This instance's entry in the list. Disposing of it removes the entry. */
+/** This instance's entry in a service's list of instances. Disposing of the registration removes the entry. */
 export interface Registration<V> extends AsyncDisposable {
-  /** Changes the value that others see. */
+  /** Changes the value that this instance publishes. */
   update(value: V): Promise<void>
 }
 
 /** The running instances of a service, each with the value that it publishes. */
 export interface Service<V> {
-  /** Its name. */
+  /** The name of the service. */
   readonly name: string
   /**
-   * Adds this instance to the list until the result is disposed of. Its `update(value)` changes the value. After a time without the group the
-   * instance is added again by itself.
+   * Adds this instance to the list until you dispose of the returned registration. Call the registration's `update(value)` to change the published
+   * value. If the entry is lost while the coordinator group is unreachable, it is added again automatically.
    */
   register(value: V): Promise<Registration<V>>
-  /** The running instances with their values, by their tokens, the oldest first. */
+  /** Returns the values of the running instances, keyed by token, oldest first. */
   instances(): Promise<ReadonlyMap<number, V>>
-  /** Keeps the list up to date. */
+  /** Watches the list of instances and reports changes. */
   watch(options?: WatchOptions): Promise<Watch<ReadonlyMap<number, V>>>
 }
 

@@ -26,34 +26,34 @@ export interface Versioned<V> {
   readonly revision: number
 }
 
-/** When a setting is changed. */
+/** Options for changing a setting. */
 export interface SetOptions {
   /**
-   * Changes the setting only if this is its revision, or if it has no value (`'absent'`).
+   * Changes the setting only if it currently has this revision. With `'absent'`, changes it only if it has no value.
    * @default any
    */
   readonly expect?: number | 'absent'
 }
 
-/** A small value that all processes of a group see. A transaction can change it together with data. */
+/** A small value shared by all processes that use a coordinator group. A transaction can change it atomically with other data. */
 export interface Setting<V> {
-  /** Its name. */
+  /** The name of the setting. */
   readonly name: string
-  /** Its value, with its `revision`; undefined where it has none. */
+  /** Returns the value and its `revision`, or `undefined` if the setting has no value. */
   get(options?: WatchOptions): Promise<Versioned<V> | undefined>
-  /** Changes it, and returns the new revision. */
+  /** Sets the value and returns the new revision. */
   set(value: V, options?: SetOptions): Promise<number>
   /**
-   * Sets what `change` returns for the present value. If another process was faster, it reads and calls `change` again. Returns the value that was
-   * set.
+   * Calls `change` with the current value and stores the result. If another process changed the setting in the meantime, it reads the value and calls
+   * `change` again. Returns the stored value.
    */
   update(change: (now: V | undefined) => V | Promise<V>): Promise<V>
   /**
-   * Deletes its value.
+   * Deletes the value.
    * @throws SettingChanged, SettingInDoubt
    */
   delete(options?: SetOptions): Promise<void>
-  /** Keeps the value up to date. */
+  /** Watches the setting and reports changes. */
   watch(options?: WatchOptions): Promise<Watch<Versioned<V> | undefined>>
 }
 

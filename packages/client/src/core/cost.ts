@@ -1,12 +1,12 @@
 import type { CommitCost, LoneDurations } from '@verdict/protocol'
 
-/** One part of a transaction's time. */
+/** One phase of a transaction, with its duration. */
 export interface Step {
   readonly name: 'look' | 'calls' | 'operations' | 'commit' | 'votes' | 'log' | 'on the way'
   readonly ms: number
 }
 
-/** What a transaction cost until its outcome was known, as far as its client knows. */
+/** What a transaction cost until its outcome was known, as measured by the client. */
 export interface Cost {
   /** Messages between client, group and participants, calls and everything sent again included; the log's own are not. */
   readonly messages: number

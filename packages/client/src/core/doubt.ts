@@ -9,7 +9,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 
-/** A transaction in doubt, for `verdict.outcome`. Plain data that can be stored. */
+/** Identifies a transaction that is in doubt. Pass it to `verdict.outcome`. It is plain data, so you can store it. */
 export interface Doubt {
   readonly id: TransactionId
   /**

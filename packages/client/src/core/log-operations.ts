@@ -9,7 +9,7 @@ import {
 } from '@verdict/protocol'
 import { ClientError } from './errors.ts'
 
-/** Leases, and settings read or changed, of one transaction. They are sent as the operations of one branch. */
+/** Leases that one transaction requires, plus settings that it reads or changes. They are sent as the operations of one branch. */
 export const maxSteps = 64
 
 /** Bytes of a log operation besides its value: the longest name, and a number. */

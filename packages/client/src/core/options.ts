@@ -44,70 +44,77 @@ export const cancelled: Reason = {
 /** What the caller waits for after the commit is requested. */
 export type Wait = 'visible' | 'decided' | 'applied'
 
-/** How `transaction` and `submit` run a transaction. */
+/** Options of `transaction` and `submit`. */
 export interface TransactionOptions {
   /**
-   * Time limit of the transaction, all calls, votes and attempts included: 1 to 1,200,000 ms, and at most a third of the time that the group keeps
-   * settled transactions. What is not decided by then is aborted.
+   * The time limit for the whole transaction, including all calls, votes and retries: 1 to 1,200,000 ms. It may be at most a third of the time for
+   * which the coordinator group retains settled transactions. A transaction that is not decided within the limit is aborted.
    * @default 10,000
    */
   readonly budgetMs?: number
   /**
-   * When to reply. `'visible'`: once plain reads see the effects, at the latest half a second after the decision (`applied` of the receipt says
-   * which). `'decided'`: at once, some milliseconds earlier. `'applied'`: once every participant has applied it, as long as the budget lasts.
+   * When the call resolves after a commit. `'visible'`: once ordinary reads see the changes, but no later than half a second after the decision (check
+   * `receipt.applied` to see which happened). `'decided'`: as soon as the commit is decided, which is a few milliseconds earlier. `'applied'`: once
+   * every participant has applied the commit, or the budget runs out.
    * @default 'visible'; 'applied' with `under`
    */
   readonly wait?: Wait
   /**
-   * Stops waiting. Before commit is requested this aborts the transaction; after that it decides nothing, and the call throws `InDoubt`.
+   * Cancels the wait. Before the commit is requested, this aborts the transaction. Afterwards it does not affect the outcome, and the call throws
+   * `InDoubt`.
    * @default none
    */
   readonly signal?: AbortSignal
   /**
-   * Whether an aborted transaction runs again: `'never'`; `'contention'`, after a lock time-out, a deadlock or a serialization failure;
-   * `'retryable'`, after every abort that a new attempt may help. The function runs anew each time.
+   * When to retry an aborted transaction. `'never'`: do not retry. `'contention'`: retry after a lock timeout, a deadlock or a serialization failure.
+   * `'retryable'`: retry after any abort for which a new attempt may succeed. Each retry runs the callback from the start.
    * @default 'never'
    */
   readonly retry?: RetryPolicy
   /**
-   * Leases that the transaction requires, of this owner: the group checks them in the log entry that commits it.
+   * Leases that must still be held for the transaction to commit. They must belong to this owner. The coordinator group checks them in the same log
+   * entry that commits the transaction.
    * @default none
    */
   readonly under?: LeaseRef | readonly LeaseRef[]
   /**
-   * What you call the transaction, as `order 4711`: 1 to 64 characters. Errors, spans and the command line show it beside the id. The group stores it
-   * with the outcome, so it has no place for secrets.
+   * A label for the transaction, such as `order 4711`: 1 to 64 characters. Errors, spans and the command line show it next to the id. The coordinator
+   * group stores it with the outcome, so do not put secrets in it.
    * @default none
    * @since 0.3
    */
   readonly about?: string
 }
 
-/** Options of a transaction under an id that `newId()` made and the caller stores. However often it is run, it takes effect once. */
+/**
+ * Options for a transaction with an idempotency key, which is an id from `newId()` that the caller stores. The transaction takes effect at most once,
+ * however often you run it.
+ */
 export interface KeptTransactionOptions extends Omit<TransactionOptions, 'retry'> {
   /**
-   * What `newId()` made. However often the id is run, it takes effect once. It excludes every `retry` but `'never'`.
+   * An idempotency key from `newId()`. The transaction takes effect at most once, however often you run it with this id. It cannot be combined with any
+   * `retry` other than `'never'`.
    * @default a new id
    */
   readonly id: string
 }
 
-/** What `submit` takes besides `TransactionOptions`. */
+/** Options that `submit` accepts in addition to `TransactionOptions`. */
 export interface SubmitOptions {
   /**
-   * Whether participants run one after another, in the order of their names, for one round trip each. Transactions that all do so, and lock in the
-   * same order inside each participant, never deadlock.
+   * Runs the participants one after another, sorted by name, which costs one round trip each. Transactions cannot deadlock if they all use this option
+   * and take locks in the same order within each participant.
    * @default false
    */
   readonly ordered?: boolean
   /**
-   * With `'serializable'`, what was read without a lock is prepared as well, so that a database's own SERIALIZABLE checks it. It does not set the isolation:
-   * that is `default_transaction_isolation` of the service's role.
+   * With `'serializable'`, branches that only read without locks are also prepared, so that the database's own SERIALIZABLE checks cover them. This
+   * option does not set the isolation level. Set that with `default_transaction_isolation` on the service's database role.
    * @default that of each database
    */
   readonly isolation?: 'serializable'
   /**
-   * Calls that are made once the transaction is committed, as by `tx.after`: `{ after: [verdict.call('mailer').send({ … })] }`.
+   * Calls to make after the transaction commits, like `tx.after`: `{ after: [verdict.call('mailer').send({ … })] }`.
    * @default none
    */
   readonly after?: readonly PlannedOperation[]
@@ -216,9 +223,9 @@ function readHolds(under: TransactionOptions['under']): readonly LogOperation[] 
 }
 
 /**
- * Which aborted transactions run again, each time under a new id: `'never'`, none; `'contention'`, after a lock time-out, a deadlock or a
- * serialization failure; `'retryable'`, after every abort that a new attempt may help. A transaction that is in doubt, or has an `id` of the
- * caller's, is never run again by itself.
+ * Which aborted transactions are retried, each time with a new id. `'never'`: none. `'contention'`: those that hit a lock timeout, a deadlock or a
+ * serialization failure. `'retryable'`: all for which a new attempt may succeed. A transaction that is in doubt, or that was given an `id`, is never
+ * retried automatically.
  */
 export type RetryPolicy = 'never' | 'contention' | 'retryable'
 

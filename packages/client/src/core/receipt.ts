@@ -2,30 +2,36 @@ import type { Digest, Found, ParticipantName, RecordedHazard, TransactionId } fr
 import type { Cost, CostCounter } from './cost.ts'
 import { withoutLog } from './log-operations.ts'
 
-/** What is known of a committed transaction. Plain data. */
+/** Information about a committed transaction, as plain data. */
 export interface Receipt {
-  /** The id, as `verdict txn show` takes it. */
+  /** The id of the transaction. You can pass it to `verdict txn show`. */
   readonly id: TransactionId
   /**
-   * `'lone'`: its one participant decided it, and keeps the outcome with its data. `'logged'`: the group's log has the decision. `'read-only'`: there
-   * was nothing to decide.
+   * How the transaction was decided. `'lone'`: a one-phase commit, in which a single participant decided and stored the outcome with its data.
+   * `'logged'`: the decision is in the coordinator group's log. `'read-only'`: nothing was written, so there was nothing to decide.
    */
   readonly path: 'lone' | 'logged' | 'read-only'
-  /** Their names. Of a `lone` transaction the first one has decided it. */
+  /** The names of the participants. In a one-phase commit (`lone`), the first one decided the transaction. */
   readonly participants: readonly ParticipantName[]
-  /** Those of them that had only read, and ended before the commit; absent when there were none. */
+  /** The participants that only read and finished before the commit. Absent if there were none. */
   readonly readOnly?: readonly ParticipantName[]
-  /** Why this path was taken, in words, for `explain(receipt)`; absent when there was no other, or an earlier run had committed it. */
+  /**
+   * A sentence that explains why this path was taken, used by `explain(receipt)`. Absent if no other path was possible, or if an earlier attempt had
+   * already committed the transaction.
+   */
   readonly why?: string
-  /** Binds the id to the calls; undefined when nothing was called. */
+  /** A hash that ties the id to the calls that were made. It is `undefined` if there were no calls. */
   readonly digest: Digest | undefined
-  /** Whether every participant had applied it when the reply came. What an operator has resolved counts as applied. */
+  /** Whether every participant had applied the commit when the reply arrived. A branch that an operator has resolved counts as applied. */
   readonly applied: boolean
-  /** Messages, flushes, log entries and times, for `explain(receipt)`; undefined when an earlier run had committed it. */
+  /**
+   * Counts of messages, disk flushes and log entries, and timings, used by `explain(receipt)`. It is `undefined` if an earlier attempt had already
+   * committed the transaction.
+   */
   readonly cost: Cost | undefined
-  /** What participants could not apply, and how operators resolved it; absent when there was nothing. */
+  /** The branches that could not apply the commit, and how operators resolved them. Absent if there were none. */
   readonly hazards?: readonly RecordedHazard[]
-  /** Revision of the settings that it changed; absent when it changed none, or an earlier run did. */
+  /** The new revision of the settings that the transaction changed. Absent if it changed none, or if an earlier attempt changed them. */
   readonly revision?: number
 }
 

@@ -1,2 +1,2 @@
-/** For simulations: clock, random numbers and bus from one seed. */
+/** A deterministic clock, random numbers and message bus derived from one seed, for simulations. */
 export * from '@verdict/runtime/simulated'

@@ -8,12 +8,12 @@ import { refuseInOtherVersion } from './other-versions.ts'
 import { outside } from './transaction-scope.ts'
 
 /**
- * Runs work after the commit of the transaction in which it is called, and never after an abort: `afterCommit(() => this.events.emit('placed', order))`.
- * Outside of any transaction it runs at once.
+ * Runs a callback after the current transaction commits, and never if it aborts: `afterCommit(() => this.events.emit('placed', order))`. Outside a
+ * transaction, the callback runs immediately. The callback is lost if the process dies, so use `tx.after` for work that must happen.
  *
- * Work of the function runs before `transaction()` resolves, that of an operation in its own service, once the commit is applied there. What it throws is
- * reported to `onEvent` of the participant, and changes nothing. It is lost if the process dies, and does not run if the outcome is in doubt: what must
- * happen is a row in the same transaction.
+ * If you register the callback in a transaction callback, it runs before `transaction()` resolves. If you register it in an operation, it runs in that
+ * operation's service once the commit is applied there. An error that it throws is reported to the participant's `onEvent` and does not change the
+ * outcome. The callback does not run if the outcome is in doubt.
  */
 export function afterCommit(work: () => unknown): void {
   if (typeof work !== 'function') {

@@ -7,11 +7,12 @@ import { outsideOuterTransactions } from './outer-transaction.ts'
 import { type TransactionScope, transactionScope } from './scopes.ts'
 
 /**
- * Runs code that is no part of the transaction in which it is called: `await outside(() => this.attempts.save(attempt))`. What it writes stays, whatever
- * becomes of the transaction. It must not change rows that the transaction has changed: it would wait for locks of its own caller. A transaction that is
- * begun in it takes a second branch of the database, for which callers wait for each other at full `capacity`: begin it afterwards.
+ * Runs a callback outside the current transaction: `await outside(() => this.attempts.save(attempt))`. Its writes remain even if the transaction
+ * aborts. It must not change rows that the transaction has changed, because it would wait for its own caller's locks. Avoid starting a transaction
+ * inside it: that needs a second branch in the same database, so callers wait for each other once `capacity` is reached. Start that transaction
+ * afterwards instead.
  *
- * A query that `work` returns without `await` runs outside, too, when it is awaited.
+ * If `work` returns a query without awaiting it, that query also runs outside the transaction when it is awaited.
  */
 export function outside<T>(work: () => T): T {
   if (typeof work !== 'function')

@@ -41,16 +41,16 @@ export const maxWhatLength = 128
 /** Budgets in the retention of a group: a transaction must be decided, and its outcome received, before its record may be deleted (rule R11). */
 export const budgetsPerRetention = 3
 
-/** Characters of the name of a lock, an election, a service or a setting: ASCII without spaces, and capitals count. */
+/** Characters in the name of a lock, election, service or setting. Names are case-sensitive ASCII without spaces. */
 export const maxPlaceLength = 128
 
-/** The encoded value of a setting, an election or an instance. Together with the key it fits into one operation. */
+/** The encoded value of a setting, an election or a service instance. The value and its key must fit into one operation. */
 export const maxSettingBytes: number = 60 * 1024
 
-/** Values that a transaction or a session adds to the log at once. Together with the branches they fit into one entry. */
+/** The values that a transaction or session adds to the log at once. They must fit into one log entry together with the branches. */
 export const maxStepsBytes: number = 128 * 1024
 
-/** Values of all instances of one service, or of all claims of another key: one reply carries them all. */
+/** The values of all instances of one service, or of all claims on any other key. They must fit into one reply. */
 export const maxPlaceBytes: number = 512 * 1024
 
 /** Shortest time after which a session expires. In less time, an election of replicas would end leases. */
@@ -61,7 +61,7 @@ export const maxLeaseMs = 600_000
 /** Claims that hold one key at a time. */
 export const maxPermits = 1_024
 
-/** Claims of one session: one entry must be able to end them all. */
+/** The claims (locks, leaderships and registrations) of one session. One log entry must be able to release them all. */
 export const maxClaimsOfSession = 1_024
 
 /** Operations of a session in one entry. */

@@ -2,27 +2,27 @@ import { shareInstanceOf } from '../context/copies.ts'
 /** Every code of `ProtocolError`, with `retryable`: whether the same request may succeed later without any change by the caller. */
 export const protocolErrors = {
   /**
-   * The name of a participant, owner, group or namespace has other characters than `a-z`, `0-9` and `-`, or is too long; or that of a lock, an
-   * election, a setting or a service has a space, or more than 128 characters.
+   * A name is invalid. Names of participants, owners, groups and namespaces may contain only `a-z`, `0-9` and `-`, and have a maximum length. Names of
+   * locks, elections, settings and services may have up to 128 characters and no spaces.
    */
   'bad-name': { retryable: false },
-  /** A text is not a transaction id. Store ids exactly as `newId()` made them. */
+  /** The string is not a transaction id. Store ids exactly as `newId()` returned them. */
   'bad-id': { retryable: false },
-  /** A list of branches is empty, too long, not sorted, names a participant twice, or mixes called and one-shot branches. */
+  /** A branch list is empty, too long or not sorted, names a participant twice, or mixes interactive and one-shot branches. */
   'bad-list': { retryable: false },
   /**
-   * A part of arguments or of a value could not arrive as it is; the message names its path, as in `lines[0].deliverBy`. What can travel:
-   * docs/reference/options.md#values-that-travel.
+   * Part of an argument or value cannot be sent without being changed. The message gives its path, such as `lines[0].deliverBy`. For the supported
+   * types, see docs/reference/options.md#values-that-travel.
    */
   'bad-payload': { retryable: false },
   /**
-   * Arguments or a value are larger than 64 KiB, or the value of a setting, a leader or an instance than 60 KiB. Store large data elsewhere and pass
-   * its key.
+   * The arguments or a value exceed 64 KiB. For the value of a setting, a leader or a service instance, the limit is 60 KiB. Store large data elsewhere
+   * and pass its key.
    */
   'payload-too-large': { retryable: false },
-  /** A received message was damaged, or a field of it is not what the protocol says. It was counted and dropped, and changed nothing. */
+  /** A received message was damaged, or one of its fields violates the protocol. The message was counted and dropped, and had no effect. */
   'malformed-message': { retryable: false },
-  /** A message of another version of the protocol arrived. Run releases that speak the same version: docs/operate/upgrading.md. */
+  /** A received message uses another version of the protocol. Run releases that use the same protocol version: docs/operate/upgrading.md. */
   'unsupported-version': { retryable: false },
 } as const
 

@@ -50,70 +50,78 @@ export function refusingStatus(error: unknown): number | undefined {
  * a release that does not know a code goes by `retryable`.
  */
 export const reasonCodes = {
-  /** The client gave up: its function threw, or it requested the abort. */
+  /** The client aborted the transaction, because the callback threw an error or requested the abort. */
   clientAborted: 'client-aborted',
-  /** An operator aborted it by hand; the message is the reason. Ask there before it is tried again. */
+  /** An operator aborted the transaction manually. The message contains the operator's reason. Ask the operator before you retry. */
   operatorAborted: 'operator-aborted',
   /**
-   * Time ran out before every branch had voted, or every call had a reply. The message says which participants were missing, and what is known of
-   * them. Or a participant had no call for longer than it waits: docs/guides/transactions.md#limits.
+   * The time limit ran out before every call had a reply or every branch had voted. The message names the missing participants and what is known about
+   * them. This code is also used when a participant waited too long for the next call: docs/guides/transactions.md#limits.
    */
   budgetSpent: 'budget-spent',
-  /** A branch was not there as the list names it: it had timed out, or had executed other calls. */
+  /** A participant does not have the branch that the commit request describes. The branch had timed out, or had executed different calls. */
   unknownBranch: 'unknown-branch',
-  /** A branch was prepared under another list, or the transaction was decided under one. */
+  /** A branch was already prepared, or the transaction was already decided, with a different branch list. */
   conflict: 'conflict',
-  /** The participant's process that held the unprepared branch is gone. */
+  /** The participant instance that held the branch went away before the branch was prepared. */
   instanceGone: 'instance-gone',
-  /** No instance of the participant is connected, or NATS does not let this client send to them. */
+  /** No instance of the participant is connected, or NATS does not allow this client to publish to it. */
   unreachable: 'unreachable',
-  /** Recovery found a prepared branch, but not the branch list. */
+  /** Recovery found a prepared branch, but could not find the transaction's branch list. */
   listLost: 'list-lost',
-  /** The operation's code threw something that is not a refusal. */
+  /** The operation threw an error that is not a refusal. */
   operationFailed: 'operation-failed',
   /**
-   * The instance does not have the operation; the message names those that it has. It is `retryable`, since another instance may have it while a new
-   * release is rolled out.
+   * The instance does not have this operation. The message lists the operations that it has. The abort is `retryable`, because during a rolling
+   * deployment another instance may have the operation.
    */
   unknownOperation: 'unknown-operation',
-  /** The operation's input did not pass its schema. The HTTP status is 400. */
+  /** The operation's input does not match its schema. The HTTP status is 400. */
   invalidInput: 'invalid-input',
   /**
-   * The resource waited too long for a lock. `heldBy` says who held it, as far as the resource can tell. It is not `retryable` if that is the
-   * transaction itself: two of its participants use one database, and change the same row. Let one of them do it.
+   * The database waited too long for a lock. `heldBy` identifies the holder, if the database can tell. The abort is not `retryable` if the holder is
+   * the same transaction, which happens when two participants share a database and change the same row. In that case, let only one of them change the
+   * row.
    */
   lockTimeout: 'lock-timeout',
-  /** The resource chose the branch as the victim of a deadlock inside it; `heldBy` as with `lock-timeout`. */
+  /** The database detected a deadlock and chose this branch as the victim. `heldBy` has the same meaning as for `lock-timeout`. */
   deadlock: 'deadlock',
-  /** The resource could not serialize the branch with others. */
+  /** The database reported a serialization failure between this branch and concurrent transactions. */
   notSerializable: 'not-serializable',
   /**
-   * The resource refused a statement or the branch: a table or column that does not exist, a constraint, no free slot, an effect that it cannot
-   * prepare (`NOTIFY`, a foreign table). The message says what to do; the log of the service has the stack of a statement.
+   * The database rejected a statement or the whole branch. Typical causes are a missing table or column, a violated constraint, no free slot, or an
+   * effect that cannot be prepared (`NOTIFY`, a foreign table). The message explains what to do. For a failed statement, the service's log has the
+   * stack trace.
    */
   resourceRefused: 'resource-refused',
-  /** A limit of the participant or of the group was reached. */
+  /** A limit of the participant or of the coordinator group was reached. */
   overloaded: 'overloaded',
-  /** The instance that held the branch had to stop, and has waited for it as long as it may (`drainMs`). Another one takes the next attempt. */
+  /** The instance that held the branch was shutting down, and the branch did not finish within `drainMs`. Another instance will handle the next attempt. */
   draining: 'draining',
-  /** An operation called another participant inside the transaction. */
+  /** An operation called another participant inside the transaction. Operations cannot do that, so make both calls from the transaction callback. */
   nestedCall: 'nested-call',
-  /** The id's epoch lies beyond the group's: the id was not made for this group. */
+  /** The id has a later epoch than the coordinator group, so it was not created for this group. */
   futureEpoch: 'future-epoch',
-  /** The id is older than what its group and this participant remember. If commit was never requested, run the transaction again under a new id. */
+  /**
+   * The id is older than the records that the coordinator group and this participant retain. If the commit was never requested, run the transaction
+   * again with a new id.
+   */
   expired: 'expired',
-  /** A lock or a leadership that the transaction requires was not held any more when the group decided it. Nothing was written, anywhere. */
+  /**
+   * A lock or leadership that the transaction requires was no longer held when the coordinator group decided the transaction. Nothing was written
+   * anywhere.
+   */
   leaseLost: 'lease-lost',
-  /** A setting that the transaction has read was changed before it could commit. `retry: 'contention'` runs it again. */
+  /** A setting that the transaction read was changed before the transaction could commit. `retry: 'contention'` retries such transactions. */
   settingChanged: 'setting-changed',
-  /** The participant cannot keep calls that wait for the commit: its resource has no place for them. */
+  /** The participant cannot store deferred calls, because its resource has no outbox. */
   keepsNoCalls: 'keeps-no-calls',
   /**
-   * The participant would keep a deferred call for another one, and NATS does not let it begin the transaction that passes the call on:
-   * `verdict group permissions --clients NAME`.
+   * The participant would have to store a deferred call for another participant, but NATS does not allow it to begin the transaction that forwards the
+   * call. Grant it the permissions that `verdict group permissions --clients NAME` prints.
    */
   mayNotPassOn: 'may-not-pass-on',
-  /** All had voted, but commit was not requested in time with the leases and settings of the transaction: its client had died. */
+  /** All branches voted, but the client died before it sent the commit request with the transaction's leases and settings. */
   stepsLost: 'steps-lost',
 } as const
 
@@ -140,9 +148,9 @@ const holder: z.ZodType<LockHolder> = objectOf<LockHolder>()({
 export interface Reason {
   /** Stable, for programs: the operation's own code (`insufficient-funds`), or one of the protocol's (`budget-spent`). */
   readonly code: string
-  /** For people. */
+  /** A human-readable explanation. */
   readonly message: string
-  /** Whether a new attempt may succeed without any change by the caller. */
+  /** Whether a new attempt may succeed without any change to the request. */
   readonly retryable: boolean
   /**
    * The HTTP status with which a server refuses the request, from 400 to 499; 409 when absent.

@@ -3,22 +3,23 @@
 
 /** Attributes of the semantic conventions (1.45, stable), as far as they are used here. */
 export const conventions = {
-  /** `verdict`. */
+  /** Always `verdict`. */
   rpcSystem: 'rpc.system.name',
   /**
-   * `<participant>/<operation>`, `coordinator/commit`, …; on metrics `_OTHER` for operations that do not exist, and at a client beyond the first 100.
+   * `<participant>/<operation>`, `coordinator/commit`, and so on. Metrics use `_OTHER` for operations that do not exist and, on a client, for all
+   * operations after the first 100.
    */
   rpcMethod: 'rpc.method',
   /**
-   * Why a span or a measurement is a failure. On spans a code, or the name of an error; on metrics only codes that the protocol defines, and
+   * Why a span or measurement counts as a failure. On spans it is a code or the name of an error. On metrics it is a code that the protocol defines, or
    * `_OTHER`.
    */
   errorType: 'error.type',
   /** Host of the database. */
   serverAddress: 'server.address',
-  /** Its port. */
+  /** Port of the database. */
   serverPort: 'server.port',
-  /** `postgresql`, `lmdb`. */
+  /** The database system, such as `postgresql`, `mysql` or `lmdb`. */
   dbSystem: 'db.system.name',
   /** The database. */
   dbNamespace: 'db.namespace',
@@ -40,7 +41,7 @@ export const otherLabel = '_OTHER'
 export const spanAttributes = {
   /** Id of the transaction. Search for it in your backend, or get the trace of an id from `verdict txn show`. */
   transaction: 'verdict.transaction.id',
-  /** What the client calls the transaction: the option `about`. */
+  /** The label that the client gave the transaction with the option `about`. */
   about: 'verdict.transaction.about',
   /** Number of participants. */
   branches: 'verdict.transaction.branches',
@@ -48,15 +49,15 @@ export const spanAttributes = {
   group: 'verdict.group',
   /** Token of the instance. */
   instance: 'verdict.instance',
-  /** How often it was sent or tried, from 2. */
+  /** The number of the attempt or resend. It is set from the second attempt on. */
   attempt: 'verdict.attempt',
-  /** Why it was refused or aborted: your operation's own code, or one of Verdict's (docs/reference/errors.md#reasons). */
+  /** Why the branch was refused or the transaction aborted: your operation's own code, or one of Verdict's (docs/reference/errors.md#reasons). */
   reasonCode: 'verdict.reason.code',
-  /** The same for people. */
+  /** The human-readable message of the reason. */
   reasonMessage: 'verdict.reason.message',
-  /** How many branches a participant inquires about, or how many ids are looked up. */
+  /** How many branches a participant is asking about, or how many ids are being looked up. */
   inquired: 'verdict.inquired',
-  /** What is held: `lock/stock`, `election/billing`. */
+  /** The lock or election that is held, such as `lock/stock` or `election/billing`. */
   place: 'verdict.place',
   /** The `token` of the lease. */
   token: 'verdict.token',
@@ -64,29 +65,32 @@ export const spanAttributes = {
 
 /** Attributes with few values, for spans and metrics. */
 export const labels = {
-  /** Name of the participant. In a coordinator's metrics the first 100 names, then `_OTHER`. */
+  /** Name of the participant. A coordinator's metrics use the first 100 names, and `_OTHER` for the rest. */
   participant: 'verdict.participant',
   /** Name of the replica. */
   replica: 'verdict.replica',
   /** `interactive`, `one-shot`. */
   mode: 'verdict.mode',
-  /** `committed`, `aborted`; at a client also `in-doubt` and `hazard` (committed, but not everywhere). */
+  /** `committed` or `aborted`. On a client it can also be `in-doubt`, or `hazard` (committed, but not applied everywhere). */
   outcome: 'verdict.outcome',
-  /** How it was decided: `logged`; `lone`, in one phase by the only participant that had written; or `read-only`, which needs no record. */
+  /**
+   * How the transaction was decided: `logged` (in the coordinator group's log), `lone` (one-phase commit by the only writer) or `read-only` (no record
+   * needed).
+   */
   path: 'verdict.path',
   /** `prepared`, `read-only`, `refused`, `busy`. */
   vote: 'verdict.vote',
   /** `waiting`, `open`, `prepared`. */
   branchState: 'verdict.branch.state',
-  /** Name of the limit or setting that was reached, as it is in the code: `maxPayloadBytes`, `maxUnderway`, … */
+  /** Name of the limit or setting that was reached, as spelled in the code, such as `maxPayloadBytes` or `maxUnderway`. */
   limit: 'verdict.limit',
-  /** What an outcome came to at a participant: `committed`, `aborted`, `discarded`, `hazard`. */
+  /** The result of applying an outcome at a participant: `committed`, `aborted`, `discarded` or `hazard`. */
   ending: 'verdict.ending',
-  /** What could not be applied: docs/operate/monitoring.md#a-hazard. */
+  /** The kind of hazard: docs/operate/monitoring.md#a-hazard. */
   hazard: 'verdict.hazard',
   /**
-   * Whose message could not be used: a participant, a client's owner, a replica or a group, as the message's subject names it. The first 100 names,
-   * then `_OTHER`.
+   * The sender of a message that could not be used, taken from the message's subject: a participant, an owner, a replica or a group. The first 100
+   * names are used, and `_OTHER` for the rest.
    */
   sender: 'verdict.sender',
   /** Why something is stuck: `quarantined`, `failing`, `overdue`, `poisoned`. */
@@ -95,29 +99,32 @@ export const labels = {
 
 /** Spans that are no calls. A call is named by its method, `<service>/<method>`. */
 export const spanNames = {
-  /** A client's whole transaction, `transaction()` or `submit()`. It is active while your function runs. Red: aborted, in doubt or a hazard. */
+  /**
+   * A whole `transaction()` or `submit()` on the client. This span is active while your callback runs. It has error status if the transaction aborted,
+   * is in doubt or has a hazard.
+   */
   transaction: 'transaction',
-  /** A root: a lock or a leadership, as long as this client holds it. Red: it was lost. */
+  /** A root span that lasts as long as this client holds a lock or leadership. It has error status if the lease was lost. */
   hold: 'hold',
-  /** At the leader, from the first `prepare` until the last vote that was needed. */
+  /** The leader collects votes, from the first `prepare` until the last vote that it needs. */
   votes: 'votes',
-  /** The decision at the leader, from its proposal until the log has applied it. */
+  /** The leader records the decision, from proposing the log entry until the entry is applied. */
   decide: 'decide',
-  /** A root: a later leader finishes a transaction whose leader or client is gone, because a participant inquired. */
+  /** A root span. After an inquiry from a participant, a later leader finishes a transaction whose original leader or client is gone. */
   takeUp: 'take up',
-  /** Waiting for admission at the resource, and beginning the local transaction. */
+  /** The branch waits for the resource to admit it, and begins its local transaction. */
   open: 'open',
-  /** One write of the embedded store, until it is on disk. */
+  /** One write to the embedded store, until the data is on disk. */
   flush: 'flush',
 } as const
 
 /** Moments within a span. */
 export const spanEvents = {
-  /** Your code threw an error that is no refusal. */
+  /** Your code threw an error that is not a refusal. */
   exception: 'exception',
   /** The message was sent again. */
   resent: 'resent',
-  /** The same request came again, and joined the first. */
+  /** A duplicate of the request arrived and was merged with the original. */
   repeated: 'repeated',
 } as const
 
@@ -127,31 +134,31 @@ export const coordinatorService = 'coordinator'
 /** Methods that the protocol itself calls. */
 export const methods = {
   /**
-   * A one-phase commit, from the request to the outcome. What the resource does are children of the participant's span. An abort is an outcome, and
-   * not red.
+   * A one-phase commit, from the request until the outcome. The resource's work appears as children of the participant's span. An abort is a normal
+   * outcome and does not set error status.
    */
   alone: 'alone',
   /**
-   * The request to end a branch that has only read, before another branch commits, until its reply. What the resource does are children of the
+   * The request to finish a read-only branch before another branch commits, until the reply arrives. The resource's work appears as children of the
    * participant's span.
    */
   finish: 'finish',
   /**
-   * The request to commit, until the client goes on: when the effects are visible, unless `wait` says otherwise. The client's span has two of leaders
-   * below it if the leader changed meanwhile. An abort is an outcome, and not red.
+   * The commit request, until the client continues. By default that is when the changes are visible; see the option `wait`. If the leader changed in
+   * the meantime, the client's span has a child span from each leader. An abort is a normal outcome and does not set error status.
    */
   commit: 'commit',
-  /** An owner's request to abort a sealed transaction. */
+  /** An owner's request to abort a transaction whose branch list is already final (sealed). */
   abort: 'abort',
-  /** A look-up of what is recorded, by `look()`, or first of all under an id of your own. */
+  /** A lookup of a transaction's record. It is made by `look()`, and at the start of a transaction that has an idempotency key. */
   look: 'look',
-  /** A root: a participant in doubt inquires about outcomes. It ends when it is sent. */
+  /** A root span. A participant with branches in doubt asks for their outcomes. The span ends when the inquiry is sent. */
   inquiry: 'inquiry',
-  /** The request for one vote, until it arrives. What the resource does are children of the participant's span. */
+  /** The request for one vote, until the vote arrives. The resource's work appears as children of the participant's span. */
   prepare: 'prepare',
   /**
-   * The outcome, until the participant has applied it durably and acknowledged it; it may end after its parent. Another attempt, or one that an
-   * inquiry brought, is a trace of its own, linked.
+   * Delivery of the outcome, until the participant has applied it durably and acknowledged it. This span may end after its parent. A redelivery, or a
+   * delivery caused by an inquiry, is a separate, linked trace.
    */
   outcome: 'outcome',
 } as const
@@ -214,18 +221,24 @@ export type MetricKey =
   | 'unusable'
 
 export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
-  clientTransaction: duration('verdict.client.transaction.duration', 'Transactions, from begin to outcome.'),
-  clientCall: duration('rpc.client.call.duration', 'Calls of operations and of the group, as the caller sees them.'),
-  clientWaiting: amount('verdict.client.requests.waiting', '{request}', 'Requests that wait for a reply.'),
+  clientTransaction: duration(
+    'verdict.client.transaction.duration',
+    'Duration of transactions, from begin to outcome.',
+  ),
+  clientCall: duration(
+    'rpc.client.call.duration',
+    'Duration of calls to operations and to the coordinator group, measured by the caller.',
+  ),
+  clientWaiting: amount('verdict.client.requests.waiting', '{request}', 'Requests that are waiting for a reply.'),
 
-  coordinatorCommit: duration('verdict.coordinator.commit.duration', 'From the request to commit to the decision.'),
+  coordinatorCommit: duration('verdict.coordinator.commit.duration', 'Time from the commit request to the decision.'),
   coordinatorDecisions: amount('verdict.coordinator.decisions', '{transaction}', 'Decisions recorded by this leader.'),
   coordinatorVotes: amount('verdict.coordinator.votes', '{vote}', 'Votes received by this leader.'),
   coordinatorHazards: amount('verdict.coordinator.hazards', '{hazard}', 'Outcomes that a participant could not apply.'),
   coordinatorUnderway: amount(
     'verdict.coordinator.underway',
     '{transaction}',
-    'Transactions that this leader collects votes for.',
+    'Transactions for which this leader is collecting votes.',
   ),
   coordinatorInDoubt: amount(
     'verdict.coordinator.in_doubt',
@@ -252,49 +265,56 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
   coordinatorSessions: amount(
     'verdict.coordinator.sessions',
     '{session}',
-    'Clients that have locks, leaderships or registrations in this group.',
+    'Clients that hold locks, leaderships or registrations in this group.',
   ),
   coordinatorClaims: amount(
     'verdict.coordinator.claims',
     '{claim}',
-    'Claims of these clients, those that wait included.',
+    'Locks, leaderships and registrations that clients hold or are waiting for.',
   ),
 
-  participantCall: duration('rpc.server.call.duration', 'Operations, with the time that they waited for admission.'),
-  participantVotes: amount('verdict.participant.votes', '{vote}', 'Votes given.'),
+  participantCall: duration('rpc.server.call.duration', 'Duration of operations, including the wait for admission.'),
+  participantVotes: amount('verdict.participant.votes', '{vote}', 'Votes sent by this instance.'),
   participantPrepare: duration(
     'verdict.participant.prepare.duration',
-    'Time in which the resource makes a branch durable.',
+    'Time that the resource takes to make a branch durable.',
   ),
   participantApply: duration(
     'verdict.participant.apply.duration',
-    'From the arrival of an outcome until it is applied.',
+    'Time from the arrival of an outcome until it is applied.',
   ),
-  participantLone: duration('verdict.participant.lone.duration', 'One-phase commits, from the request to the reply.'),
-  participantEndings: amount('verdict.participant.endings', '{branch}', 'Branches that were prepared and have ended.'),
-  participantBranches: amount('verdict.participant.branches', '{branch}', 'Branches that are waiting, open, prepared.'),
+  participantLone: duration(
+    'verdict.participant.lone.duration',
+    'Duration of one-phase commits, from the request to the reply.',
+  ),
+  participantEndings: amount('verdict.participant.endings', '{branch}', 'Prepared branches that have finished.'),
+  participantBranches: amount(
+    'verdict.participant.branches',
+    '{branch}',
+    'Branches that are waiting, open or prepared.',
+  ),
   participantInDoubt: amount(
     'verdict.participant.in_doubt',
     '{branch}',
-    'Prepared branches whose outcome is not known here.',
+    'Prepared branches whose outcome this instance does not know.',
   ),
   participantInDoubtAge: amount(
     'verdict.participant.in_doubt.age',
     's',
-    'Age of the oldest branch in doubt. It holds locks.',
+    'Age of the oldest branch in doubt. Such a branch holds its locks.',
   ),
 
-  participantTroubled: amount('verdict.participant.troubles', '{branch}', 'Branches that are stuck here.'),
+  participantTroubled: amount('verdict.participant.troubles', '{branch}', 'Branches that are stuck at this instance.'),
 
   participantFailedCalls: amount(
     'verdict.participant.calls.failed',
     '{call}',
-    'Deferred calls that have failed for good. It stops counting at 100.',
+    'Deferred calls that have failed permanently. The count is capped at 100.',
   ),
   participantDueCallsAge: amount(
     'verdict.participant.calls.due.age',
     's',
-    'How long the first deferred call has been due that no instance makes.',
+    'How long the oldest due deferred call has been waiting for an instance to run it.',
   ),
 
   /** Of every role, each by its own meter. */
@@ -303,6 +323,6 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
   unusable: amount(
     'verdict.messages.unusable',
     '{message}',
-    'Messages that could not be read, or did not fit what they were sent for.',
+    'Messages that could not be read, or were not valid for their purpose.',
   ),
 }

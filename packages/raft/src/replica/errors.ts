@@ -1,7 +1,7 @@
 import type { ChangeRefusal, TransferOutcome } from '../core/leader/effect.ts'
 import type { ReplicaId } from '../core/log/entry.ts'
 
-/** This replica does not lead, and put nothing into the log. `leader` names the leader, if it is known: send the request there. */
+/** This replica is not the leader, so nothing was added to the log. If the leader is known, `leader` contains its id: send the request there. */
 export class NotLeaderError extends Error {
   override readonly name = 'NotLeaderError'
   readonly code = 'not-leader'
@@ -17,7 +17,7 @@ export class NotLeaderError extends Error {
   }
 }
 
-/** Too many commands wait already, and nothing was put into the log. Try again in a moment, with less at a time. */
+/** Too many commands are already waiting, so nothing was added to the log. Retry shortly, with fewer commands at a time. */
 export class OverloadedError extends Error {
   override readonly name = 'OverloadedError'
   readonly code = 'overloaded'
@@ -30,7 +30,10 @@ export class OverloadedError extends Error {
   }
 }
 
-/** Leadership was lost, or the replica stopped, while the command was in the log without a majority: it may be committed yet. Ask the next leader. */
+/**
+ * The replica lost leadership or stopped while the command was in its log but not yet on a majority. The command may still be committed. Check the
+ * result with the next leader.
+ */
 export class ProposalUncertainError extends Error {
   override readonly name = 'ProposalUncertainError'
   readonly code = 'proposal-uncertain'
@@ -43,7 +46,7 @@ export class ProposalUncertainError extends Error {
   }
 }
 
-/** The command does not fit into one entry (`maxAppendBytes`). Propose a smaller one. */
+/** The command does not fit into one log entry (`maxAppendBytes`). Propose a smaller command. */
 export class CommandTooLargeError extends Error {
   override readonly name = 'CommandTooLargeError'
   readonly code = 'command-too-large'
@@ -90,7 +93,7 @@ const membershipRefusals: Readonly<Record<MembershipRefusal, { readonly text: st
     tooMany: { text: 'the group has as many replicas as a group may have (16). Remove one first.', retryable: false },
   }
 
-/** The members of the group were not changed. The message says why and what to do, `retryable` whether the same change may succeed later. */
+/** The membership of the group was not changed. The message explains why and what to do. `retryable` is true if the same change may succeed later. */
 export class MembershipError extends Error {
   override readonly name = 'MembershipError'
   readonly code = 'membership-change-refused'
@@ -114,7 +117,7 @@ const transferFailures: Readonly<Record<TransferFailure, string>> = {
   timedOut: 'the replica that should take over did not do so in time. Try again, or name another.',
 }
 
-/** No other replica took over, and this one still leads. Start the one that should lead, or name another. */
+/** No other replica took over, so this replica is still the leader. Start the replica that should take over, or choose another. */
 export class TransferError extends Error {
   override readonly name = 'TransferError'
   readonly code = 'transfer-failed'

@@ -36,46 +36,49 @@ import { farewell, readFarewell, type StopReason } from './farewell.ts'
 import { Proposals } from './proposals.ts'
 import { greeting, greetingsPerRound, StoreAges } from './store-ages.ts'
 
-/** What `startReplica` takes. */
+/** Options of `startReplica`. */
 export interface ReplicaOptions<Result> {
   /**
-   * The replica's id. Any other than the store's is refused.
+   * The id of the replica. It must match the id in the store.
    * @default the store's
    */
   readonly id?: ReplicaId
-  /** The replica's own store, opened. `stop` closes it, and so does a start that fails. */
+  /** The replica's open store. It is closed by `stop`, and also if the start fails. */
   readonly store: LogStore
-  /** What the log's commands are applied to. */
+  /** The state machine to which the log's commands are applied. */
   readonly machine: StateMachine<Result>
-  /** Clock, random numbers and bus: `systemClock`, `systemRandom` and `connectNats` of `verdict/runtime`, or its simulated ones. */
+  /**
+   * The clock, random number source and message bus. Use `systemClock`, `systemRandom` and `connectNats` from `verdict/runtime`, or their simulated
+   * counterparts.
+   */
   readonly world: World
-  /** The NATS subject for messages from one replica to another. Each id is a token of its own. */
+  /** Returns the NATS subject for messages from one replica to another. Each id must be a separate token of the subject. */
   readonly subject: (from: ReplicaId, to: ReplicaId) => string
   /**
-   * Timing and bounds: some of `RaftSettings`.
+   * Overrides for any of the `RaftSettings`.
    * @default their defaults
    */
   readonly settings?: Partial<RaftSettings>
   /**
-   * Spares the copies of commands and values, if state machine and callers never change bytes that they got or handed over.
+   * Avoids copying commands and values. Enable it only if the state machine and its callers never modify bytes that they have received or passed in.
    * @default false
    */
   readonly sharesMemory?: boolean
   /**
-   * Whether all replicas run 0.2.0 or later. It is called until it returns true. An idle leader then sends 2 heartbeats a second, not 20, which takes
-   * a fraction of the CPU.
+   * Return true once all replicas run 0.2.0 or later. The function is called until it returns true. From then on an idle leader sends 2 heartbeats per
+   * second instead of 20, which uses much less CPU.
    * @default never
    */
   readonly mayRest?: (space: Pick<StateSpace, 'get'>) => boolean
   /**
-   * Gets each `RaftEvent` in order, such as `becameLeader`, `lostLeadership`, `followerSilent`, `membershipChanged` and `failed`. It must not throw:
-   * that stops the replica.
+   * Receives every `RaftEvent` in order, such as `becameLeader`, `lostLeadership`, `followerSilent`, `membershipChanged` and `failed`. If it throws,
+   * the replica stops.
    * @default no events
    */
   readonly onEvent?: (event: RaftEvent) => void
 }
 
-/** What a leader knows of another replica. */
+/** The leader's view of another replica. */
 export interface FollowerStatus {
   readonly replica: ReplicaId
   /** Its disk is known to have the log up to here. */
@@ -111,52 +114,57 @@ export interface RaftStatus {
 /** A running replica of a group. */
 export interface Replica<Result> {
   /**
-   * Proposes a command. It resolves with the state machine's result, once a majority of disks has the command and it is applied here.
+   * Proposes a command. Resolves with the state machine's result once a majority has the command on disk and this replica has applied it.
    * @throws NotLeaderError (certainly not proposed), OverloadedError (not proposed, try again), CommandTooLargeError, whatever the machine's
    * `checkCommand` throws, ProposalUncertainError (it may be committed later), all by rejection.
    */
   propose(command: Uint8Array): Promise<Result>
   /**
-   * Resolves when all that was committed before the call is applied here, and this replica still led after it. A read of `space` right then is
-   * linearizable.
+   * Resolves once this replica has applied everything that was committed before the call, and has confirmed that it was still the leader after the call
+   * began. A read of `space` immediately afterwards is linearizable.
    * @throws NotLeaderError, OverloadedError, by rejection.
    */
   confirmLeadership(): Promise<void>
-  /** `get` and `list` of what this replica has applied. On a follower it may be stale. */
+  /** Read access (`get` and `list`) to the state that this replica has applied. On a follower, the state may be stale. */
   readonly space: Pick<StateSpace, 'get' | 'list'>
-  /** Role, term, leader and indexes; on a leader also how far each follower's disk is, and how long the follower has been silent. */
+  /**
+   * Returns the role, term, leader and log indexes. On a leader, it also returns how much of the log each follower has on disk, and how long ago each
+   * follower last replied.
+   */
   status(): RaftStatus
-  /** Voters and learners, by the last entry about them in this replica's log, committed or not. */
+  /** Returns the voters and learners according to the latest membership entry in this replica's log, even if that entry is not committed yet. */
   membership(): Membership
   /**
-   * Adds a learner, waits until it has caught up, and makes it a voter. Start it first, on a store with `members: []`. If it does not reply for
-   * `silentFollowerMs`, the call rejects with a `MembershipError` (`silent`): start it, and call again.
+   * Adds a replica as a learner, waits until it has caught up, and promotes it to voter. Start the new replica first, on a store created with
+   * `members: []`. If it does not reply within `silentFollowerMs`, the call rejects with a `MembershipError` (`silent`). In that case, start the
+   * replica and call again.
    * @throws ConfigurationError (it cannot be an id), NotLeaderError, MembershipError, ProposalUncertainError (ask for the membership), by rejection.
    */
   addReplica(id: ReplicaId): Promise<Membership>
   /**
-   * Removes a replica, or the leader itself, for good: the id must not come back. Stop a removed replica that was away meanwhile: it does not learn
-   * of it.
+   * Permanently removes a replica, which may be the leader itself. Its id must never be reused. A replica that is offline during its removal is not
+   * notified, so stop it yourself.
    * @throws as `addReplica`
    */
   removeReplica(id: ReplicaId): Promise<Membership>
   /**
-   * Takes one step of these: `{ kind, replica }` with `addLearner`, `promote` or `remove`. It does not wait for a learner that lags.
+   * Performs a single step of a membership change: `{ kind, replica }`, where `kind` is `addLearner`, `promote` or `remove`. It does not wait for a
+   * lagging learner to catch up.
    * @throws as `addReplica`
    */
   changeMembership(change: MembershipChange): Promise<Membership>
   /**
-   * Lets another voter lead: the one named, or any that has the whole log. Meanwhile this replica takes no proposals, and finishes those that it
-   * has.
+   * Transfers leadership to the given voter, or by default to any voter that has the whole log. During the transfer, this replica finishes pending
+   * proposals and accepts no new ones.
    * @throws NotLeaderError, TransferError (this replica leads on), by rejection.
    */
   transferLeadership(to?: ReplicaId): Promise<void>
-  /** Takes no new proposals, finishes those it has, hands over the leadership, and closes the store. Idempotent. */
+  /** Rejects new proposals, finishes pending ones, hands over leadership and closes the store. It is safe to call more than once. */
   stop(): Promise<void>
 }
 
 /**
- * Starts a replica on what its store holds. If that fails, the store is closed and may be opened again.
+ * Starts a replica from the contents of its store. If the start fails, the store is closed and can be opened again.
  * @throws ConfigurationError when its settings cannot be meant so, StoreError when the store is damaged or another replica's, whatever the machine's
  * `check` throws.
  */

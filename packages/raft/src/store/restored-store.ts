@@ -10,7 +10,7 @@ import type { StoreIdentity } from './store.ts'
 /** Terms to skip after the last one in the copy: more than there can have been elections since. */
 const skippedTerms = 1_000_000
 
-/** What `succeedLmdbStore` made, with the entries of the old log that may have been committed or not. */
+/** The result of `succeedLmdbStore`, including the entries of the old log that may or may not have been committed. */
 export interface SuccessorStore extends StoreIdentity {
   /**
    * Entries that followed in the old store's log and are not in this one. They may have been committed and acknowledged, or replaced by

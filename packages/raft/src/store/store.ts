@@ -3,16 +3,16 @@ import type { PlacedMembership } from '../core/log/membership.ts'
 import type { SnapshotHeader, SpaceValues, StagedChunk, StagedSnapshot } from '../core/log/snapshot.ts'
 import type { LogSizes } from './log-sizes.ts'
 
-/** Whose store it is. It is written when the store is made, and checked whenever it is opened. */
+/** The group and replica that a store belongs to. It is written when the store is created, and checked each time the store is opened. */
 export interface StoreIdentity {
-  /** Name of the group, unlike any earlier one of the same name. */
+  /** The name of the group. It must be unique, even compared with earlier groups that this one replaces. */
   readonly group: string
-  /** Whose store it is: 1 to 64 printable characters without spaces, `.`, `*` and `>`. */
+  /** The id of the replica that owns the store: 1 to 64 printable characters, excluding spaces, `.`, `*` and `>`. */
   readonly replica: ReplicaId
-  /** The first members of the group, an odd number; none for a replica that joins later. */
+  /** The initial members of the group, which must be an odd number. Pass an empty list for a replica that joins later. */
   readonly members: readonly ReplicaId[]
   /**
-   * The algorithm by which the group agrees, for its whole life: `raft` or `paxos`. A group on Paxos keeps its first members.
+   * The consensus algorithm, `raft` or `paxos`. It cannot be changed later. A Paxos group cannot change its members.
    * @default the store's; `raft` for a new one
    */
   readonly consensus?: ConsensusName | undefined
@@ -50,8 +50,8 @@ export interface StoreBatch extends StoredState {
 export const maxCompactedPerWrite = 1024
 
 /**
- * The contract of a replica's store: log, term, vote, and the space of the state machine. One replica at a time opens it, and only if it was made for
- * this replica of this group.
+ * The interface of a replica's store, which holds the log, the term, the vote and the state machine's data. Only one replica can have it open at a
+ * time, and only the replica and group for which it was created.
  */
 export interface LogStore {
   /** The replica that the store belongs to. A store without it is accepted for any replica. */

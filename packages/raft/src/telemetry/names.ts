@@ -1,13 +1,13 @@
 /** Names of a replica's spans and metrics. The package has its own, because it does not depend on those that are built on it. */
 export const spanNames = {
   /**
-   * A root: one batch of the log, for many transactions, from its sending until a majority and this replica's own disk have it. It is made when a
-   * recorded span waits for it.
+   * A root span for one batch of log entries, shared by many transactions. It lasts from sending the batch until a majority and this replica's own disk
+   * have it. It is created only if a recorded span is waiting for the batch.
    */
   append: 'append',
-  /** The leader's own disk. */
+  /** The write to the leader's own disk. */
   flush: 'flush',
-  /** Until a majority has the batch. */
+  /** Replication of the batch, until a majority has it. */
   replicate: 'replicate',
 } as const
 
@@ -24,9 +24,9 @@ export const spanAttributes = {
   term: 'verdict.term',
   /** Index of the batch's first entry. */
   firstIndex: 'verdict.log.first_index',
-  /** Entries of the batch. */
+  /** Number of entries in the batch. */
   entries: 'verdict.log.entries',
-  /** Bytes of their commands. */
+  /** Total size of the batch's commands, in bytes. */
   bytes: 'verdict.log.bytes',
 } as const
 
@@ -55,23 +55,30 @@ export const metrics: Readonly<
 > = {
   flush: {
     name: 'verdict.raft.flush.duration',
-    options: { unit: 's', description: 'One flush of the log.', advice: { explicitBucketBoundaries: durationBounds } },
+    options: {
+      unit: 's',
+      description: 'Duration of one flush of the log.',
+      advice: { explicitBucketBoundaries: durationBounds },
+    },
   },
   replication: {
     name: 'verdict.raft.replication.duration',
     options: {
       unit: 's',
-      description: 'From the write of a batch until a majority has it.',
+      description: 'Time from the write of a batch until a majority has it.',
       advice: { explicitBucketBoundaries: durationBounds },
     },
   },
   leaderChanges: {
     name: 'verdict.raft.leader.changes',
-    options: { unit: '{change}', description: 'Changes of the leader that this replica has seen.' },
+    options: { unit: '{change}', description: 'Leader changes that this replica has seen.' },
   },
   leading: {
     name: 'verdict.raft.leading',
-    options: { unit: '1', description: '1 while this replica leads; a group without a 1 has no leader.' },
+    options: {
+      unit: '1',
+      description: '1 while this replica is the leader. If no replica reports 1, the group has no leader.',
+    },
   },
   silentFollowers: {
     name: 'verdict.raft.followers.silent',
@@ -79,7 +86,7 @@ export const metrics: Readonly<
   },
   proposalsWaiting: {
     name: 'verdict.raft.proposals.waiting',
-    options: { unit: '{proposal}', description: 'Proposals that are not yet applied here.' },
+    options: { unit: '{proposal}', description: 'Proposals that are not yet applied on this replica.' },
   },
   refusals: {
     name: 'verdict.limit.refusals',

@@ -27,18 +27,19 @@ export interface NatsCredentials {
 /** How NATS is reached, and as whom. What is not said here is taken from the environment: `natsVariables`. */
 export interface NatsAccess {
   /**
-   * Addresses of NATS, in an array or with commas between them; the others of a cluster are learnt from the first. `tls://` insists on TLS. An
-   * address may have a login, as `nats://user:password@host`. See docs/operate/configuration.md#logging-in-to-nats.
+   * The addresses of NATS servers, as an array or a comma-separated string. The other servers of a cluster are discovered automatically. `tls://`
+   * requires TLS. An address may include a login, as in `nats://user:password@host`. See docs/operate/configuration.md#logging-in-to-nats.
    * @default VERDICT_NATS_URL
    */
   readonly servers?: string | readonly string[] | undefined
   /**
-   * The login at NATS: docs/operate/configuration.md#logging-in-to-nats.
+   * The credentials for NATS: docs/operate/configuration.md#logging-in-to-nats.
    * @default the environment's: docs/operate/configuration.md#settings
    */
   readonly credentials?: NatsCredentials | undefined
   /**
-   * Certificates: `caFile` of the authority that signed the server's, `certFile` and `keyFile` for a server that asks for one.
+   * TLS files. `caFile` is the certificate of the authority that signed the server's certificate. Set `certFile` and `keyFile` if the server requires a
+   * client certificate.
    * @default the environment's
    */
   readonly tls?: TlsOptions | undefined

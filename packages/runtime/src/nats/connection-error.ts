@@ -6,7 +6,7 @@ const howToLogIn =
   `Set credentials (user and pass, token, nkey or creds), write nats://user:password@host, or set ${user} and ${pass}, ` +
   `${token}, ${nkey} or ${creds}.`
 
-/** NATS cannot be reached, or does not admit this user. The message names the setting to change. */
+/** NATS is unreachable or rejected the login. The message names the setting to change. */
 export class NatsConnectionError extends Error {
   override readonly name = 'NatsConnectionError'
   readonly code = 'no-nats'

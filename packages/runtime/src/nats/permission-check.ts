@@ -39,11 +39,11 @@ const unheard = headers(503, 'Unheard')
 
 type RefusedUse =
   /**
-   * NATS does not let this user subscribe to a subject that `serve` or `connect` needs. Give it the permissions that the message names:
+   * NATS does not allow this user to subscribe to a subject that `serve` or `connect` needs. Grant the permissions that the message lists:
    * docs/operate/configuration.md#permissions-that-are-missing.
    */
   | 'may-not-listen'
-  /** The same for publishing. */
+  /** NATS does not allow this user to publish to a subject that `serve` or `connect` needs. Grant the permissions that the message lists. */
   | 'may-not-publish'
 
 /** The server refuses this connection a subject. */

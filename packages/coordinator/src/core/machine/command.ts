@@ -137,7 +137,7 @@ export type CommandOf<Kind extends Command['kind']> = Extract<Command, { kind: K
 /** Most ids in one `settled`: the entry stays near 100 KiB with the longest ids. */
 export const maxSettledIds = 512
 
-/** The log holds a command of a later format, or of an unknown kind. Neither it nor anything after it was applied. */
+/** The log contains a command of a newer format or an unknown kind. That command and all later ones were not applied. */
 export class UnreadableCommandError extends Error {
   override readonly name = 'UnreadableCommandError'
   readonly code = 'unreadable-command'

@@ -18,7 +18,7 @@ export const restingFormat = 2
 
 const stored = new StoredValue<number>(() => 'group/format')
 
-/** The group was raised to a later format, or its state, in the store or a snapshot, has one. */
+/** The group was upgraded to a newer format than this replica can read, or the state in the store or in a snapshot has a newer format. */
 export class UnreadableStateError extends Error {
   override readonly name = 'UnreadableStateError'
   readonly code = 'unreadable-state'

@@ -1,6 +1,6 @@
 import type { LogIndex, ReplicaId, Term } from '../log/entry.ts'
 
-/** What `onEvent` gets. */
+/** An event that is passed to `onEvent`. */
 export type RaftEvent =
   /** The replica leads, and has applied everything committed before its term: it is ready to serve. */
   | { readonly kind: 'becameLeader'; readonly term: Term }

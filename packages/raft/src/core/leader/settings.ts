@@ -2,85 +2,91 @@ import { ConfigurationError } from '../log/errors.ts'
 import { maxReplicaIdBytes, maxReplicas } from '../log/membership.ts'
 
 /**
- * Timing and bounds of a replica. All replicas of a group should have the same. Each is above 0. An election time-out has room for two heartbeats at
- * least, better ten.
+ * Timing and limits of a replica. Use the same values on all replicas of a group. Every value must be greater than 0. The election timeout must be at
+ * least two heartbeat intervals, and ten is recommended.
  */
 export interface RaftSettings {
-  /** The time between two heartbeats of a leader. Ten of them in the shortest election time-out: a few may be lost. */
+  /** The interval between the leader's heartbeats. By default, ten heartbeats fit into the shortest election timeout, so losing a few does no harm. */
   readonly heartbeatMs: number
   /**
-   * The longest pause between the heartbeats of an idle leader, where `mayRest` allows pauses. A dead leader is noticed so much later. Below two
-   * heartbeats there are no pauses.
+   * The longest interval between heartbeats of an idle leader, if `mayRest` allows longer intervals. Followers may take this much longer to notice a
+   * dead leader. A value below two heartbeat intervals disables the longer intervals.
    */
   readonly maxRestMs: number
   /**
-   * The shortest election time-out. A follower without a leader for a random time between this and `electionTimeoutMaxMs` starts an election, or
-   * earlier if NATS reports that the leader's process is gone. A leader without a majority for this time steps down. Far above a flush on a busy disk
-   * and a pause of the garbage collector.
+   * The shortest election timeout. A follower starts an election when it has not heard from a leader for a random time between this value and
+   * `electionTimeoutMaxMs`, or earlier if NATS reports that the leader's process is gone. A leader steps down when it has not heard from a majority for
+   * this long. Keep it well above the duration of a flush on a busy disk or a garbage collection pause.
    */
   readonly electionTimeoutMinMs: number
-  /** The longest election time-out. */
+  /** The longest election timeout. */
   readonly electionTimeoutMaxMs: number
   /**
-   * The silence of a follower after which the leader emits `followerSilent`, and `addReplica` no longer waits for it. Above a restart on a good
-   * machine.
+   * How long a follower may be unresponsive before the leader emits `followerSilent` and `addReplica` stops waiting for it. Keep it above the time that
+   * a restart takes on a healthy machine.
    */
   readonly silentFollowerMs: number
-  /** Entries in one append. Past about a thousand the cost of each no longer falls. */
+  /** The maximum number of entries in one append message. Above about a thousand, the cost per entry no longer falls. */
   readonly maxEntriesPerAppend: number
-  /** Bytes in one append, and so in one command. NATS must take it in one message. */
+  /** The maximum size of one append message, and therefore of one command. It must fit into one NATS message. */
   readonly maxAppendBytes: number
   /**
-   * Appends sent to one follower and not acknowledged: enough to hide a round trip behind a flush. Times `maxAppendBytes`, it bounds the bytes on
-   * their way to one follower.
+   * The maximum number of unacknowledged appends per follower. The default is enough to overlap a round trip with a flush. This value times
+   * `maxAppendBytes` limits the bytes in flight to one follower.
    */
   readonly maxAppendsInFlight: number
-  /** Entries proposed and not committed; more are refused. */
+  /** The maximum number of entries that are proposed but not yet committed. Further proposals are rejected. */
   readonly maxUncommittedEntries: number
-  /** Bytes proposed and not committed; more are refused. */
+  /** The maximum size of the entries that are proposed but not yet committed. Further proposals are rejected. */
   readonly maxUncommittedBytes: number
   /**
-   * Bytes committed by the others, but not yet on the leader's own disk. Beyond it proposals are refused, and another replica leads. Far above what a
-   * stall of a good disk brings.
+   * The maximum size of the entries that followers have committed but the leader has not yet written to its own disk. Above this limit, the leader
+   * rejects proposals and another replica takes over. Keep it well above what accumulates during a brief stall of a healthy disk.
    */
   readonly maxUnflushedBytes: number
-  /** Calls of `confirmLeadership` that wait; more are refused. */
+  /** The maximum number of pending `confirmLeadership` calls. Further calls are rejected. */
   readonly maxReadsWaiting: number
-  /** Entries that a learner may lack when it becomes a voter: about one append. */
+  /** How many entries a learner may lag behind when it is promoted to voter. The default is about one append. */
   readonly maxPromotionLag: number
-  /** Messages received in one turn of the event loop; more are lost, as on the network. Far more than all followers can have sent. */
+  /**
+   * The maximum number of messages received in one turn of the event loop. Further messages are dropped, as if the network had lost them. Keep it well
+   * above what all followers together can have in flight.
+   */
   readonly maxMessagesPerTurn: number
-  /** Bytes received in one turn of the event loop. */
+  /** The maximum number of bytes received in one turn of the event loop. */
   readonly maxMessageBytesPerTurn: number
-  /** Applied entries kept in memory for followers that lag a little. Older ones are read from the store. */
+  /** How many applied entries are cached in memory for followers that lag slightly. Older entries are read from the store. */
   readonly entriesInMemory: number
-  /** Bytes of applied entries kept in memory. */
+  /** The maximum size of the applied entries that are cached in memory. */
   readonly bytesInMemory: number
   /**
-   * Applied entries kept on disk. A follower that lags further gets a snapshot; what follows that is kept while the follower catches up, up to the
-   * snapshot's size. A replica reads all of it when it starts.
+   * How many applied entries are retained on disk. A follower that lags further behind receives a snapshot. While it catches up, the entries after that
+   * snapshot are retained, up to the size of the snapshot. A replica reads all retained entries at startup.
    */
   readonly retainedEntries: number
-  /** Bytes of applied entries kept on disk, if `retainedEntries` is not reached before. */
+  /** The maximum size of the applied entries that are retained on disk, unless `retainedEntries` is reached first. */
   readonly retainedBytes: number
-  /** An unanswered part of a snapshot is sent again after this time, beside the time that the link takes. Above a flush on a busy disk. */
+  /**
+   * How long to wait for the acknowledgement of a snapshot chunk before resending it, in addition to the transfer time. Keep it above the duration of a
+   * flush on a busy disk.
+   */
   readonly snapshotResendMs: number
   /**
-   * The snapshot of a follower that makes no progress is removed after this time. Before, the follower goes on where it was. Above a restart of a
-   * machine; the file takes room on the leader's disk.
+   * How long the leader retains the snapshot for a follower that makes no progress. Within this time, the follower can resume where it stopped. Keep it
+   * above the time that a machine takes to restart, but note that the file uses space on the leader's disk.
    */
   readonly snapshotPatienceMs: number
   /**
-   * The log is no longer kept for a follower that has not come nearer for this time. Above a restart of the follower, or a stall of its disk, and the
-   * time to make up for them.
+   * How long the leader retains extra log entries for a follower that is not catching up. Keep it above the time that a follower needs to restart, or
+   * to get over a disk stall, and then make up the delay.
    */
   readonly catchUpPatienceMs: number
   /**
-   * Entries after which the applied state is written, if `applyFlushMs` is not over before: a restart repeats little. A write of 256 entries takes it
-   * along, too.
+   * The applied state is written to disk after this many entries, unless `applyFlushMs` elapses first, so that a restart has little to replay. It is
+   * also written along with any write of 256 entries.
    */
   readonly applyFlushEntries: number
-  /** The time after which the applied state is written. */
+  /** The longest time before the applied state is written to disk. */
   readonly applyFlushMs: number
 }
 

@@ -9,18 +9,18 @@ export function entryBytes(entry: Entry): number {
   return entry.command.length + entryOverheadBytes
 }
 
-/** The name of a replica, never used again: a replica that lost its disk gets another. */
+/** The id of a replica. Ids are never reused: a replica that has lost its disk needs a new id. */
 export type ReplicaId = string & { readonly __brand: 'ReplicaId' }
 
-/** The term of a leader. It begins at 0 and only grows. */
+/** A leader's term. Terms start at 0 and only increase. */
 export type Term = number & { readonly __brand: 'Term' }
 
 /** A position in the log. The first entry has index 1; 0 is before the log. */
 export type LogIndex = number & { readonly __brand: 'LogIndex' }
 
 /**
- * An entry of the log. A `noop` opens a leader's term (Raft dissertation, section 6.4). A `members` entry brings the membership that counts from
- * there on (section 4.1), as `encodeMembership` writes it.
+ * An entry of the log. A `noop` entry starts a leader's term (Raft dissertation, section 6.4). A `members` entry contains the membership that applies
+ * from that entry on (section 4.1), encoded by `encodeMembership`.
  */
 export interface Entry {
   readonly term: Term
@@ -36,7 +36,7 @@ export function originOf({ term, origin }: Entry): Term {
   return origin ?? term
 }
 
-/** What a replica has promised, and must be on disk before it sends anything in the term (Raft paper, figure 2: persistent state). */
+/** The state that a replica must have on disk before it sends any message in a term (Raft paper, figure 2: persistent state). */
 export interface HardState {
   readonly term: Term
   readonly votedFor: ReplicaId | undefined

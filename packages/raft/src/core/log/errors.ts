@@ -1,10 +1,10 @@
-/** Ids, members or settings that cannot be used. Nothing was written. The message says what was expected. */
+/** An id, a member list or a setting is invalid. Nothing was written. The message describes what was expected. */
 export class ConfigurationError extends Error {
   override readonly name = 'ConfigurationError'
   readonly code = 'bad-configuration'
 }
 
-/** A received message that is none of this log. It was counted and dropped. See who may publish on the subjects. */
+/** A received message is not a valid message of this log. It was counted and dropped. Check who is allowed to publish on the log's subjects. */
 export class MalformedMessageError extends Error {
   override readonly name = 'MalformedMessageError'
   readonly code = 'malformed-message'
@@ -16,37 +16,40 @@ export class MalformedMessageError extends Error {
 /** The codes of `StoreError`. */
 export type StoreErrorCode =
   /**
-   * The folder holds no store, and was left as it is. Name the right one. If the store is lost, `verdict group add` lets another replica take its
-   * place; `verdict group init` makes another group, which knows nothing of what this one decided.
+   * The folder contains no store, and was not changed. Check the path. If the store is lost, replace the replica with `verdict group add`.
+   * `verdict group init` would create a different group, which knows nothing about this group's decisions.
    */
   | 'uninitialised'
-  /** A store was to be made where one is. Choose an empty folder. */
+  /** A store cannot be created, because the folder already contains one. Choose an empty folder. */
   | 'initialised'
   /**
-   * Another process, which the message names, has the store, or an earlier one runs as the same replica on a copy of it. Stop it first, or name the
-   * store of this replica.
+   * Another process, which the message names, has the store open. Or a process that started earlier runs as the same replica on a copy of the store.
+   * Stop that process first, or use the store that belongs to this replica.
    */
   | 'in-use'
-  /** The store belongs to another replica or another group. Name the right one. */
+  /** The store belongs to another replica or another group. Check the path. */
   | 'foreign'
-  /** A later release wrote the store. Start that one. */
+  /** The store was written by a newer release. Start that release. */
   | 'future-version'
   /**
-   * The disk does not have what was written. Leave this replica out: the group goes on while a majority is up. It must never start on an empty or an
-   * older store.
+   * The data on disk differs from what was written. Leave this replica stopped: the group keeps working as long as a majority is up. Never start this
+   * replica on an empty or older store.
    */
   | 'damaged'
-  /** The store is older than what the replica has promised, as after a restored backup. Leave this replica out, as one whose store is damaged. */
+  /**
+   * The store is older than what the replica has already acknowledged, for example because a backup was restored. Leave this replica stopped, as for a
+   * damaged store.
+   */
   | 'outdated'
   /**
-   * The store holds as much as it may (`maxMapBytes`, and for a coordinator `VERDICT_MAX_STORE_SIZE`: docs/operate/configuration.md#settings). The group goes on
-   * while a majority is up. Raise the size, then start again.
+   * The store has reached its size limit (`maxMapBytes`, or `VERDICT_MAX_STORE_SIZE` for a coordinator: docs/operate/configuration.md#settings). The
+   * group keeps working as long as a majority is up. Raise the limit and restart the replica.
    */
   | 'full'
-  /** The disk, or the right to use it, failed. The message has the system's reason. Repair that and start again. */
+  /** A disk operation failed, or permission was denied. The message contains the operating system's error. Fix the cause and restart the replica. */
   | 'failed'
 
-/** A store that cannot be used. A coordinator that meets one prints the message and exits with code 1. */
+/** The store cannot be used. A coordinator that gets this error prints the message and exits with code 1. */
 export class StoreError extends Error {
   override readonly name = 'StoreError'
   readonly code: StoreErrorCode

@@ -1,4 +1,4 @@
-/** Something happened that cannot happen. The replica stopped rather than guess. */
+/** An internal invariant was violated. The replica stopped, because it is not safe to continue. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }

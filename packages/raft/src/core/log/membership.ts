@@ -117,7 +117,7 @@ function readIds(reader: ByteReader): readonly ReplicaId[] {
   return ids
 }
 
-/** A change of one member. */
+/** A membership change that affects one replica. */
 export interface MembershipChange {
   readonly kind: 'addLearner' | 'promote' | 'remove'
   readonly replica: ReplicaId

@@ -13,8 +13,8 @@ import { copyDatabase, LmdbEngine } from './engine.ts'
 import { defaultMaxMapBytes } from './store.ts'
 
 /**
- * Copies the store of a replica, also while the replica runs in another process. The copy is of one moment. It goes to the replica's own disk first,
- * so that a slow target delays nothing.
+ * Makes a consistent copy of a replica's store, even while the replica is running in another process. The copy is written to the replica's own disk
+ * first, so a slow target does not delay the replica.
  * @throws StoreError when the folder holds none, or the copy cannot be written.
  */
 export function copyLmdbStore(from: string, to: string): Promise<void> {
@@ -62,8 +62,8 @@ async function copyDirectly(from: string, to: string): Promise<void> {
 }
 
 /**
- * Makes the store of a new replica, which is alone in its group, from a copy of another one's. Both groups must never run at once. What the old one
- * decided after the copy is lost. The result has the entries that may have been committed or not.
+ * Creates the store of a new single-replica group from a copy of another replica's store. The old and new groups must never run at the same time.
+ * Anything that the old group decided after the copy was made is lost. The result lists the entries that may or may not have been committed.
  * @throws StoreError when there is nothing to copy, or the copy cannot be read or written.
  */
 export async function succeedLmdbStore({

@@ -16,12 +16,13 @@ import { cannotOpen, holdsData, openOwned, removeBeside } from './database.ts'
 import { LmdbEngine, snapshotPrefix } from './engine.ts'
 import { RedoLog } from './redo-log.ts'
 
-/** What `initLmdbStore` takes. */
+/** Options of `initLmdbStore`. */
 export interface LmdbStoreOptions extends StoreIdentity {
-  /** Folder of this store alone. */
+  /** The folder of the store. Do not use it for anything else. */
   readonly path: string
   /**
-   * A store that holds more bytes takes no more writes. Its file grows by itself. What is free in it does not count, and is used again.
+   * The size limit. A store that holds more data than this rejects writes. The file grows automatically. Free space inside the file is reused and does
+   * not count towards the limit.
    * @default 16 GiB
    */
   readonly maxMapBytes?: number
@@ -31,7 +32,7 @@ export interface LmdbStoreOptions extends StoreIdentity {
 export const defaultMaxMapBytes: number = 16 * 1024 * 1024 * 1024
 
 /**
- * Makes the store of a new replica, once.
+ * Creates the store of a new replica. Call it only once per replica.
  * @throws ConfigurationError when the group is impossible; StoreError `initialised` when the folder holds a store, `in-use` when another process has it
  * open.
  */
@@ -49,7 +50,7 @@ export async function initLmdbStore(options: LmdbStoreOptions): Promise<void> {
 }
 
 /**
- * Says whose store is in a folder; undefined without one. It changes nothing.
+ * Returns the identity of the store in a folder, or `undefined` if the folder has no store. It does not change anything.
  * @throws StoreError when the store is in use, of a later version, or damaged.
  */
 export async function identifyLmdbStore(path: string): Promise<StoreIdentity | undefined> {
@@ -79,8 +80,8 @@ class LmdbStore extends EngineLogStore {
 }
 
 /**
- * Opens the store of a replica, at each start. One process at a time can open it. A folder without a store is left as it is. What the store holds is
- * durable when this resolves.
+ * Opens a replica's store. Call it at every start. Only one process can have a store open at a time. A folder without a store is not changed. When the
+ * call resolves, the contents of the store are durable.
  * @throws StoreError when the folder holds none, one that is in use, another's, one of a later version, or a damaged one.
  */
 export async function openLmdbStore(options: LmdbStoreOptions): Promise<LogStore> {

@@ -17,15 +17,15 @@ import { type ReadableSpace, StoredValue, unpack } from '../stored-value.ts'
 import { nextRevision, revisionText } from './revisions.ts'
 
 /**
- * Sessions of a group, one for each process with locks, leaderships or registrations. With a message of each every three seconds they use a small
- * part of a leader's time.
+ * Sessions in one coordinator group. Each process with locks, leaderships or registrations has one, and sends a message every three seconds. At this
+ * limit those messages take a small part of the leader's time.
  */
 export const maxSessions = 10_000
 
-/** Sessions of one owner: at most half, so that a client that connects again and again does not keep others from locks. */
+/** Sessions of one owner. This is half of the group's limit, so that a client that reconnects in a loop cannot prevent other owners from using locks. */
 export const maxSessionsOfOwner: number = maxSessions / 2
 
-/** Claims of one key, waiting ones included. */
+/** Claims on one key, including those that are waiting. */
 export const maxClaimsOfPlace: number = maxPermits
 
 /** A client's session, which its claims belong to. */
@@ -87,7 +87,7 @@ const storedCounts = new StoredValue<Counts>(() => 'coordination/counts')
 /** How many sessions each owner has. */
 const storedSessionsOf = new StoredValue<number, [OwnerName]>((owner) => `coordination/sessions/${owner}`)
 
-/** Values of all claims of a group, since each snapshot has them. */
+/** The values of all claims in one coordinator group. Every snapshot contains them. */
 export const maxValueBytes: number = 16 * 1024 * 1024
 
 /** Totals of a group. */

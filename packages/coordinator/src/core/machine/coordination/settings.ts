@@ -10,10 +10,10 @@ export interface Setting {
   readonly changed?: Resolution
 }
 
-/** Settings of a group. They are meant for configuration, and each snapshot has them all. */
+/** Settings in one coordinator group. They are meant for configuration, and every snapshot contains all of them. */
 export const maxSettings = 100_000
 
-/** Values of all settings of a group. */
+/** The values of all settings in one coordinator group. */
 export const maxSettingsBytes: number = 64 * 1024 * 1024
 
 interface Totals {
