@@ -17,7 +17,7 @@ import type { Journal } from './journal.ts'
 import { type LockTable, outlastsVote } from './locks.ts'
 import type { LmdbStore, Transaction } from './transaction.ts'
 
-/** What operations get. */
+/** The session that operations of an LMDB participant receive. */
 export interface LmdbSession {
   readonly store: LmdbStore
 }

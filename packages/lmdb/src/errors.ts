@@ -2,7 +2,7 @@ import { constants } from 'node:os'
 import { errorsWithin, type Reason, reasonCodes, type TroubleCode } from '@verdict/protocol'
 import { maxBranchBytes } from './limits.ts'
 
-/** A key, a value or a transaction is larger than the store takes, or a key is cut in the middle of a character. */
+/** A key, a value or a transaction exceeds a size limit of the store, or a key ends in the middle of a character. */
 export class LmdbLimitError extends Error {
   override readonly name = 'LmdbLimitError'
   readonly code = 'lmdb-limit'
@@ -27,8 +27,9 @@ export class LmdbReadOnlyError extends Error {
 }
 
 /**
- * The disk did not take a write. The message has its reason. Free space or repair the disk: the store then goes on by itself, and can be read
- * meanwhile. A disk counts as full once 1 MiB is left, and what the write takes.
+ * A write to the disk failed, and the message contains the cause. Free some space or repair the disk. The store then
+ * recovers automatically, and it remains readable in the meantime. A disk counts as full if the write would leave no
+ * more than 1 MiB free.
  */
 export class LmdbBrokenError extends Error {
   override readonly name = 'LmdbBrokenError'

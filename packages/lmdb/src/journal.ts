@@ -11,11 +11,17 @@ import type { LockClock, LockTable } from './locks.ts'
 import { flushing } from './tracing.ts'
 import { Transaction } from './transaction.ts'
 
-/** The clock of a store, for lock time-outs and the age of prepared branches. Safety does not depend on it. */
+/**
+ * The clock that a store uses for lock timeouts and the age of prepared branches. It does not affect the safety of your
+ * data.
+ */
 export interface LmdbClock extends LockClock {
   /** Milliseconds of a monotonic clock. */
   nowMs(): number
-  /** Milliseconds since the Unix epoch. They are stored with prepared branches, whose age then outlives a restart. */
+  /**
+   * Milliseconds since the Unix epoch. This time is stored with each prepared branch, so that its age is known after a
+   * restart.
+   */
   wallMs(): number
 }
 

@@ -11,11 +11,14 @@ export interface LockClock {
   after(delayMs: number, callback: () => void): { cancel(): void }
 }
 
-/** A key was not free in time. `heldBy` names the transaction that had it. Run the transaction again, as `retry: 'contention'` does. */
+/**
+ * The wait for the lock on a key timed out. `heldBy` names the transaction that held the lock. Retry the transaction,
+ * for example with `retry: 'contention'`.
+ */
 export class LockTimeoutError extends Error {
   override readonly name = 'LockTimeoutError'
   readonly code = 'lock-timeout'
-  /** The holders, or the waiters that came before. */
+  /** The transactions that held the lock, or that were ahead in the queue. */
   readonly heldBy: readonly LockHolder[]
 
   constructor(key: string, timeoutMs: number, heldBy: readonly LockHolder[]) {
@@ -26,7 +29,10 @@ export class LockTimeoutError extends Error {
   }
 }
 
-/** Two transactions have read a key, and both want to write it. Read with `getForUpdate` what is going to be changed. */
+/**
+ * Two transactions have read the same key, and both now want to write it. Use `getForUpdate` to read a value that you
+ * are going to change.
+ */
 export class LockDeadlockError extends Error {
   override readonly name = 'LockDeadlockError'
   readonly code = 'deadlock'

@@ -44,33 +44,35 @@ import { Schedules } from './schedules.ts'
 import { checkAlone, type StoreOwnership, takeStore } from './store-ownership.ts'
 import { type LmdbEntry, type LmdbListOptions, Transaction } from './transaction.ts'
 
-/** What `lmdb` takes. */
+/** The options of `lmdb`. */
 export interface LmdbOptions {
   /**
-   * Folder of the store, on a local disk: docs/reference/resources.md#where-an-lmdb-store-may-lie. It is made if it does not exist. A file `owner`
-   * lies in it, and `<path>.owner` beside it.
+   * The directory of the store, which must be on a local disk: docs/reference/resources.md#where-an-lmdb-store-may-lie.
+   * It is created if it does not exist. Verdict also creates a file named `owner` inside it, and `<path>.owner` next to
+   * it.
    */
   readonly path: string
   /**
-   * Branches that may be open or prepared at a time, from 1.
+   * The maximum number of open or prepared branches, at least 1.
    * @default 1,024
    */
   readonly capacity?: number
   /**
-   * `'weak'` allows a file system in memory, whose votes a power cut loses. Every vote then says so.
+   * `'weak'` accepts an in-memory file system, which loses prepared branches in a power failure. Every vote is then
+   * marked as weak.
    * @default 'full'
    */
   readonly durability?: 'full' | 'weak'
   /**
-   * For tests on virtual time.
-   * @default the system's
+   * A custom clock, for tests that use virtual time.
+   * @default the system clock
    */
   readonly clock?: LmdbClock
 }
 
 const lmdbOptions: OptionNames<LmdbOptions> = { path: true, capacity: true, durability: true, clock: true }
 
-/** What `lmdb` returns, with `read` and `list` for what is committed, outside all transactions. */
+/** The result of `lmdb`. Its `read` and `list` methods return committed data outside any transaction. */
 export interface LmdbResource extends Resource<LmdbSession> {
   /** Reads a committed value, outside all transactions and without waiting. @throws Error before `start`. */
   read(key: string): unknown
@@ -79,7 +81,8 @@ export interface LmdbResource extends Resource<LmdbSession> {
 }
 
 /**
- * A store in a folder as the resource of a participant, for services without a database. One process owns it.
+ * Makes an embedded LMDB key-value store the resource of a participant, for services without a database server. Only
+ * one process can open the store at a time.
  *
  * ```ts
  * defineParticipant({ name: 'inventory', resource: lmdb({ path: './inventory' }), … })

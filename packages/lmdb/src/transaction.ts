@@ -12,42 +12,49 @@ export interface LmdbEntry {
   readonly value: unknown
 }
 
-/** What `list` takes. */
+/** The options of `list`. */
 export interface LmdbListOptions {
   /**
-   * Only keys that begin so.
+   * Lists only keys that start with this prefix.
    * @default all keys
    */
   readonly prefix?: string
   /**
-   * Only keys behind this one, to go on where a list ended.
-   * @default from the first
+   * Lists only keys after this key. Use it to fetch the next page.
+   * @default from the first key
    */
   readonly after?: string
   /**
-   * At most so many entries: 1 to 1,000.
+   * The maximum number of entries, from 1 to 1,000.
    * @default 1,000
    */
   readonly limit?: number
 }
 
 /**
- * The store inside one branch. Keys are texts of up to 1,024 bytes, values plain data: what JSON knows, dates, bytes, bigints of 64 bits. What a
- * branch reads or writes stays locked until the transaction ends or, if the branch only read, until the whole transaction has all its locks. Methods
- * throw `LockTimeoutError`, `LockDeadlockError`, `LmdbLimitError` and `LmdbReadOnlyError`.
+ * The key-value store as one branch sees it. Keys are strings of up to 1,024 bytes. Values are plain data: JSON values,
+ * dates, bytes and 64-bit bigints. Keys that a branch reads or writes stay locked until the transaction finishes. If
+ * the branch only reads, they stay locked until the whole transaction has acquired all its locks. The methods can throw
+ * `LockTimeoutError`, `LockDeadlockError`, `LmdbLimitError` and `LmdbReadOnlyError`.
  */
 export interface LmdbStore {
-  /** Reads a value. Others may read it, too. To change it afterwards, use `getForUpdate`. */
+  /**
+   * Reads a value under a shared lock, so other transactions can still read it. If you are going to change the value,
+   * use `getForUpdate`.
+   */
   get(key: string): Promise<unknown>
-  /** Reads a value that is going to be changed, and others wait. Of two that `get` a key and then `put` it one fails. */
+  /**
+   * Reads a value under an exclusive lock, so other transactions wait. Use it before `put`: if two transactions both
+   * `get` a key and then `put` it, one of them fails.
+   */
   getForUpdate(key: string): Promise<unknown>
-  /** Writes a value, anything but undefined. */
+  /** Writes a value, which must not be `undefined`. */
   put(key: string, value: unknown): Promise<void>
   /** Deletes a value, if there is one. */
   delete(key: string): Promise<void>
   /**
-   * Lists entries in the order of their keys' UTF-8 bytes. Until the transaction ends no other can add or remove keys, in the whole store: list in
-   * small stores.
+   * Lists entries, ordered by the UTF-8 bytes of their keys. Until this transaction finishes, no other transaction can
+   * add or remove a key anywhere in the store, so use `list` only in small stores.
    */
   list(options?: LmdbListOptions): Promise<readonly LmdbEntry[]>
 }

@@ -8,37 +8,38 @@ import { errorNumber, errorNumbers } from './server-error.ts'
 /** Where a database is, and who asks: what `createPool` of `mysql2` takes for that, under the same names. Where both are given, `uri` goes last. */
 export interface Address {
   /**
-   * Address of the server itself, as `mysql://user:password@host:port/database`. A proxy that shares sessions, such as ProxySQL, is refused.
-   * @default the options below
+   * The direct address of the server, such as `mysql://user:password@host:port/database`. A proxy that shares
+   * sessions, such as ProxySQL, is refused.
+   * @default the other address options are used
    */
   readonly uri?: string | undefined
   /**
-   * Host, before that of `uri`.
+   * The host. It overrides the host in `uri`.
    * @default `localhost`
    */
   readonly host?: string | undefined
   /**
-   * Port, before that of `uri`.
+   * The port. It overrides the port in `uri`.
    * @default 3306
    */
   readonly port?: number | undefined
   /**
-   * User, before that of `uri`.
+   * The user to log in as. It overrides the user in `uri`.
    * @default none
    */
   readonly user?: string | undefined
   /**
-   * Any characters, as they are, before that of `uri`.
+   * The password, without any escaping. It overrides the password in `uri`.
    * @default none
    */
   readonly password?: string | undefined
   /**
-   * Database, before that of `uri`. One of them has to name it.
-   * @default that of `uri`
+   * The database. It overrides the database in `uri`, and is required if `uri` contains none.
+   * @default the database in `uri`
    */
   readonly database?: string | undefined
   /**
-   * The certificates as `mysql2` takes them.
+   * Enables TLS, with the same options as in `mysql2`.
    * @default no encryption
    */
   readonly ssl?: ConnectionOptions['ssl'] | undefined

@@ -17,7 +17,7 @@ import { type ClientCall, type ClientMethod, readCall, sendCall } from './client
 import { isServerError, withoutInput } from './server-error.ts'
 import { firstWord } from './statement.ts'
 
-/** A pool of `mysql2`, with callbacks or with promises. */
+/** A `mysql2` pool, with either the callback or the promise interface. */
 export type ServicePool = Pool | PromisePool
 
 /** Returns a pool that makes connections as the service does at this moment: a password may have expired since the last one. */

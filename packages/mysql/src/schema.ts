@@ -74,11 +74,12 @@ export const laterTables: readonly string[] = [
 /** The version of the tables that this version of Verdict uses. */
 export const version = 1
 
-/** What `schemaSql` takes. */
+/** The options of `schemaSql`. */
 export interface MysqlSchemaOptions {
   /**
-   * User that the service connects with, as `payments` or `payments@10.0.0.%`, if it is not the one that runs the SQL: it gets the rights that it needs.
-   * @default no rights are given
+   * The user that the service connects as, such as `payments` or `payments@10.0.0.%`, if another user runs the SQL. The
+   * SQL grants it the privileges that it needs.
+   * @default no privileges are granted
    */
   readonly user?: string
 }
@@ -92,8 +93,8 @@ const rights: readonly (readonly [rights: string, table: string])[] = [
 ]
 
 /**
- * The SQL that makes Verdict's tables, for services whose user may not create any. Run it in the database of the service, with your own migrations. Where the
- * tables exist, `mysql()` creates nothing.
+ * Returns the SQL that creates Verdict's tables, for services whose user may not create tables. Run it in the service's
+ * database, with your own migrations. If the tables exist, `mysql()` creates nothing.
  */
 export function schemaSql({ user }: MysqlSchemaOptions = {}): string {
   const grants =

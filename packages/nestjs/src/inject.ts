@@ -1,6 +1,9 @@
 import { Inject } from '@nestjs/common'
 
-/** The provider of the client. Tests give another one under it: `{ provide: getVerdictToken(), useValue: … }`. */
+/**
+ * Returns the injection token of the client. Use it to replace the client in tests:
+ * `{ provide: getVerdictToken(), useValue: … }`.
+ */
 export function getVerdictToken(): string {
   return 'Verdict'
 }

@@ -18,7 +18,7 @@ type Injected<Tokens extends readonly Dependency[]> = {
 /** A participant, or a database for a participant without operations. */
 export type ParticipantOrDatabase = Servable | Resource<object>
 
-/** What `VerdictModule.forRoot` takes, and what the options factory of `forRootAsync` returns. */
+/** The options of `VerdictModule.forRoot`. The options factory of `forRootAsync` returns the same options. */
 export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'world'>, Pick<ServeOptions, 'settings'> {
   /**
    * The participant that the application serves: the result of `defineParticipant`, or a database such as `postgres(source)`, which takes part under the
@@ -27,14 +27,15 @@ export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'w
    */
   readonly participant?: ParticipantOrDatabase
   /**
-   * Runs migrations before the participant accepts its first call, normally in `onApplicationBootstrap`. Meanwhile Verdict resolves the prepared branches
-   * of a crashed process, which releases their locks. The application fails to start if the function throws. It requires a participant.
-   * @default nothing
+   * Runs migrations before the participant accepts its first call, normally in `onApplicationBootstrap`. Meanwhile
+   * Verdict resolves the prepared branches of a crashed process, which releases their locks. The application fails to
+   * start if the function throws. It requires a participant.
+   * @default none
    */
   readonly migrate?: () => unknown
   /**
-   * Gets what happens to the participant, as data for logs and metrics. It must not throw.
-   * @default the logger of Nest gets what an operator wants to know
+   * A callback that receives the events of the participant, for logs and metrics. It must not throw.
+   * @default important events go to the Nest logger
    */
   readonly onEvent?: Observer
 }
@@ -42,16 +43,19 @@ export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'w
 /** Creates a participant from providers of the application. */
 export interface ParticipantProvider<Tokens extends readonly InjectionToken[]> {
   /**
-   * The providers that `useFactory` gets, in this order. They may be of any module, which need not export them. They may inject the client, and they may
-   * be request-scoped: docs/guides/nestjs.md#request-scoped-providers.
+   * The providers that `useFactory` receives, in this order. They may belong to any module, even one that does not
+   * export them. They may inject the client, and they may be request-scoped:
+   * docs/guides/nestjs.md#request-scoped-providers.
    * @default none
    */
   readonly inject?: Tokens
   /**
-   * Makes the participant: `(source: DataSource, orders: OrdersService) => defineParticipant({ … })`. A service without operations gives its database
-   * alone, which takes part under the name of `owner`: `inject: [DataSource], useFactory: postgres`.
+   * Creates the participant: `(source: DataSource, orders: OrdersService) => defineParticipant({ … })`. A service
+   * without operations can return just its database, which then takes part under the name of `owner`:
+   * `inject: [DataSource], useFactory: postgres`.
    *
-   * It runs in `onApplicationBootstrap`, and in some cases also earlier, so it should have no side effects: docs/guides/nestjs.md#startup-and-shutdown.
+   * The factory runs in `onApplicationBootstrap`, and in some cases also earlier, so it should have no side effects:
+   * docs/guides/nestjs.md#startup-and-shutdown.
    */
   readonly useFactory: (...injected: Injected<Tokens>) => ParticipantOrDatabase | Promise<ParticipantOrDatabase>
 }
@@ -67,7 +71,7 @@ export interface VerdictModuleAsyncOptions<Tokens extends readonly InjectionToke
   readonly imports?: ModuleMetadata['imports']
 }
 
-/** A provider that `useClass` or `useExisting` of `VerdictModule.forRootAsync` names. */
+/** The interface of a provider that you pass as `useClass` or `useExisting` to `VerdictModule.forRootAsync`. */
 export interface VerdictOptionsFactory {
   /** Returns the options of the module. */
   createVerdictOptions(): VerdictModuleOptions | Promise<VerdictModuleOptions>
@@ -84,7 +88,7 @@ export interface VerdictModuleFactoryOptions<
    */
   readonly imports?: ModuleMetadata['imports']
   /**
-   * The providers that `useFactory` gets. They must not inject the client, and must not be request-scoped.
+   * The providers that `useFactory` receives. They must not inject the client, and must not be request-scoped.
    * @default none
    */
   readonly inject?: Tokens

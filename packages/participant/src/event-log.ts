@@ -3,14 +3,17 @@ import { describeError, LogThrottle, reasonCodes, type TransactionId } from '@ve
 import { BoundedMap, timers } from '@verdict/runtime'
 import type { Observer, ParticipantEvent } from './core/observer-event.ts'
 
-/** A logger that takes fields first, as those of pino and bunyan. */
+/** A logger whose methods take the fields first, such as pino or bunyan. */
 export interface EventLogger {
   info(fields: object, message: string): void
   warn(fields: object, message: string): void
   error(fields: object, message: string): void
 }
 
-/** A logger that takes the message first: `console`, and those of winston, log4js, loglevel, consola and NestJS. */
+/**
+ * A logger whose methods take the message first, such as `console`, winston, log4js, loglevel, consola or the NestJS
+ * logger.
+ */
 export interface MessageLogger {
   info?: ((message: string, fields: object) => unknown) | undefined
   log?: ((message: string, fields: object) => unknown) | undefined
@@ -52,9 +55,10 @@ const maxCounted = 10_000
 const maxNamed = 10
 
 /**
- * An `onEvent` that writes to a logger what an operator wants to know: hazards, quarantined branches, failures, lasting doubts, deferred calls that an
- * operator has ended, and senders of unusable messages. It writes nothing for each call or transaction. What repeats is logged the 1st, 2nd, 4th, 8th …
- * time. The logger may be of any common kind.
+ * Creates an `onEvent` callback that logs the events that matter to an operator: hazards, quarantined branches,
+ * failures, branches that stay in doubt, deferred calls that an operator has resolved, and senders of invalid messages.
+ * It does not log each call or transaction. A repeated event is logged the 1st, 2nd, 4th, 8th … time. It works with all
+ * common loggers.
  */
 export function logEvents(log: EventLogger | MessageLogger): Observer {
   const eventLog = new EventLog(fieldsFirst(log))

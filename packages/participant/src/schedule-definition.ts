@@ -5,18 +5,23 @@ import { CronTimes } from './core/cron-times.ts'
 import { ParticipantError } from './core/errors.ts'
 import type { Schedule } from './core/schedules.ts'
 
-/** When an operation is called, without a caller. */
+/** A schedule on which Verdict calls an operation automatically. */
 export interface CronSchedule {
-  /** Minute, hour, day of the month, month and weekday, as `0 3 * * *`, or `@hourly`, `@daily`, `@weekly` and the like. */
+  /**
+   * A cron expression with minute, hour, day of the month, month and day of the week, such as `0 3 * * *`, or a
+   * shorthand such as `@hourly`, `@daily` or `@weekly`.
+   */
   readonly cron: string
   /**
-   * A time zone, as `Europe/Berlin`. Where an hour is left out, a fixed time in it comes right after it. Where one comes twice, the first counts. A time
-   * is fixed if neither its minute nor its hour has `*` or `/`.
+   * A time zone, such as `Europe/Berlin`. If daylight saving time skips an hour, a fixed time in that hour runs right
+   * after the gap. If an hour occurs twice, a fixed time runs only the first time. A time is fixed if neither its
+   * minute nor its hour contains `*` or `/`.
    * @default 'UTC'
    */
   readonly zone?: string
   /**
-   * Whether the newest time is made up for that came while no instance was running. `'none'` leaves it out after 5 minutes.
+   * What to do about times that were missed while no instance was running. `'newest'` runs the most recent missed time.
+   * `'none'` skips it if it is more than 5 minutes late.
    * @default 'newest'
    */
   readonly missed?: 'newest' | 'none'

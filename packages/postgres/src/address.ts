@@ -7,38 +7,39 @@ import type pg from 'pg'
 /** Where a database is, and who asks: what `pg.Pool` takes for that, under the same names. Where both are given, `connectionString` goes first. */
 export interface Address {
   /**
-   * Address of the server itself, as `postgres://user:password@host:port/database`. A pooler such as PgBouncer needs the option `proxy`.
-   * @default libpq's variables (`PGHOST`, …)
+   * The direct address of the server, such as `postgres://user:password@host:port/database`. To connect through a
+   * pooler such as PgBouncer, also set `proxy`.
+   * @default libpq's environment variables (`PGHOST`, …)
    */
   readonly connectionString?: string | undefined
   /**
-   * Host, unless `connectionString` names one.
-   * @default libpq's variable
+   * The host, unless `connectionString` contains one.
+   * @default `PGHOST`
    */
   readonly host?: string | undefined
   /**
-   * Port, unless `connectionString` names one.
-   * @default libpq's variable
+   * The port, unless `connectionString` contains one.
+   * @default `PGPORT`
    */
   readonly port?: number | undefined
   /**
-   * Role, unless `connectionString` names one.
-   * @default libpq's variable
+   * The role to log in as, unless `connectionString` contains one.
+   * @default `PGUSER`
    */
   readonly user?: string | undefined
   /**
-   * Any characters, as they are, or a function that returns the password for each connection.
-   * @default libpq's variable
+   * The password, without any escaping, or a function that returns the password for each new connection.
+   * @default `PGPASSWORD`
    */
   readonly password?: pg.ClientConfig['password']
   /**
-   * Database, unless `connectionString` names one.
-   * @default libpq's variable
+   * The database, unless `connectionString` contains one.
+   * @default `PGDATABASE`
    */
   readonly database?: string | undefined
   /**
-   * `true`, or the certificates as `pg` takes them.
-   * @default libpq's variables
+   * Enables TLS: `true`, or the same TLS options as in `pg`.
+   * @default libpq's environment variables
    */
   readonly ssl?: pg.ClientConfig['ssl']
 }
@@ -46,9 +47,9 @@ export interface Address {
 /** The alternative to an address. */
 export interface PoolOption {
   /**
-   * The service's own `pg.Pool`, instead of an address. Branches get connections of their own, made as the pool makes its own:
-   * docs/guides/libraries.md#sessions-as-your-pool-makes-them.
-   * @default the options above
+   * Your `pg.Pool`, as an alternative to an address. Verdict opens separate connections for branches, configured like
+   * those of the pool: docs/guides/libraries.md#sessions-as-your-pool-makes-them.
+   * @default the address options are used
    */
   readonly pool?: Pick<pg.Pool, 'options'> | undefined
 }

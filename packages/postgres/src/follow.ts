@@ -8,15 +8,17 @@ import { PostgresResource } from './resource.ts'
 const beginnings: Readonly<Record<string, string>> = { $transaction: 'prisma.$transaction', begin: 'sql.begin' }
 
 /**
- * The database object of a service that uses postgres.js or Prisma: `export const sql = follow(database, createSql(url))`, or
- * `follow(database, new PrismaClient({ adapter }))`. In operations and in `tx.local` it stands for the `db` of the branch, elsewhere for `own`.
+ * Wraps a postgres.js or Prisma client so that it takes part in transactions:
+ * `export const sql = follow(database, createSql(url))`, or `follow(database, new PrismaClient({ adapter }))`. Inside
+ * operations and `tx.local`, the result uses the `db` of the branch. Everywhere else it uses `own`.
  *
- * Extensions of Prisma apply in transactions too: both those of `own`, and those that you add with `follow(…).$extends(…)`.
+ * Prisma extensions also apply in transactions, both those of `own` and those that you add with
+ * `follow(…).$extends(…)`.
  *
- * Use it where it is: a model or method that is kept in a variable belongs to the place where it was taken.
- *
- * @param database made by `postgres({ …, db })`, whose `db` makes the same kind of object
- * @param own the object with the service's own connections
+ * Do not store a model or method of the result in a variable, because it stays bound to the branch or client that was
+ * current when you read it.
+ * @param database the result of `postgres({ …, db })`, whose `db` creates the same kind of object as `own`
+ * @param own the client that uses the service's own connections
  */
 export function follow<Db extends object>(database: Resource<{ readonly db: Db }>, own: Db): Db {
   if (database instanceof PostgresResource) database.refuseOthers()

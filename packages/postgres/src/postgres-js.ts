@@ -23,14 +23,16 @@ export const branchDatabase = 'a branch of Verdict'
 const speaking = new WeakSet<object>()
 
 /**
- * The option `db` of services that use postgres.js: `postgresJs(createSql)`, or `postgresJs(createSql, drizzle)`. Operations get its `sql` as `db`,
- * bound to the branch. Options are added by `postgresJs((branch) => createSql({ ...branch, transform: createSql.camel }))`. `cancel()` and
- * `query_timeout` do not stop a statement. postgres.js takes one more round trip at the beginning and the end of a branch, and for each statement with
- * texts or lists, whose types it queries. For a type of your own, as an array of an enum, it queries all types: `fetch_types: false` leaves such
- * values as text.
+ * Creates the `db` option for a service that uses postgres.js: `postgresJs(createSql)`, or
+ * `postgresJs(createSql, drizzle)`. Operations receive the `sql` of postgres.js as `db`, bound to the branch. To add
+ * options, write `postgresJs((branch) => createSql({ ...branch, transform: createSql.camel }))`.
  *
- * @param make the function that the package exports, or one that adds options
- * @param use makes what operations get of that `sql`, as `drizzle` does.
+ * `cancel()` and `query_timeout` do not stop a statement. postgres.js needs one extra round trip at the start and at
+ * the end of a branch, and one for each statement with string or array parameters, because it queries their types. For
+ * a custom type, such as an array of an enum, it queries all types. With `fetch_types: false`, such values stay
+ * strings.
+ * @param make the function that postgres.js exports, or a wrapper that adds options
+ * @param use converts that `sql` into the object that operations receive, for example `drizzle`
  */
 export function postgresJs<Sql extends object>(make: (branch: PostgresJsOptions) => Sql): (pool: pg.Pool) => Sql
 export function postgresJs<Sql extends object, Db>(

@@ -121,24 +121,26 @@ const rights: readonly string[] = [
   'execute on function verdict.is_expired(text, text)',
 ]
 
-/** What `schemaSql` takes. */
+/** The options of `schemaSql`. */
 export interface SchemaOptions {
   /**
-   * Version of the tables that the database has: 0 to 3. With 3, the SQL also creates tables that were dropped.
-   * @default 0, for none
+   * The version of Verdict's tables that the database currently has, from 0 to 3. With 3, the SQL also recreates tables
+   * that were dropped.
+   * @default 0 (no tables yet)
    */
   readonly from?: number
   /**
-   * Role that the service connects with, if it does not own the tables: it gets the rights that it needs.
-   * @default no rights are given
+   * The role that the service connects as, if that role does not own the tables. The SQL grants it the privileges that
+   * it needs.
+   * @default no privileges are granted
    */
   readonly role?: string
 }
 
 /**
- * The SQL that makes Verdict's tables or brings them up to date, for services whose role may not create any. Run it with your own migrations, in one
- * transaction. Where the tables exist, `postgres()` creates nothing.
- * @throws RangeError when there is no such version
+ * Returns the SQL that creates or upgrades Verdict's tables, for services whose role may not create tables. Run it with
+ * your own migrations, in one transaction. If the tables exist, `postgres()` creates nothing.
+ * @throws RangeError if `from` is not a known version
  */
 export function schemaSql({ from = 0, role }: SchemaOptions = {}): string {
   if (!Number.isInteger(from) || from < 0 || from > version)

@@ -1,11 +1,12 @@
 import { type LocalInstance, localInstances } from '@verdict/protocol'
 import { timers, type World } from '@verdict/runtime'
 
-/** What `idle` takes. */
+/** The options of `idle`. */
 export interface IdleOptions {
   /**
-   * Deferred calls that wait until this time are made now, as are those whose last try has failed. What they defer themselves keeps its delay.
-   * @default only those that are due
+   * Runs deferred calls now if they are delayed until this time or earlier, or if their last attempt failed. Calls that
+   * they defer in turn keep their delay.
+   * @default only calls that are due
    */
   readonly upTo?: Date
 }

@@ -13,62 +13,65 @@ import { dropStaleCalls, rollBackStaleBranches, testGroupRandom } from './stale-
 
 provideCallPassing(connectCallPassing)
 
-/** What `startInProcess` takes. */
+/** The options of `startInProcess`. */
 export interface InProcessOptions {
   /**
-   * Name of the coordinator group, as for `connect`.
+   * The name of the coordinator group, as in `connect`.
    * @default 'main'
    */
   readonly group?: string
   /**
-   * First token of every subject, as for `connect` and `serve`.
+   * The first token of every subject, as in `connect` and `serve`.
    * @default 'verdict'
    */
   readonly namespace?: string
   /**
-   * Services under test by their names, with the databases that they have: docs/guides/testing.md. They are served. Until this Verdict stops, `connect` and
-   * `serve` use it wherever code of this process names neither servers nor a world. Without `participants` they do so only where `VERDICT_NATS_URL`
-   * is not set.
-   * @default none are served
+   * The participants to serve, by name, each with its own resource: docs/guides/testing.md. Until you call `stop`,
+   * every `connect` and `serve` in this process that specifies neither `servers` nor `world` uses the in-process
+   * coordinator. Without `participants`, they use it only if `VERDICT_NATS_URL` is not set.
+   * @default none
    */
   readonly participants?: Readonly<Record<string, ServedParticipant>>
 }
 
-/** What `startInProcess` returns. Disposing of it stops it, as `stop` does. */
+/** The result of `startInProcess`. Disposing of it is the same as calling `stop`. */
 export interface InProcess extends AsyncDisposable {
-  /** For `serve({ world })` and `connect({ world, owner })`. */
+  /** Pass it to `serve({ world })` and `connect({ world, owner })`. */
   readonly world: World
   /** The group's only replica, with its `status()`. */
   readonly coordinator: Coordinator
   /**
-   * Resolves once the transactions that the test has awaited have taken effect everywhere, and the calls that they have deferred are made:
-   * `await verdict.idle()`. `{ upTo: date }` lets delays pass.
+   * Resolves once the transactions that the test has awaited are applied everywhere, and their deferred calls have run:
+   * `await verdict.idle()`. Pass `{ upTo: date }` to also run calls that are delayed until that date.
    */
   idle(options?: IdleOptions): Promise<void>
-  /** Stops the coordinator and closes the bus; so does the end of an `await using`. Stop participants and clients first. Idempotent. */
+  /**
+   * Stops the coordinator and closes the message bus. Stop participants and clients first. `await using` calls it
+   * automatically. Calling it again is harmless.
+   */
   stop(): Promise<void>
 }
 
 // Short time-outs: the only replica is its own majority, and leads at once.
 const raft = { heartbeatMs: 5, electionTimeoutMinMs: 10, electionTimeoutMaxMs: 20 }
 
-/** A participant, as `defineParticipant` makes it. */
+/** A participant under test, as returned by `defineParticipant`. */
 export interface ServedParticipant extends TestedParticipant {
   serve(options?: ServeOptions): Promise<Serving>
 }
 
-/** Participants by their names, as `{ payments, inventory }`. */
+/** Participants by name, such as `{ payments, inventory }`. */
 export type ServedParticipants<P> = { readonly [Name in keyof P]: ServedParticipant }
 
-/** What `startInProcess` returns with `participants`: also `client`, a connected client that knows them by name. */
+/** The result of `startInProcess` with `participants`. It adds `client`, a connected client that has their types. */
 export interface ServingInProcess<P extends ServedParticipants<P>> extends InProcess {
-  /** Begins transactions, as the service `test`. It knows the participants by their names. */
+  /** A connected client with the owner `test`. It has the types of the participants, so you can call them by name. */
   readonly client: Verdict<P>
 }
 
 /**
- * Runs Verdict in the test's own process, within milliseconds and without servers: one coordinator, a bus in memory, nothing on disk. The protocol is
- * the real one.
+ * Runs Verdict inside the test's process, without servers. It starts within milliseconds and uses the real protocol,
+ * with one coordinator, an in-memory message bus and no files.
  *
  * ```ts
  * const verdict = await startInProcess({ participants: { payments, inventory } })

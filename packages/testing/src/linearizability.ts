@@ -9,7 +9,7 @@ export interface ObservedOperation<Input, Output> {
   readonly returnedAt: number
 }
 
-/** Behaviour of an object when operations run one after another. */
+/** A model of how an object behaves when operations run one after another, for `linearize`. */
 export interface SequentialObject<Input, Output> {
   /** The initial state. Two states are equal if their texts are. */
   readonly initial: string
@@ -21,7 +21,7 @@ export interface SequentialObject<Input, Output> {
   readonly changesNothing: (input: Input, output: Output | undefined) => boolean
 }
 
-/** The result of the search. */
+/** The result of `linearize`. */
 export interface Linearization<Input, Output> {
   /** `undecided` if there are too many orders to try all of them. */
   readonly outcome: 'linearizable' | 'impossible' | 'undecided'
@@ -43,8 +43,8 @@ interface HistoryEvent {
 }
 
 /**
- * Finds an order in which all observed operations can have happened on one object, if there is one. It uses the algorithm of Wing and Gong (1993)
- * with the memory of Lowe (2017), as Porcupine does.
+ * Checks linearizability: searches for a sequential order that explains all observed operations on one object. It uses
+ * the algorithm of Wing and Gong (1993) with the memoization of Lowe (2017), as Porcupine does.
  */
 export function linearize<Input, Output>(
   object: SequentialObject<Input, Output>,

@@ -6,7 +6,7 @@ import { simulatedResource } from './simulated-resource/resource.ts'
 import type { SimulatedSession } from './simulated-resource/table.ts'
 import type { SimulatedValue } from './simulated-resource/tables.ts'
 
-/** A resource in memory, with `value(key)` and `prepared()` for the test. */
+/** An in-memory resource. Tests can inspect it with `value(key)` and `prepared()`. */
 export interface MemoryResource extends Resource<SimulatedSession> {
   /** A committed value. */
   value(key: string): SimulatedValue | undefined
@@ -15,9 +15,9 @@ export interface MemoryResource extends Resource<SimulatedSession> {
 }
 
 /**
- * A table in memory that survives restarts of a service under test. Each run of the service has a `memoryResource(database)` on it.
- *
- * @param values what its table holds at first.
+ * Creates an in-memory table that survives restarts of a service under test. Create a new `memoryResource(database)`
+ * for each start of the service.
+ * @param values the initial contents of the table
  */
 export function memoryDatabase(values: Readonly<Record<string, SimulatedValue>> = {}): SimulatedDatabase {
   const place = makeToken<Token>(systemRandom.bytes(12))
@@ -29,10 +29,10 @@ export function memoryDatabase(values: Readonly<Record<string, SimulatedValue>> 
 const faults = { latencyMs: [0, 0], flushMs: [0, 0], noticeMs: [0, 0] } as const
 
 /**
- * A table in memory as the resource of a participant. It replies at once and never fails. Locks and transactions are real, nothing is durable.
- *
- * @param held what the table holds at first, or the database that it is in. Without it, the database has no identity: several releases of a
- * service, whose operations keep nothing, can then be tested side by side.
+ * Creates a resource for tests that stores one table in memory. It replies immediately and never fails. It has real
+ * locks and transactions, but nothing is durable.
+ * @param held the initial contents of the table, or a `memoryDatabase`. Without this argument the database has no
+ * identity, so you can test several releases of a service side by side if their operations store nothing.
  */
 export function memoryResource(held?: SimulatedDatabase | Readonly<Record<string, SimulatedValue>>): MemoryResource {
   const database =

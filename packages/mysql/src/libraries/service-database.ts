@@ -1,7 +1,9 @@
 import type { LibraryDatabase } from '@verdict/sql'
 import type { ServicePool } from '../client-factory.ts'
 
-/** What a service has its MySQL database by: a pool of `mysql2`, or the object of a library. */
+/**
+ * The object through which a service accesses MySQL: a `mysql2` pool, or the database object of a supported library.
+ */
 export type ServiceDatabase =
   | ServicePool
   | { readonly $client: ServicePool } // Drizzle

@@ -2,19 +2,19 @@ import { currentContext, sharedSymbol } from '@verdict/protocol/internal'
 import type { Resource } from '../contract/resource.ts'
 import { NoSessionError, OperationRun } from './operation-run.ts'
 
-/** The type of what a resource gives to operations: `SessionOf<typeof database>`. */
+/** The type of the session that a resource passes to operations, for example `SessionOf<typeof database>`. */
 export type SessionOf<R> = R extends Resource<infer Session> ? Session : never
 
 /**
- * The session of the running operation, for code that the operation calls:
+ * Returns the session of the running operation, so that nested code does not need it as an argument.
  *
  * ```ts
  * const { sql } = currentSession(database) // database = postgres({ … }), the resource of the participant
  * ```
  *
- * It goes by the asynchronous context. A queue that several operations share may run all their code in the context of one: give it
- * `AsyncResource.bind(code)`.
- * @throws NoSessionError outside of an operation, after it has returned, and in one that works on another resource
+ * The session is found through the asynchronous context. A queue that several operations share may run all its
+ * callbacks in the context of one operation, so wrap each callback in `AsyncResource.bind(callback)`.
+ * @throws NoSessionError outside an operation, after the operation has returned, or in an operation of another resource
  */
 export function currentSession<Session extends object>(resource: Resource<Session>): Session {
   const run = currentContext().operation

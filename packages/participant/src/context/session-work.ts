@@ -3,31 +3,34 @@ import { firstOf, isRunning, NoSessionError, type Piece, UnawaitedWorkError } fr
 import { askingOperation, type SurroundingWork, workOfAnother } from './surrounding-work.ts'
 
 /**
- * Tracks what operations request from the session of one branch. A resource passes each statement through `ask`. It refuses to prepare and to commit
- * while something is `left`, so that no commit covers a statement that failed unseen.
+ * For custom resources: tracks the requests that operations make to the session of one branch. Pass each statement
+ * through `ask`, and refuse to prepare or commit while `left` is set. A branch with a failed statement that was never
+ * awaited then cannot commit.
  */
 export class SessionWork {
   readonly #id: TransactionId | undefined
   readonly #left = new Set<Piece>()
   #hasServed = false
 
-  /** @param id of the branch, as given to `open` */
+  /** @param id the transaction id that was passed to `open` */
   constructor(id: TransactionId | undefined) {
     this.#id = id
   }
 
-  /** Why the branch must be refused. Undefined if each request has a reply, and each failure was seen. */
+  /**
+   * The reason why the branch must be refused. Undefined if every request has finished and the operation has seen every
+   * failure.
+   */
   get left(): Reason | undefined {
     const error = firstOf(this.#left)
     return error && { code: reasonCodes.operationFailed, message: error.message, retryable: false }
   }
 
   /**
-   * Runs `work`, and passes its result to the operation. A failure that the operation does not see refuses the branch, and does not end the
-   * process.
-   * After the operation has returned, its requests reject. That frees a mutex or queue that waits for them.
-   *
-   * @param what names the request for people, without values of the user's
+   * Runs `work` and passes its result to the operation. If the operation ignores a failure, the branch is refused, but
+   * the process does not crash. Once the operation has returned, its pending requests reject, which releases any mutex
+   * or queue that waits for them.
+   * @param what names the request in error messages. It must not contain user data.
    */
   ask<T>(what: string, work: () => Promise<T>): Promise<T> {
     const stranger = this.#id && workOfAnother(this.#id)

@@ -14,107 +14,128 @@ import type { Destination, FoundDestination } from '../core/call-passing.ts'
 import type { CallBacklog, CallState, DueCalls } from '../core/deferred-calls.ts'
 import type { OpenOptions } from './open-options.ts'
 
-/** A deferred call, as a branch keeps it: the store writes it with the row of the branch (rule R29). */
+/** A deferred call to be stored. The store writes it together with the journal row of the branch (rule R29). */
 export interface NewCall {
   readonly key: CallKey
   readonly operation: string
   readonly input: Payload
-  /** No instance tries the call before this time. */
+  /** The earliest time at which an instance may run the call. */
   readonly at?: Date
-  /** No instance tries the call before so long has passed. */
+  /** The delay before an instance may run the call, in ms. */
   readonly delayMs?: number
-  /** The call may be made at once, by the instance that keeps it: others do not find it for so long. */
+  /**
+   * How long the call is hidden from other instances, in ms, so that the instance that stores it can run it
+   * immediately.
+   */
   readonly leaseMs?: number
   /**
-   * The participant that makes the call, if it is another one. Such a call is due at once, whatever its time: it waits where it is made.
+   * The participant that runs the call, if it is not the one that stores it. Such a call is forwarded immediately, and
+   * any delay passes at the called participant.
    * @default the participant of the branch
    */
   readonly called?: ParticipantName
   /**
-   * The trace of the transaction that has deferred the call, if another one has passed it on.
-   * @default that of the branch
+   * The trace of the transaction that deferred the call, if another transaction forwarded it.
+   * @default the trace of the branch
    */
   readonly trace?: TraceContext
-  /** Its undo or, if it is one itself, the refusal: an encoded `UndoNote`, which the store keeps as it is. */
+  /**
+   * An encoded `UndoNote`, which the store saves unchanged. It holds the compensation of this call or, if this call is
+   * a compensation, the refusal that triggered it.
+   */
   readonly undo?: Payload
 }
 
-/** Which calls `take` deletes. */
+/** Selects the calls that `take` of a `DeferredCallStore` deletes and returns. */
 export interface TakeOptions extends Destination {
   readonly limit: number
-  /** How many of the first ones stay, in an order that is the store's own. */
+  /** How many calls to skip at the start. The store chooses the order. */
   readonly skip: number
-  /** Bytes of their inputs. The first call is taken in any case. */
+  /** The maximum total size of the inputs, in bytes. The first call is always taken. */
   readonly maxBytes: number
 }
 
-/** One try of a deferred call. */
+/** One attempt to run a deferred call. */
 export interface CallTry {
   readonly key: CallKey
-  /** How often the call was tried, this time included. It only grows, so that each try has a number of its own. */
+  /** The number of attempts, including this one. It never decreases, so each attempt has a unique number. */
   readonly tries: number
-  /** The tries before an operator had the call tried again. They do not count. */
+  /** The number of attempts before an operator retried the call. These attempts do not count toward the limit. */
   readonly forgiven: number
-  /** Whether the store has counted this try already. It has not if the instance that kept the call tries it for the first time. */
+  /**
+   * Whether the store has already counted this attempt. False for the first attempt by the instance that stored the
+   * call.
+   */
   readonly isCounted: boolean
-  /** Whether the call has failed for good. Only an operator ends such a call. */
+  /** Whether the call has failed permanently. Only an operator can resolve such a call. */
   readonly hasFailed?: boolean
 }
 
-/** The row of a deferred call, for an operator. */
+/** A stored deferred call, as it is shown to an operator. */
 export interface FoundCall extends Omit<ListedCall, 'state'> {
   readonly state: ListedCall['state'] | 'discarded'
-  /** Ends the call by `open` or `settle`, unless another try begins before. */
+  /**
+   * The last attempt. Pass it to `open` or `settle` to finish the call, which works unless another attempt starts
+   * first.
+   */
   readonly last: CallTry
   readonly trace?: TraceContext
   readonly undo?: Payload
 }
 
-/** Which calls an instance may try. */
+/** Selects the deferred calls that an instance may run. */
 export interface DueOptions {
-  /** Those that transactions of these groups have deferred. */
+  /** Only calls that were deferred by transactions of these coordinator groups. */
   readonly groups: readonly GroupId[]
-  /** Those of these operations. */
+  /** Only calls to these operations. */
   readonly operations: readonly string[]
 }
 
-/** What `claim` takes. */
+/** The options of `claim` of a `DeferredCallStore`. */
 export interface ClaimOptions extends DueOptions {
-  /** Whether the last try of the call has begun and has no end. */
+  /** Whether the last attempt of the call started but never finished. */
   readonly isInterrupted: boolean
-  /** How long no other instance finds the call, in ms. */
+  /** How long the call is hidden from other instances, in ms. */
   readonly leaseMs: number
 }
 
 /**
- * The deferred calls that a store keeps. Each is a row, written by `prepare` or `commit` of a branch whose note has it, and deleted by the local
- * transaction that does its work. Nothing else remembers that it is done. A row is `waiting`, `failed` or `discarded`. A row that exists under the key of a new call stays
- * in its place: only a store that was restored from a backup is given such a call.
+ * The outbox of a resource, which stores its deferred calls.
+ *
+ * Each call is a row. `prepare` or `commit` of a branch writes the calls in its note, and the local transaction that
+ * runs a call deletes its row. There is no other record that a call is done. A row is `waiting`, `failed` or
+ * `discarded`. If a row with the key of a new call already exists, the existing row is kept. This happens only after
+ * the store was restored from a backup.
  */
 export interface DeferredCallStore {
-  /** Counts calls that are due now, up to `limit`, and tells whether one of the interrupted ones is. It changes nothing. */
+  /**
+   * Counts the calls that are due now, up to `limit`, and reports whether an interrupted call is due. It changes
+   * nothing.
+   */
   look(options: DueOptions, limit: number): Promise<DueCalls & CallBacklog>
 
   /**
-   * Takes the first call that is due, by the clock of the store, and counts the try before it resolves: so a call that ends its process is not tried
-   * without end. Of several instances one gets the call. Undefined if none is due.
+   * Claims the first call that is due by the clock of the store, or returns undefined if none is due. Only one instance
+   * gets each call. The attempt is counted before this resolves, so a call that crashes its process is not retried
+   * forever.
    */
   claim(options: ClaimOptions): Promise<CallTry | undefined>
 
   /**
-   * Opens the local transaction in which the call is made, and locks its row. Undefined if there is no such call, it does not wait, another
-   * instance has it, or another try has begun since.
-   * @throws ResourceRefusal if there is no room for another branch
+   * Opens the local transaction in which the call runs, and locks the row of the call. Returns undefined if the call
+   * does not exist, is not `waiting`, is held by another instance, or has a newer attempt.
+   * @throws ResourceRefusal if the resource has no capacity for another branch
    */
   open(of: CallTry, options: OpenOptions): Promise<OpenCall | undefined>
 
-  /** The participants for which calls are due to be passed on, of transactions of these groups. At most `limit`. */
+  /** Lists up to `limit` participants to which calls are due to be forwarded, for transactions of these groups. */
   destinations(groups: readonly GroupId[], limit: number): Promise<readonly FoundDestination[]>
 
   /**
-   * Deletes calls to another participant in an open branch, and returns them. They are back if the branch is rolled back. A call that another branch has
-   * deleted is left out until that has its outcome, also while it is prepared: two branches never take the same one (rule R31).
-   * @param session that of the branch
+   * Deletes calls to another participant inside an open branch, and returns them. A rollback of the branch restores
+   * them. A call that another branch has deleted is skipped until that branch has its outcome, even while it is
+   * prepared, so two branches never take the same call (rule R31).
+   * @param session the session of the branch
    */
   take(session: object, options: TakeOptions): Promise<readonly PassedCall[]>
 
@@ -128,52 +149,63 @@ export interface DeferredCallStore {
   receive?(calls: readonly NewCall[], group: GroupId): Promise<readonly CallKey[]>
 
   /**
-   * Sets what becomes of a call whose try has failed, or that an operator stops or discards. Returns false, and changes nothing, if another try has begun since, or has
-   * locked the row: that one decides then.
+   * Sets the state of a call after a failed attempt, or when an operator stops or discards it. Returns false and
+   * changes nothing if a newer attempt has started or has locked the row, because that attempt then decides the state.
    */
   settle(of: CallTry, state: CallState): Promise<boolean>
 
-  /** The call with this key, also if it was discarded, or is being made. It locks nothing. Undefined if there is none. */
+  /**
+   * Returns the call with this key, even if it was discarded or is running, or undefined if there is none. It takes no
+   * locks.
+   */
   find(key: CallKey): Promise<FoundCall | undefined>
 
   /**
-   * Counts the calls that were not discarded, and lists up to `maxReportedCalls`: those that have failed first, then the ones that are due first.
-   * @param group the others are foreign
+   * Counts the calls that were not discarded, and lists up to `maxReportedCalls` of them: failed calls first, then the
+   * others by due time.
+   * @param group calls of other groups are reported as foreign
    */
   list(group: GroupId): Promise<CallReport>
 
   /**
-   * Has calls tried again now, but never before their `at`, by instances of this group. It leaves out calls that are being made. Returns how many.
-   * @param calls names them, or all of this group, or those of them that have failed, or all of other groups. Discarded calls are left out.
+   * Makes calls due again for the instances of this group, and returns their number. A call never runs before its `at`.
+   * Running and discarded calls are skipped.
+   * @param calls selects calls by key, all calls of this group, its failed calls, or all calls of other groups
    */
   retry(calls: RetriedCalls, group: GroupId): Promise<number>
 
-  /** Makes the calls of these groups due that wait until this time or an earlier one, and are not being made. Only tests let time pass like this. */
+  /**
+   * For tests: makes the calls of these groups due now if they wait until `upTo` or earlier. Running calls are skipped.
+   */
   advance(groups: readonly GroupId[], upTo: Date): Promise<void>
 
-  /** Deletes the calls of groups that are gone, if they have been due for so long. Only tests leave such calls behind. */
+  /** For tests: deletes the calls of groups that no longer exist, if the calls have been due for `dueForMs`. */
   drop(isGone: (group: GroupId) => boolean, dueForMs: number): Promise<void>
 }
 
-/** The local transaction in which a deferred call is made. It has locked the row of the call until its end. */
+/** The local transaction in which a deferred call runs. It holds a lock on the row of the call until it finishes. */
 export interface OpenCall {
   readonly operation: string
-  /** The group of the row: an operator may have given the call to another one than that of its key. */
+  /** The group in the row. It differs from the group in the key if an operator has moved the call to another group. */
   readonly group: GroupId
   readonly input: Payload
-  /** The trace of the transaction that has deferred the call. */
+  /** The trace of the transaction that deferred the call. */
   readonly trace?: TraceContext
   readonly undo?: Payload
-  /** What the operation works with, as that of a branch. */
+  /** The session that the operation uses, like the session of a branch. */
   readonly session: object
   /**
-   * Commits what the operation did, deletes the row, and writes the calls that the operation has deferred, in one step. `refused`: nothing of that happened.
-   * `busy`: it is unknown whether it did. If not, the call still waits, and is found when its lease has ended.
-   * @param deferred they get the group and the trace of this call
+   * Atomically commits the work of the operation, deletes the row, and writes the calls that the operation deferred.
+   * `refused`: none of this happened.
+   * `busy`: the result is unknown. If the commit failed, the call is still `waiting`, and is found when its lease
+   * expires.
+   * @param deferred the new calls, which inherit the group and the trace of this call
    */
   commit(
     deferred?: readonly NewCall[],
   ): Promise<{ readonly kind: 'committed' | 'busy' } | { readonly kind: 'refused'; readonly reason: Reason }>
-  /** Ends the transaction without effect. The call still waits. Idempotent, never rejects, harmless after `commit`. */
+  /**
+   * Rolls the transaction back, and leaves the call `waiting`. Idempotent, never rejects, and harmless after `commit`.
+   */
   rollback(): Promise<void>
 }

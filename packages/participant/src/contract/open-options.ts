@@ -1,22 +1,24 @@
 import type { TransactionId } from '@verdict/protocol'
 
-/** What `open` of a resource takes. */
+/** The options of a resource's `open` method. */
 export interface OpenOptions {
   /** How long a statement may wait for a lock, in ms. */
   readonly lockTimeoutMs: number
   /**
-   * Whether the store refuses writes. Such a branch is never asked to prepare with `serializable`, for which a store may have to write a row.
+   * Whether the store must reject writes. A read-only branch is never prepared with `serializable`, because that may
+   * require writing a row.
    * @default false
    */
   readonly readOnly?: boolean
   /**
-   * The transaction of the branch, which is reported to others that wait for its locks.
-   * @default not known
+   * The id of the branch's transaction. It is reported to other transactions that wait for the locks of the branch.
+   * @default unknown
    */
   readonly id?: TransactionId
   /**
-   * How long the branch may take until it is asked to prepare or commit, in ms. Its participant ends it then, unless its host is gone: so a store on
-   * another host frees the locks by itself then, and never before.
+   * The time limit until the branch is asked to prepare or commit, in ms. The participant rolls the branch back after
+   * this time, but cannot do so if its host has failed. A store on another host should therefore release the locks
+   * itself after this time, and never earlier.
    * @default no limit
    */
   readonly budgetMs?: number

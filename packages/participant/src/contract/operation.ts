@@ -1,71 +1,80 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { After, OperationContract, Reason, TransactionId } from '@verdict/protocol'
 
-/** What every operation gets besides the session of its resource. */
+/** The context that every operation receives, in addition to the session of its resource. */
 export interface OperationContext {
-  /** The transaction that the branch belongs to. */
+  /** The id of the transaction that the branch belongs to. */
   readonly id: TransactionId
-  /** Aborted when the call's time limit passes, or the branch ends. Pass it on to code that waits. */
+  /** Aborted when the call times out or the branch ends. Pass it to any code that waits. */
   readonly signal: AbortSignal
 }
 
-/** The context of code that an instance runs in a branch. */
+/** The context of code that runs in a branch. It adds `after`, which defers calls until the commit. */
 export interface DeferringContext extends OperationContext {
   /**
-   * Defers calls until the branch is committed: `after<Mailer>('mailer').send(…)`. Those of an operation are kept by its own database, in the same local
-   * transaction, and passed on after the commit: the called service may be down. Code of `tx.local` defers them as by `tx.after`.
+   * Defers calls until the branch is committed: `after<Mailer>('mailer').send(…)`. An operation stores the calls in its
+   * own database, in the same local transaction. They are forwarded after the commit, so the called service may be
+   * down. Inside `tx.local`, this is the same as `tx.after`.
    */
   readonly after: After
 }
 
-/** The context of an operation that is called by `tx.after`, or by a schedule. */
+/** The context of an operation that is called by `tx.after` or by a schedule. */
 export interface DeferredCallContext extends DeferringContext {
   /**
-   * The same at each try of the deferred call: an idempotency key for requests to other systems. A second request of the operation needs one of its own,
-   * as `${key}/2`. Any other call has none, and reading it throws.
+   * An idempotency key for requests to other systems. It is the same in every attempt of the deferred call. If the
+   * operation sends a second request, derive a second key, such as `${key}/2`. Reading `key` throws if the call was not
+   * deferred.
    */
   readonly key: string
-  /** The time for which a schedule calls the operation. It may be called later. Undefined for a call by `tx.after`. */
+  /** The scheduled time of this call. The operation may actually run later. Undefined for a call by `tx.after`. */
   readonly dueAt?: Date
   /**
-   * Of a call that undoes another one (`otherwise`): why the operation of that was refused. `participant` is the service that says so, whose name NATS
-   * permissions protect: check it if a client must not begin the undo by itself.
+   * In a compensation (`otherwise`), the reason why the original call was refused. Its `participant` is the service
+   * that reports the refusal, and NATS permissions protect that name. Check it if clients must not start the
+   * compensation themselves.
    */
   readonly refusal?: Reason
 }
 
 /**
- * An operation with a schema for its input. It runs inside the branch: what it writes through the session becomes final only when the transaction
- * commits. It may run several times before that. Effects elsewhere are not rolled back.
+ * An operation with a schema for its input. It runs inside a branch, so its writes through the session become final
+ * only when the transaction commits. It may run several times before that, and side effects outside the session are not
+ * rolled back.
  */
 export interface OperationDefinition<Session extends object, Schema extends StandardSchemaV1, Output> {
-  /** A schema of zod, valibot, arktype or any other library that follows Standard Schema. Input that does not pass refuses the call. */
+  /**
+   * A schema from zod, valibot, arktype or any other library that implements Standard Schema. A call with invalid input
+   * is refused.
+   */
   readonly input: Schema
   /**
-   * Declares that the operation never writes. The resource then refuses writes, and a one-shot of such operations alone leaves no row and no record,
-   * except where reads hold locks at several participants, as in LMDB.
+   * Declares that the operation never writes, so the resource rejects writes. A `submit` that calls only read-only
+   * operations leaves no journal row and no record in the log, unless its reads hold locks at several participants, as
+   * they do in LMDB.
    * @default false
    */
   readonly readOnly?: boolean
   /**
-   * Does the work, and returns plain data for the client. `context` has what the resource gives (`sql` or `store`), `id` (of the transaction) and
-   * `signal` (aborted when the time of the call is over). It refuses by throwing `refuse(…)`; any other error refuses too, as `operation-failed`.
-   * Await every promise before it returns.
+   * Does the work and returns plain data to the client. `context` contains the session of the resource (`sql` or
+   * `store`), the transaction's `id`, and a `signal` that is aborted when the call times out. To refuse the call, throw
+   * `refuse(…)`. Any other error also refuses the call, with the reason `operation-failed`. Await every promise before
+   * you return.
    */
   run(input: StandardSchemaV1.InferOutput<Schema>, context: Session & OperationContext): Output | Promise<Output>
 }
 
-/** An operation that is a function alone. Its input is not checked, and has the type that the function says. */
+/** An operation that is a plain function. Its input has the type of the function's parameter, and is not validated. */
 export type OperationFunction<Session extends object, Input, Output> = (
   this: void,
   input: Input,
   context: Session & DeferredCallContext,
 ) => Output | Promise<Output>
 
-/** Stands for the schema of an operation that has none. */
+/** The placeholder schema of an operation whose input is not validated. */
 export interface UncheckedInput<Input> extends StandardSchemaV1<Input, Input> {}
 
-/** An operation with the types that a client sees. */
+/** An operation with the input and output types that a client sees. */
 export type Operation<Session extends object, Schema extends StandardSchemaV1, Output> = OperationDefinition<
   Session,
   Schema,
@@ -74,7 +83,8 @@ export type Operation<Session extends object, Schema extends StandardSchemaV1, O
   OperationContract<StandardSchemaV1.InferInput<Schema>, Output>
 
 /**
- * Gives an operation its types that stands outside `defineParticipant`: the type of the session has to be named there.
+ * Adds types to an operation that is defined outside `defineParticipant`. You must annotate the type of the session
+ * there.
  *
  * ```ts
  * export const debit = operation({ input, async run({ account }, { sql }: PostgresSession) { … } })
@@ -94,7 +104,7 @@ export function areReadOnly(
   return operations.every(({ name }) => Object.hasOwn(known, name) && known[name]?.readOnly === true)
 }
 
-/** An operation whose types do not matter. */
+/** An operation with any input and output types. */
 export interface AnyOperation {
   readonly input: StandardSchemaV1
   readonly readOnly?: boolean

@@ -1,24 +1,24 @@
 import { inspect } from 'node:util'
 import { maxTextLength } from '@verdict/protocol'
 
-/** What the client learns of a refusal besides its code and message. */
+/** The options of `refuse`: what the client receives in addition to the code and the message. */
 export interface RefuseOptions {
   /**
-   * Whether the same request may succeed later without any change by the caller.
+   * Whether the same request may succeed if the caller retries it later, unchanged.
    * @default false
    */
   readonly retryable?: boolean
   /**
-   * The HTTP status, 400 to 499, of a server whose request was refused so.
+   * The HTTP status, from 400 to 499, that the caller's server should respond with after this refusal.
    * @default 409
    */
   readonly status?: number
 }
 
-/** The error that `refuse` makes. Own classes may extend it. */
+/** The error that `refuse` creates. Your error classes may extend it. */
 export class Refusal extends Error {
   override readonly name = 'Refusal'
-  /** Stable, for programs. */
+  /** A stable code that programs can check. */
   readonly code: string
   readonly retryable: boolean
   readonly status: number | undefined
@@ -41,11 +41,10 @@ export function isRefusal(error: unknown): error is Refusal {
 }
 
 /**
- * Makes the error that an operation throws to refuse: `throw refuse('insufficient-funds', { account })`. The branch rolls back, the transaction
- * aborts, and its client gets code and message.
- *
- * @param code stable, for programs: words with `-` between.
- * @param details a sentence for people, or plain data that is shown behind the code.
+ * Creates the error that an operation throws to refuse a call: `throw refuse('insufficient-funds', { account })`. The
+ * branch rolls back, the transaction aborts, and the client receives the code and the message.
+ * @param code a stable code that programs can check: words joined by `-`
+ * @param details a message, or plain data that is shown after the code
  */
 export function refuse(
   code: string,

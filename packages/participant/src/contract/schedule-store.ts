@@ -4,7 +4,7 @@ import type { NewCall } from './deferred-call-store.ts'
 
 export type { ScheduleRow }
 
-/** What `move` takes. */
+/** The argument of `move` of a `ScheduleStore`. */
 export interface ScheduleChange {
   readonly group: GroupId
   /** The operation that the schedule calls. */
@@ -12,36 +12,37 @@ export interface ScheduleChange {
   /** The row as it was read. Undefined if there was none. */
   readonly from: ScheduleRow | undefined
   readonly to: ScheduleRow
-  /** What is done. */
+  /** The scheduled time that this change handles. */
   readonly due?: DueTime
 }
 
-/** A time of a schedule that has come. */
+/** A scheduled time that is now due, with the call to store for it. */
 export interface DueTime {
   readonly atMs: number
-  /** It is written with the row. One that has its key already is left as it is. */
+  /** The call to write together with the row. If a call with the same key exists, it is left unchanged. */
   readonly call: NewCall
-  /** How many calls of this schedule stay that have failed: those of the newest times. The others are deleted. */
+  /** How many failed calls of this schedule to keep. The newest are kept, and the others are deleted. */
   readonly maxFailed: number
 }
 
-/** What `read` returns, by the names of the schedules. */
+/** The stored state of the schedules by name, as returned by `read` of a `ScheduleStore`. */
 export interface StoredSchedules {
   /** The time by the store's clock. */
   readonly nowMs: number
   /** The rows of the group. */
   readonly rows: ReadonlyMap<string, ScheduleRow>
-  /** The last times that were done, whichever group has done them. At first that from which the schedule counts. */
+  /** For each schedule, the last time that any group has handled. Initially, the time at which the schedule starts. */
   readonly doneMs: ReadonlyMap<string, number>
 }
 
-/** The schedules of a store (rule R33). Each is a row, unique by group and name. */
+/** Stores the schedules of a resource (rule R33). Each schedule is a row, unique by group and name. */
 export interface ScheduleStore {
   read(group: GroupId): Promise<StoredSchedules>
 
   /**
-   * Changes a row and writes a call, both in one local transaction. It does neither, and returns false, if another instance has changed the row since it
-   * was read, or is changing it, or if that time or a later one was done for another group.
+   * Changes a row and writes a call in one local transaction. It does neither, and returns false, if another instance
+   * is changing the row or has changed it since it was read, or if this time or a later one was already handled for
+   * another group.
    */
   move(change: ScheduleChange): Promise<boolean>
 }

@@ -3,13 +3,13 @@ import { backoffMs } from '@verdict/runtime'
 
 // Deferred calls that this store keeps for other participants (rule R31): when an instance passes some of them on, and how many.
 
-/** Another participant for which calls wait in this store, and the group whose transactions have deferred them. */
+/** A participant to which stored deferred calls must be forwarded, with the group whose transactions deferred them. */
 export interface Destination {
   readonly called: ParticipantName
   readonly group: GroupId
 }
 
-/** A destination that a look has found. */
+/** A `Destination` that was found in the outbox, with the time for which its calls have been due. */
 export interface FoundDestination extends Destination {
   /** How long its first call has been due, in ms. */
   readonly dueForMs: number

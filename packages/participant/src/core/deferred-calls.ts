@@ -10,12 +10,15 @@ export type TryResult =
   | { readonly kind: 'refused'; readonly reason: Reason; readonly hasUndo?: boolean }
   | { readonly kind: 'failed'; readonly reason: Reason }
 
-/** What a call becomes that was tried and not done. */
+/** The new state of a deferred call after an unsuccessful attempt. */
 export type CallState =
   | { readonly state: 'waiting'; readonly pauseMs: number; readonly reason: Reason }
-  /** It is not tried again until an operator says so. `isStopped`: an operator has ended its tries, which is none itself. */
+  /**
+   * The call is not retried until an operator retries it. `isStopped`: an operator stopped it, which does not count as
+   * an attempt.
+   */
   | { readonly state: 'failed'; readonly reason: Reason; readonly isStopped?: true }
-  /** It is never made. The reason says which operator decided so, and why. */
+  /** The call never runs. The reason records which operator discarded it, and why. */
   | { readonly state: 'discarded'; readonly reason: Reason }
 
 /** Tries of one call. With the pauses between them they take 13 hours: an operator is back after a night. */
@@ -31,21 +34,24 @@ export function stateAfter({ kind, reason }: Exclude<TryResult, { kind: 'done' }
   return { state: 'waiting', pauseMs: backoffMs(firstPauseMs, tries - 1, longestPauseMs), reason }
 }
 
-/** Calls that a look in the store has found. */
+/** The due calls that a poll of the outbox has found. */
 export interface DueCalls {
-  /** How many may be tried beside others. At most `maxFound`. */
+  /** The number of calls that may run concurrently with other calls, at most `maxFound`. */
   readonly count: number
-  /** Whether there is one whose last try began and has no end: it may have ended its process. */
+  /** Whether the last attempt of some call started but never finished. That call may have crashed its process. */
   readonly hasInterrupted: boolean
   /** Whether the store has no deferred call of the participant at all, due or not. */
   readonly isEmpty: boolean
 }
 
-/** The deferred calls that need an operator, for metrics. */
+/** Metrics about deferred calls that need an operator's attention. */
 export interface CallBacklog {
-  /** Those that have failed for good. It may stop counting at the limit of the look. */
+  /** The number of calls that have failed permanently. Counting may stop at the limit of the poll. */
   readonly failed: number
-  /** How long the first call has been due that no instance makes, in ms, also if none of the operations is its own. 0 if there is none. */
+  /**
+   * How long the oldest call that no instance is running has been due, in ms, or 0 if there is none. Calls to
+   * operations that this instance lacks are included.
+   */
   readonly dueForMs: number
 }
 

@@ -1,29 +1,36 @@
-/** The codes of `ParticipantError`. Trying again helps with none. */
+/** The codes of `ParticipantError`. None of these errors is retryable. */
 export type ParticipantErrorCode =
-  /** An operation has a name, a schema or a function that cannot be used; or the resource, an option or a setting cannot. */
+  /** The name, schema or function of an operation is invalid, or the resource, an option or a setting is invalid. */
   | 'bad-definition'
   /**
-   * `serve` was called for a definition that is served already, or for one whose resource works for another participant. Define another one, with a
-   * resource of its own, or start another process. After hot reloading take over: docs/operate/configuration.md#code-that-is-replaced-while-it-runs.
+   * `serve` was called for a participant that is already being served, or whose resource belongs to another
+   * participant. Define another participant with a separate resource, or start another process. If you use hot
+   * reloading, set `takeOver`: docs/operate/configuration.md#code-that-is-replaced-while-it-runs.
    */
   | 'already-serving'
-  /** `tx.local` was given a participant that this process does not serve. Await its `serve` before the first transaction. */
+  /**
+   * `tx.local` was called with a participant that this process does not serve. Await the participant's `serve` before
+   * the first transaction.
+   */
   | 'not-served'
   /**
-   * Another instance of this name uses another store, or the service did before, as its group remembers. The message names both stores. Correct the
-   * address, or give the service a name of its own. To move to another store, stop all instances first, and run `verdict store moved`:
-   * docs/reference/cli.md#verdict-store-moved.
+   * Another instance with this name uses a different database, or the coordinator group remembers a different database
+   * for this name. The message names both databases. Correct the address, or give the service a unique name. To move to
+   * another database, stop all instances and then run `verdict store moved`: docs/reference/cli.md#verdict-store-moved.
    */
   | 'other-store'
   /**
-   * Another instance of this name works as another role of PostgreSQL. Neither could end what the other has prepared. Let both act as one role:
-   * docs/reference/resources.md#logins-that-change.
+   * Another instance with this name uses a different PostgreSQL role, so neither instance could finish the transactions
+   * that the other has prepared. Make both act as the same role: docs/reference/resources.md#logins-that-change.
    */
   | 'other-role'
-  /** The JavaScript runtime does not carry the context of `AsyncLocalStorage` everywhere. Use a supported version of Node.js. */
+  /**
+   * The JavaScript runtime does not propagate the context of `AsyncLocalStorage` in all cases. Use a supported version
+   * of Node.js.
+   */
   | 'unsupported-runtime'
 
-/** A participant that cannot be served as it is defined or used. The message says what to change. */
+/** A participant is defined or used incorrectly. The message explains what to change. */
 export class ParticipantError extends Error {
   override readonly name = 'ParticipantError'
   readonly code: ParticipantErrorCode

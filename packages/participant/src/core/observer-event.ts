@@ -12,21 +12,21 @@ import type {
   TroubleKind,
 } from '@verdict/protocol'
 
-/** What happens at an instance, as data for logs and metrics. */
+/** An event that an instance passes to `onEvent`, for logs and metrics. */
 export type ParticipantEvent =
   | { readonly kind: 'opened'; readonly id: TransactionId; readonly token: Token }
-  /** User code threw an error that is no refusal, or the resource failed unexpectedly. */
+  /** User code threw an error that is not a refusal, or the resource failed unexpectedly. */
   | {
       readonly kind: 'failed'
       readonly id?: TransactionId
       readonly what: string
       readonly error: unknown
-      /** The deferred call that failed, if it was one. */
+      /** The deferred call that failed, if the failure happened in one. */
       readonly call?: CallKey
-      /** When that is tried again. Absent if it is not, or if that is not known. */
+      /** The delay until the call is retried. Absent if it is not retried, or if the delay is unknown. */
       readonly retryInMs?: number
     }
-  /** A branch ended without effect, before any vote or by a vote `refused`. */
+  /** A branch was rolled back before it voted, or voted `refused`. */
   | { readonly kind: 'refused'; readonly id: TransactionId; readonly reason: Reason }
   | { readonly kind: 'prepared'; readonly id: TransactionId; readonly digest: Digest; readonly token: Token }
   | { readonly kind: 'read-only'; readonly id: TransactionId }
@@ -36,21 +36,27 @@ export type ParticipantEvent =
   | { readonly kind: 'discarded'; readonly id: TransactionId }
   /** An outcome cannot be applied here. An operator has to correct the data. */
   | { readonly kind: 'hazard'; readonly id: TransactionId; readonly hazard: ReportedHazard }
-  /** The store is not the one that prepared the branch. The branch stays until an outcome arrives or an operator ends it. */
+  /**
+   * The history of the store has changed since the branch was prepared, for example by a failover. The branch remains
+   * until an outcome arrives or an operator resolves it.
+   */
   | { readonly kind: 'quarantined'; readonly id: TransactionId }
-  /** A group's message is not about the branch that is prepared here. */
+  /** A message from a group does not match the branch that is prepared here. */
   | {
       readonly kind: 'ignored'
       readonly id: TransactionId
       readonly told: Outcome | 'discard' | 'expired' | 'released'
     }
-  /** A branch has become stuck. An operator has to look at it. */
+  /** A branch is stuck and needs an operator's attention. */
   | { readonly kind: 'trouble'; readonly id: TransactionId; readonly trouble: TroubleKind; readonly note: string }
   /** An outcome could not be applied yet. It is retried without limit. */
   | { readonly kind: 'retrying'; readonly id: TransactionId; readonly attempt: number; readonly error: unknown }
-  /** The group was asked for the outcomes of these. */
+  /** The instance asked the group for the outcomes of these transactions. */
   | { readonly kind: 'in-doubt'; readonly group: GroupId; readonly ids: readonly TransactionId[] }
-  /** An operator has stopped, undone or discarded a deferred call. `owner` is the name that NATS has let in, `by` the one that the operator gave. */
+  /**
+   * An operator has stopped, compensated or discarded a deferred call. `owner` is the name that NATS authenticated, and
+   * `by` is the name that the operator entered.
+   */
   | ({
       readonly kind: 'call-ended'
       readonly id: TransactionId
@@ -62,10 +68,10 @@ export type ParticipantEvent =
   /** A message that cannot be decoded, or that its sender may not send. `sender` is the name in its subject, if there is one. */
   | { readonly kind: 'rejected'; readonly subject: string; readonly why: string; readonly sender?: string }
 
-/** An `onEvent` function. */
+/** The type of an `onEvent` callback. */
 export type Observer = (event: ParticipantEvent) => void
 
-/** How often things happened since the start of an instance. */
+/** Counts of events since the instance started. */
 export interface Counters {
   opened: number
   prepared: number
@@ -79,7 +85,7 @@ export interface Counters {
   rejected: number
   /** Rows of old transactions that were deleted. */
   forgotten: number
-  /** Messages dropped because a limit was met. Their senders retry. */
+  /** Messages that were dropped because a limit was reached. Their senders retry. */
   dropped: number
 }
 

@@ -1,47 +1,50 @@
 import type { Digest, Payload, Reason, Token, TransactionId } from '@verdict/protocol'
 
-/** What distinguishes a store from every other (rule R9). */
+/** Identifies a store, so that Verdict can distinguish it from every other store (rule R9). */
 export interface StoreIdentity {
   /** Identifies the store, however an instance reaches it. Two stores in use at the same time never share it. */
   readonly place: string
   /**
-   * Identifies the store over restarts and failovers. An instance that is asked about a branch of another one compares it: if that one used
-   * another store, a missing row proves nothing.
+   * Identifies the store across restarts and failovers. An instance compares it when asked about another instance's
+   * branch, because a missing row proves nothing if the other instance used a different store.
    */
   readonly lineage?: string
-  /** The store is in the memory of the process, and each run has a new one. So groups do not remember it. */
+  /** Set if the store is in process memory and is new after each start. Groups do not remember such a store. */
   readonly endsWithProcess?: true
-  /** The store in words, for logs and errors. It contains no secret. */
+  /** A description of the store for logs and errors. It must not contain secrets. */
   readonly text: string
-  /** The role that prepares branches, in a store where only the same role may end them. Left out where every role may. */
+  /** The role that prepares branches, if only the same role may finish them. Omit it if any role may. */
   readonly owner?: string
 }
 
-/** What became of a branch that was asked to prepare. */
+/** The result of preparing a branch. */
 export type PrepareResult =
-  /** `locksOnly`: the branch changed nothing, and keeps locks that may guard changes of other branches. It is committed after those. */
+  /**
+   * `locksOnly`: the branch changed nothing, but holds locks that may guard changes of other branches. It is committed
+   * after those branches.
+   */
   | { readonly kind: 'prepared'; readonly locksOnly?: boolean }
   | { readonly kind: 'read-only' | 'exists' | 'busy' | 'expired' }
   | { readonly kind: 'refused'; readonly reason: Reason }
 
-/** What became of a branch that was to end if it had only read. */
+/** The result of `endReadOnly`, which ends a branch if it has only read. */
 export type ReadOnlyResult =
   /** `read-only`: it has ended, and there was nothing to commit. `written`: it is still open, with all of its locks. */
   { readonly kind: 'read-only' | 'written' } | { readonly kind: 'refused'; readonly reason: Reason }
 
-/** What became of a branch that was asked to commit in one phase. */
+/** The result of committing a branch in one phase. */
 export type CommitResult =
   | { readonly kind: 'committed' | 'read-only' | 'exists' | 'busy' | 'expired' }
   | { readonly kind: 'refused'; readonly reason: Reason }
 
-/** Names one prepared branch. */
+/** Identifies one prepared branch. */
 export interface BranchKey {
   readonly id: TransactionId
   readonly digest: Digest
   readonly token: Token
 }
 
-/** The result of one step through rows at or below a floor. */
+/** The result of one batch of journal cleanup, which reads rows at or below a floor. */
 export interface Collected {
   /** Rows that were deleted. */
   readonly deleted: number
@@ -52,15 +55,15 @@ export interface Collected {
 }
 
 /**
- * Whether the store is still the one that prepared the branch: the same server on the same timeline. After a failover it is `changed`, and only a
- * real outcome may end the branch (rule R13).
+ * Whether the store is still the one that prepared the branch: the same server on the same timeline. After a failover
+ * it is `changed`, and the branch may be finished only by a real outcome (rule R13).
  */
 export type History = 'same' | 'changed'
 
-/** What decided a committed branch: its own row, or the log of its group. */
+/** How a committed branch was decided: by a one-phase commit (`lone`), or by the log of its group (`logged`). */
 export type Mode = 'lone' | 'logged'
 
-/** What a store has for an id. */
+/** The state of a transaction id in the journal of a store. */
 export type Row =
   | { readonly state: 'nothing' }
   | {
@@ -80,5 +83,5 @@ export type Row =
       readonly results?: readonly Payload[]
     }
   | { readonly state: 'aborted' }
-  /** The row is being written: look again later. */
+  /** The row is being written. Call `look` again later. */
   | { readonly state: 'underway' }

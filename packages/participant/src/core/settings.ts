@@ -1,78 +1,119 @@
 import { describeValue, faultInOptions } from '@verdict/protocol'
 import { ParticipantError } from './errors.ts'
 
-/** Times and bounds of one instance. Safety does not depend on them. Each is a number, 0 or more. */
+/** The timeouts and limits of one instance. Each is a number, 0 or more. They do not affect the safety of your data. */
 export interface ParticipantSettings {
   /**
-   * The longest wait for a lock in one statement. A new transaction waits half of it, one that was tried before longer. It also ends deadlocks
-   * between participants.
+   * The maximum time that one statement waits for a lock. A new transaction waits half of this time, and a retried
+   * transaction waits longer. This timeout also breaks deadlocks between participants.
    */
   readonly lockTimeoutMs: number
-  /** What a branch gets beyond the budget of its calls, for a commit that is on its way. */
+  /** Extra time that a branch stays open after the budget of its calls, in case a commit request is in transit. */
   readonly graceMs: number
-  /** How long a branch may stay open without a call. After that its client is taken for dead, and its locks are freed. */
+  /**
+   * How long a branch may stay open without a call. After that, the instance assumes that the client has died and
+   * releases the locks.
+   */
   readonly idleMs: number
-  /** The age at which a prepared branch inquires about its outcome. Before, its leader is at work (rule R6). */
+  /**
+   * How long a branch stays prepared before the instance asks the group for its outcome. Until then, the instance waits
+   * for the leader to send it (rule R6).
+   */
   readonly inquireAfterMs: number
-  /** The first pause between two inquiries about a branch. It doubles up to `maxInquiryPauseMs`. */
+  /** The initial delay between two inquiries about the outcome of a branch. It doubles up to `maxInquiryPauseMs`. */
   readonly inquiryPauseMs: number
-  /** The longest pause between two inquiries. */
+  /** The maximum delay between two inquiries. */
   readonly maxInquiryPauseMs: number
-  /** Each instance waits a random part of this before it inquires at a new leader, so that not all do at once. */
+  /**
+   * The maximum random delay before an instance sends inquiries to a new leader, so that the instances do not all ask
+   * at once.
+   */
   readonly inquirySpreadMs: number
-  /** The pause between two waves of inquiries. A wave is one message to each group. */
+  /** The delay between two batches of inquiries. A batch is one message to each group. */
   readonly inquiryWaveMs: number
-  /** How often the instance asks the resource for prepared branches that are not in its memory. */
+  /** How often the instance checks the resource for prepared branches that it does not know about. */
   readonly sweepMs: number
-  /** After a group's horizon moved, each instance waits a random part of this before it deletes old rows, so that one does it for all. */
+  /**
+   * The maximum random delay before an instance deletes journal rows that a group no longer needs, so that usually one
+   * instance does this for all.
+   */
   readonly collectSpreadMs: number
-  /** The longest pause before old rows that their group still needed are checked again. The first is `inquiryPauseMs`, and doubles. */
+  /**
+   * The maximum delay before the instance rechecks old journal rows that their group still needed. The delay starts at
+   * `inquiryPauseMs` and doubles.
+   */
   readonly maxCollectPauseMs: number
-  /** The first pause after a resource could not apply an outcome. It doubles up to `maxRetryMs`, without end. */
+  /**
+   * The initial delay before a retry when the resource could not apply an outcome. It doubles up to `maxRetryMs`. The
+   * instance never stops retrying.
+   */
   readonly retryMs: number
-  /** The longest such pause until the branch counts as stuck. */
+  /** The maximum delay between these retries, until the branch counts as stuck. */
   readonly maxRetryMs: number
-  /** How long an outcome may fail to apply until the branch counts as stuck. */
+  /** How long applying an outcome may keep failing before the branch counts as stuck. */
   readonly stuckAfterMs: number
-  /** The longest pause between two attempts from then on. */
+  /** The maximum delay between retries for a stuck branch. */
   readonly maxStuckRetryMs: number
-  /** The age of a branch in doubt at which an alarm is raised. It decides nothing. */
+  /** How long a branch may be in doubt before the instance raises an alert. The alert does not change the outcome. */
   readonly alarmAfterMs: number
-  /** How often groups get a report of what is stuck here. */
+  /** How often the instance reports its stuck branches to the coordinator groups. */
   readonly troubleReportMs: number
-  /** How long a transaction is shown as stuck whose handling threw. */
+  /** How long a transaction is reported as stuck after the instance threw an error while handling it. */
   readonly poisonedMs: number
-  /** Branches that are remembered as stuck. */
+  /** The maximum number of stuck branches that the instance tracks. */
   readonly maxTroubles: number
   /**
-   * Hazards that are reported until their groups confirm them. Beyond this limit a hazard is reported only when its outcome is sent again.
+   * The maximum number of hazards that the instance keeps reporting until their groups confirm them. Further hazards
+   * are reported only when their outcome is sent again.
    */
   readonly maxReports: number
-  /** How long an instance that stops waits for its open and prepared branches, and for the deferred calls that they keep. */
+  /**
+   * How long a stopping instance waits for its open and prepared branches, and for the deferred calls that they store.
+   */
   readonly drainMs: number
   /**
-   * Branches of one client that wait for admission while no other client's do; more are refused. Other clients find room however much this one takes.
+   * The maximum number of branches of one client that may wait for free capacity while no other client is waiting.
+   * Further branches are refused. One client cannot lock other clients out.
    */
   readonly maxWaitingForRoom: number
-  /** Calls of one branch that wait for the one that runs; more are refused. */
+  /** The maximum number of calls that may queue behind the running call of a branch. Further calls are refused. */
   readonly maxWaitingCalls: number
-  /** Bytes of values kept for each branch, for calls that come twice. Beyond it the oldest are dropped, and a repeated call gets no reply. */
+  /**
+   * How many bytes of results each branch caches to answer duplicate calls. Above this limit the oldest results are
+   * dropped, and a duplicate of such a call gets no reply.
+   */
   readonly maxKeptBytes: number
-  /** Ended branches that are remembered, to repeat a reply or vote. */
+  /** How many finished branches the instance remembers, so that it can repeat a reply or a vote. */
   readonly maxNotes: number
-  /** Look-ups of votes in the resource at a time, for one client while it is alone. Beyond it the leader has to ask again. */
+  /**
+   * The maximum number of concurrent vote lookups in the resource for one client, while no other client needs any.
+   * Above this limit, the leader has to ask again.
+   */
   readonly maxLooks: number
-  /** Outcomes being applied at a time, for one client while it is alone. More are dropped, since the group sends them again. */
+  /**
+   * The maximum number of outcomes that are applied concurrently for one client, while no other client has any. Further
+   * outcomes are dropped, and the group sends them again.
+   */
   readonly maxEndings: number
-  /** Branches prepared by other instances that are watched at a time. The rest follow, the oldest first. */
+  /**
+   * How many branches that other instances have prepared are monitored at a time. The remaining branches follow later,
+   * oldest first.
+   */
   readonly maxDoubts: number
   /**
-   * Deferred calls that the instance makes at a time, and at most a quarter of the resource's `capacity`. With 0 it leaves them to other instances.
+   * How many deferred calls the instance runs concurrently, limited to a quarter of the resource's `capacity`. Set it
+   * to 0 to leave deferred calls to other instances.
    */
   readonly callsAtOnce?: number
-  /** The longest time of one try of a deferred call. It is one local transaction, which holds its locks for as long. */
+  /**
+   * The time limit for one attempt of a deferred call. An attempt is one local transaction, which holds its locks until
+   * it finishes.
+   */
   readonly callBudgetMs?: number
-  /** How often the instance looks for deferred calls that are due. Until there was one, it pauses 15 times as long. */
+  /**
+   * How often the instance polls for deferred calls that are due. Until it has seen a deferred call, the interval is 15
+   * times as long.
+   */
   readonly callLookMs?: number
 }
 

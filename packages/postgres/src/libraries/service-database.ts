@@ -7,8 +7,9 @@ interface PoolLike {
 }
 
 /**
- * What a service has its database by: a pool of `pg`, or the object of a library. The types name what the libraries have in common with
- * their older versions, and import none of them.
+ * The object through which a service accesses PostgreSQL: a `pg` pool, or the database object of a supported library.
+ *
+ * These types import none of the libraries, and name only members that their older versions also have.
  */
 export type ServiceDatabase =
   | PoolLike

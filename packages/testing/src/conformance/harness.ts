@@ -1,18 +1,21 @@
 import type { Resource } from '@verdict/participant'
 
-/** Makes the stores for the conformance tests. */
+/** Creates the stores on which the conformance tests of a custom resource run. */
 export interface ResourceHarness<Session extends object> {
-  /** What the store or the harness lacks: rules that need it are not checked. */
+  /** The capabilities that the store or the harness lacks. Rules that need them are skipped. */
   readonly lacks: readonly Capability[]
-  /** Makes an empty store, for one test. */
+  /** Creates an empty store for one test. */
   create(): Promise<StoreUnderTest<Session>>
 }
 
-/** A store, and access to it that bypasses Verdict. An optional method exists unless the harness says that the store lacks it. */
+/**
+ * A store in the conformance tests, with methods that access it directly. Each optional method is required unless the
+ * harness lists its capability in `lacks`.
+ */
 export interface StoreUnderTest<Session extends object> {
   /** Whether several instances may use the store at a time. If not, the suite stops one before it starts the next. */
   readonly isShared: boolean
-  /** Makes another instance of the resource on this store. The suite starts it. */
+  /** Creates another instance of the resource on this store. The suite starts it. */
   instance(): Resource<Session> | Promise<Resource<Session>>
   /** Reads a key inside a branch, under a lock that blocks writers, if the store has such locks. */
   read(session: Session, key: string): Promise<string | undefined>
@@ -20,7 +23,7 @@ export interface StoreUnderTest<Session extends object> {
   write(session: Session, key: string, value: string): Promise<void>
   /** Reads an existing key inside a branch, under a lock that blocks other writers. */
   readForUpdate?(session: Session, key: string): Promise<string | undefined>
-  /** Has an effect in a branch that its commit makes final, and that writes no row, as a notification does. */
+  /** Causes an effect that becomes final at the commit but writes no row, such as a notification. */
   notify?(session: Session, text: string): Promise<void>
   /** The texts of all notifications so far. */
   notified?(): Promise<readonly string[]>
@@ -42,17 +45,17 @@ export interface StoreUnderTest<Session extends object> {
   losePrepareAnswer?(): void
   /** Loses the reply of the next `commit`, which may take effect or not. */
   loseCommitAnswer?(): void
-  /** Makes an instance that logs in as another role, which may not finish the branches of `instance`. */
+  /** Creates an instance that logs in as another role, which may not finish the branches of `instance`. */
   otherRole?(): Resource<Session> | Promise<Resource<Session>>
   /** Replaces the store by a complete copy with another history, and the connections of all instances with it. */
   failover?(): Promise<void>
-  /** Makes a resource on a store that cannot keep a vote. */
+  /** Creates a resource on a store that cannot save a vote durably. */
   unfit?(): Promise<Resource<Session>>
   /** Stops the store and deletes its data. */
   dispose(): Promise<void>
 }
 
-/** What a store may lack. */
+/** A feature that a store may lack. The conformance tests skip the rules that need it. */
 export type Capability =
   | 'readForUpdate'
   | 'notify'

@@ -28,14 +28,15 @@ export const resourceRules: readonly Rule[] = [
   ...journalCleanupRules,
 ]
 
-/** The two functions of a test runner that the suite needs: those of vitest, node:test and others. */
+/** The two functions that the conformance suite needs from a test runner, such as vitest or node:test. */
 export interface TestRunner {
   readonly describe: (name: string, define: () => void) => unknown
   readonly test: (name: string, run: () => Promise<void>) => unknown
 }
 
 /**
- * Defines a test for each sentence of the contract of `Resource`, except those that need a capability that the store lacks.
+ * Defines the conformance tests for a custom resource: one test for each rule of the `Resource` contract. Rules that
+ * need a capability that the store lacks are skipped.
  *
  * ```ts
  * import { describe, test } from 'vitest'
@@ -52,12 +53,12 @@ export function describeResource<Session extends object>(
   })
 }
 
-/** The rules of the contract that a harness can check. */
+/** Returns the rules of the `Resource` contract that a harness can check. */
 export function rulesFor<Session extends object>({ lacks }: ResourceHarness<Session>): readonly Rule[] {
   return resourceRules.filter(({ needs }) => !needs || !lacks.includes(needs))
 }
 
-/** Checks one rule on a new store. Rejects with what is wrong. */
+/** Checks one conformance rule on a new store, and rejects with an error that describes any violation. */
 export async function checkRule<Session extends object>(rule: Rule, harness: ResourceHarness<Session>): Promise<void> {
   const fixture = new StoreFixture(await harness.create())
   try {

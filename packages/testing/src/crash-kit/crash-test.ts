@@ -17,14 +17,14 @@ import { runPoint } from './run-point.ts'
 import { TestEnvironment } from './test-environment.ts'
 
 /**
- * Runs one call of a participant through every crash point of the protocol, in this process and within seconds: docs/guides/testing.md#the-crash-kit.
+ * Tests one call of a participant by simulating a crash at every step of the protocol. It runs in the test's process
+ * and takes seconds: docs/guides/testing.md#the-crash-kit.
  *
  * ```ts
  * const report = await crashTest({ define, call: { operation: 'charge', input }, reset, state })
  * report.assert()
  * ```
- *
- * @throws whatever `define`, `reset`, `state` or the participant's resource throw.
+ * @throws any error that `define`, `reset`, `state` or the participant's resource throws
  */
 export async function crashTest<P extends TestedParticipant>(test: CrashTest<P>): Promise<CrashReport> {
   const { name } = test.define()

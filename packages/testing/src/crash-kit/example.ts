@@ -2,7 +2,7 @@ import type { AnyOperation, Resource } from '@verdict/participant'
 import type { InputOf, OperationContract } from '@verdict/protocol'
 import type { FaultKind } from './fault.ts'
 
-/** A participant, as `defineParticipant` makes it. */
+/** A participant under test, as returned by `defineParticipant`. */
 export interface TestedParticipant {
   readonly name: string
   readonly resource: Resource<object>
@@ -20,49 +20,51 @@ export type ExampleCall<P extends TestedParticipant> = {
 /** What the kit needs to know of a service, without its types. */
 export interface Example {
   /**
-   * Makes the participant anew, with its own resource on the same durable data: another run of the service's process. The kit ends one before it
-   * begins the next.
+   * Creates a new participant with a new resource on the same data, as a restart of the service would. The kit stops
+   * each participant before it creates the next.
    */
   readonly define: () => TestedParticipant
-  /** A call that succeeds and writes something on the data that `reset` leaves. */
+  /** A call that succeeds and writes something when it runs on the data that `reset` creates. */
   readonly call: { readonly operation: string; readonly input: unknown }
-  /** Brings the data back to where the call begins. No instance runs meanwhile. */
+  /** Restores the data to its state before the call. No instance is running at that time. */
   readonly reset: () => unknown
   /**
-   * Returns a picture of the data that matters, as others see it: rows, entries. It is compared by value (`isDeepStrictEqual`), so let it have an
-   * order, and no times. An instance runs meanwhile.
+   * Returns a snapshot of the relevant data as other connections see it, such as rows or entries. Snapshots are
+   * compared with `isDeepStrictEqual`, so sort the data and omit timestamps. An instance is running at that time.
    */
   readonly state: () => unknown
   /**
-   * Whether clients defer the call, by `tx.after`: it runs after their commit, with a `key`, and may send requests.
+   * Whether clients defer the call with `tx.after`. A deferred call runs after the commit, receives a `key`, and may
+   * send requests to other systems.
    * @default false
    */
   readonly deferred?: boolean
   /**
-   * Of a call that undoes another one (`otherwise`): the code with which that was refused. The operation gets it as `refusal`. Such a call is deferred.
+   * For a compensation (`otherwise`), the code with which the original call was refused. The operation receives it as
+   * `refusal`. A compensation is always deferred.
    * @default none
    */
   readonly refusal?: string
   /**
-   * Kinds of findings that are meant to be so. They are shown and do not fail.
+   * The kinds of faults that are intentional. The report shows them, but they do not fail the test.
    * @default none
    */
   readonly accept?: readonly FaultKind[]
   /**
-   * The longest that one run may take, in ms.
+   * The time limit for one run, in ms.
    * @default 5,000
    */
   readonly budgetMs?: number
 }
 
-/** What `crashTest` takes. */
+/** The options of `crashTest`. */
 export interface CrashTest<P extends TestedParticipant> extends Example {
   /**
-   * Makes the participant anew, with a resource of its own on the same data: another run of the service's process. The kit ends one before it begins
-   * the next.
+   * Creates a new participant with a new resource on the same data, as a restart of the service would. The kit stops
+   * each participant before it creates the next.
    */
   readonly define: () => P
-  /** A call that succeeds and writes something on the data that `reset` leaves. The compiler checks it. */
+  /** A call that succeeds and writes something when it runs on the data that `reset` creates. It is type-checked. */
   readonly call: ExampleCall<P>
 }
 

@@ -16,19 +16,19 @@ export const faultKinds = {
   unsteady: '`reset` does not bring back the same data.',
 } as const
 
-/** The kinds of faults: docs/guides/testing.md#the-crash-kit. */
+/** The kinds of faults that `crashTest` can find: docs/guides/testing.md#the-crash-kit. */
 export type FaultKind = keyof typeof faultKinds
 
-/** A fault at one crash point. */
+/** A fault that `crashTest` found at one crash point. */
 export interface Fault {
   readonly kind: FaultKind
   /** What would go wrong, and the likely cause. */
   readonly sentence: string
   /** What to do about it. */
   readonly remedy: string
-  /** What was seen, for who wants to look closer. */
+  /** Details of what the kit observed. */
   readonly seen?: string
-  /** Of two faults of one kind the one with the higher rank tells more. */
+  /** If two faults have the same kind, the one with the higher rank is more informative. */
   readonly rank: number
 }
 

@@ -6,12 +6,12 @@ export interface CrashLine {
   readonly fault?: Fault
 }
 
-/** What the crash kit found. */
+/** The result of `crashTest`. */
 export class CrashReport {
   readonly participant: string
   readonly operation: string
   readonly lines: readonly CrashLine[]
-  /** Each cause once, in one sentence; empty when the service is as it must be. */
+  /** The faults that were found, one for each cause. Empty if the service passed. */
   readonly faults: readonly Fault[]
   readonly #accepted: ReadonlySet<FaultKind>
 
@@ -24,7 +24,10 @@ export class CrashReport {
     this.faults = causes(found).filter(({ kind }) => !this.#accepted.has(kind))
   }
 
-  /** Throws when anything is wrong, with every cause and every point in its message. @throws CrashTestError */
+  /**
+   * Throws if the test found a fault. The message lists every cause and every crash point.
+   * @throws CrashTestError
+   */
   assert(): void {
     if (this.faults.length > 0) throw new CrashTestError(this)
   }
@@ -43,7 +46,10 @@ export class CrashReport {
   }
 }
 
-/** What the report's `assert()` throws. The message says what would harm the service, and what to do. */
+/**
+ * The error that `assert()` of a `CrashReport` throws. The message explains what would go wrong in the service, and how
+ * to fix it.
+ */
 export class CrashTestError extends Error {
   override readonly name = 'CrashTestError'
   readonly report: CrashReport

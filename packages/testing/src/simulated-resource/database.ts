@@ -17,40 +17,43 @@ import type {
   SimulatedValue,
 } from './tables.ts'
 
-/** What `SimulatedDatabase` takes. */
+/** The options of `SimulatedDatabase`. */
 export interface SimulatedDatabaseOptions {
-  /** The clock of the simulated world: the database has no process of its own. */
+  /** The clock of the simulation. The database does not run in a simulated process. */
   readonly clock: Clock
-  /** The random numbers of the simulated world. */
+  /** The random number generator of the simulation. */
   readonly random: Random
   /**
-   * How probable each fault is, and how slow the database is.
+   * The probability of each fault, and the latencies of the database.
    * @default no faults
    */
   readonly faults?: Partial<DatabaseFaults>
   /**
-   * Transactions that may be prepared at a time.
+   * The maximum number of prepared transactions.
    * @default 1,000
    */
   readonly maxPrepared?: number
   /**
-   * Which database it is, for the instances that share it.
-   * @default not known
+   * The identity that the database reports to the instances that share it.
+   * @default unknown
    */
   readonly identity?: StoreIdentity
   /**
-   * What the table holds at first.
-   * @default nothing
+   * The initial contents of the table.
+   * @default empty
    */
   readonly values?: Readonly<Record<string, SimulatedValue>>
 }
 
-/** How much a failover loses: the newest records, or all from the newest of one kind on, or from an earlier one (`older`). */
+/**
+ * The log records that a simulated failover loses: the newest records, or all records since the newest record of one
+ * kind, or since an earlier one (`older`).
+ */
 export type Loss =
   | { readonly kind: 'newest'; readonly records: number }
   | { readonly kind: 'from-last'; readonly record: LogRecord['kind']; readonly older?: number }
 
-/** A lock as a test sees it. `branch` is there when its holder is prepared. */
+/** A lock in the simulated database. `branch` is set if the holder is prepared. */
 export interface SimulatedLock {
   readonly key: string
   readonly mode: LockMode
@@ -66,8 +69,9 @@ interface SimulatedCall extends Pick<CallRow, 'state' | 'input'> {
 }
 
 /**
- * A database in memory that behaves as PostgreSQL does when things go wrong. A reply is lost after its statement took effect, sessions of dead
- * instances stay for a while, a failover goes back in time. It runs on virtual time and a seed, and serves all instances of a participant.
+ * An in-memory database that simulates the failures of PostgreSQL. For example, a reply is lost after its statement
+ * took effect, sessions of dead instances linger, or a failover loses recent writes. It runs on virtual time and a
+ * random seed, and all instances of a participant can share it.
  */
 export class SimulatedDatabase {
   readonly identity: StoreIdentity | undefined

@@ -1,9 +1,9 @@
 import type { Clock, Random } from '@verdict/runtime'
 
-/** The shortest and the longest time, in ms. */
+/** A minimum and a maximum duration, in ms. */
 export type RangeMs = readonly [fromMs: number, toMs: number]
 
-/** Which faults happen between an instance and the database, how probable each is for a request, and how slow both are. */
+/** The faults of a simulated database, each with its probability per request, and the simulated latencies. */
 export interface DatabaseFaults {
   /** The connection breaks, and the request never arrives. */
   readonly loseRequest: number
@@ -27,7 +27,7 @@ export interface DatabaseFaults {
   readonly noticeMs: RangeMs
 }
 
-/** No faults, and usual latencies. */
+/** A `DatabaseFaults` value with no faults and typical latencies. */
 export const noFaults: DatabaseFaults = {
   loseRequest: 0,
   delayRequest: 0,

@@ -22,24 +22,26 @@ import { ConnectionLostError, explain, isSqlState, reasonOf, sqlStates } from '.
 import type { SimulatedSession } from './table.ts'
 import type { BranchName, JournalRow, PreparedTransaction } from './tables.ts'
 
-/** What `simulatedResource` takes. */
+/** The options of `simulatedResource`. */
 export interface SimulatedResourceOptions {
-  /** The clock of the instance's process: replies of the database are lost when it ends. */
+  /**
+   * The clock of the instance's simulated process. Replies from the database are lost once that process has stopped.
+   */
   readonly clock: Clock
-  /** Names the process, unlike any other of this database, for `disconnect`. */
+  /** The name of the process, for `disconnect`. It must be unique among the instances of this database. */
   readonly instance: string
   /**
-   * Branches that may be open at a time.
+   * The maximum number of open branches.
    * @default 256
    */
   readonly capacity?: number
   /**
-   * How long a row may wait for another one of the same id, in ms.
+   * How long the write of a journal row may wait for another write with the same id, in ms.
    * @default 50
    */
   readonly rowTimeoutMs?: number
   /**
-   * The role that prepares its branches. Another role may not end them.
+   * The role that prepares the branches. Other roles cannot finish them.
    * @default a superuser
    */
   readonly role?: string
@@ -50,7 +52,7 @@ type TombstoneResult = 'done' | 'exists' | 'busy' | 'expired'
 const defaultCapacity = 256 // well below the server's prepared transactions, for three instances
 const defaultRowTimeoutMs = 50 // several flushes of the database: a longer lock is held by a prepared or stuck transaction
 
-/** One instance's view of a simulated database. */
+/** Creates the resource through which one instance uses a `SimulatedDatabase`. */
 export function simulatedResource(
   database: SimulatedDatabase,
   options: SimulatedResourceOptions,

@@ -31,7 +31,10 @@ export class SimulatedSqlError extends Error {
   }
 }
 
-/** The connection to the simulated database broke, as the test wanted. Whether the last request was carried out is not known. */
+/**
+ * The connection to the simulated database broke because of an injected fault. It is unknown whether the last request
+ * ran.
+ */
 export class ConnectionLostError extends Error {
   override readonly name = 'ConnectionLostError'
   readonly code = 'connection-lost'

@@ -3,7 +3,7 @@ import type { Backend } from './backend.ts'
 import type { Connection } from './connection.ts'
 import type { SimulatedValue } from './tables.ts'
 
-/** The table inside one branch. Each statement but `peek` locks its row until the branch ends. */
+/** The simulated table as one branch sees it. Every method except `peek` locks its row until the branch ends. */
 export interface SimulatedTable {
   /** Reads a value without a lock: another transaction may change it before it is used. */
   peek(key: string): Promise<SimulatedValue | undefined>
@@ -21,7 +21,7 @@ export interface SimulatedTable {
   notify(text: string): Promise<void>
 }
 
-/** What operations get. */
+/** The session that operations receive from `memoryResource` and `simulatedResource`. */
 export interface SimulatedSession {
   readonly table: SimulatedTable
 }

@@ -15,10 +15,10 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 
-/** A value of the table. */
+/** A value in the simulated table. */
 export type SimulatedValue = string | number
 
-/** Name of a branch in the database, as of a prepared transaction. */
+/** The name of a branch in the simulated database, like the name of a prepared transaction. */
 export interface BranchName {
   readonly participant: ParticipantName
   readonly id: TransactionId
@@ -26,7 +26,7 @@ export interface BranchName {
   readonly token: Token
 }
 
-/** A row of the journal. A local transaction without one does not belong to Verdict. */
+/** A journal row in the simulated database. A local transaction without such a row does not belong to Verdict. */
 export interface JournalRow {
   readonly participant: ParticipantName
   readonly id: TransactionId
@@ -42,7 +42,7 @@ export interface JournalRow {
 /** Changes of deferred calls, by `callName`. Null deletes a row. */
 export type CallChanges = ReadonlyMap<string, CallRow | null>
 
-/** A prepared transaction in the log. */
+/** A prepared transaction in the log of the simulated database. */
 export interface PreparedTransaction {
   readonly name: BranchName
   readonly row: JournalRow
@@ -57,7 +57,7 @@ export interface PreparedTransaction {
   readonly trace?: TraceContext
 }
 
-/** Effects that were committed, one entry for each time. */
+/** The effects of one commit in the simulated database. A branch that was committed twice has two entries. */
 export interface CommittedEffect {
   readonly name: BranchName
   readonly writes: ReadonlyMap<string, SimulatedValue>
@@ -65,7 +65,7 @@ export interface CommittedEffect {
   readonly notices: readonly string[]
 }
 
-/** A record of the database's log. */
+/** A record in the log of the simulated database. */
 export type LogRecord =
   | {
       readonly kind: 'commit'
