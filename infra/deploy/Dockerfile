@@ -1,10 +1,10 @@
-# The command `verdict`; a replica, unless another command is said. In a clone:
+# An image that runs the `verdict` command. It starts a replica by default. To build it, run this in a clone:
 #   npm run pack && docker build --file infra/deploy/Dockerfile --tag verdict .
 FROM node:24-bookworm-slim
 
 WORKDIR /opt/verdict
-# Installs the tarball of this clone's version: packed/ may hold others. OpenTelemetry is only loaded if an OTEL_*
-# variable is set.
+# Installs the tarball of this clone's version, because packed/ may also hold other versions. OpenTelemetry is loaded
+# only if an OTEL_* variable is set.
 RUN --mount=type=bind,source=packed,target=/packed --mount=type=bind,source=package.json,target=/package.json \
     npm install --ignore-scripts --no-audit --no-fund --cache /tmp/npm \
       "/packed/verdict-$(node -p 'require("/package.json").version').tgz" \
@@ -13,20 +13,21 @@ RUN --mount=type=bind,source=packed,target=/packed --mount=type=bind,source=pack
     && install --directory --owner node --group node /data /backup
 ENV PATH=/opt/verdict/node_modules/.bin:$PATH
 
-# /data is a volume: it has the group's manifest, and the replica's store in a folder that VERDICT_DATA_FOLDER names.
-# `::` is every address, IPv4 too.
+# Mount a volume at /data. It holds the group's manifest, and the replica's store in the folder VERDICT_DATA_FOLDER.
+# `::` listens on all IPv6 and IPv4 addresses.
 ENV VERDICT_GROUP_FILE=/data/manifest.json \
     VERDICT_HTTP_HOST=:: \
     VERDICT_HTTP_PORT=8081 \
     OTEL_EXPORTER_PROMETHEUS_HOST=::
 EXPOSE 8081
 
-# The user `node`, by the number that Kubernetes asks for.
+# This is the user `node`. Kubernetes needs a numeric id to verify that it is not root.
 USER 1000:1000
 ENTRYPOINT ["verdict"]
 CMD ["replica"]
 
-# Docker only shows it. Swarm restarts what is unhealthy, which brings no majority back: ask /livez there.
-# By the shell alone, since each start of Node takes a quarter of a second of CPU.
+# Docker only displays the health status. Swarm restarts unhealthy containers, which does not help a group that has lost
+# its majority, so check /livez there instead.
+# The check uses only the shell, because starting Node takes a quarter of a second of CPU time.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --start-interval=1s \
   CMD ["bash", "-c", "exec 3<>/dev/tcp/localhost/$VERDICT_HTTP_PORT; printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' >&3; read -r _ code _ <&3; [ \"$code\" = 200 ]"]

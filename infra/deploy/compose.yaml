@@ -1,19 +1,19 @@
-# A group of three replicas, NATS and PostgreSQL, on one machine. docs/operate/deployment.md has the steps.
+# Runs a group of three replicas, NATS and PostgreSQL on one machine. See docs/operate/deployment.md for the steps.
 name: verdict
 
 x-replica: &replica
-  pull_policy: never # it is made here, by `docker build`
+  pull_policy: never # you build the image locally with `docker build`
   depends_on: [nats]
   restart: unless-stopped
-  stop_grace_period: 20s # a leader hands over, and the store is closed: 12 seconds at most
+  stop_grace_period: 20s # a replica needs up to 12 seconds to hand over the leadership and close its store
 
 x-environment: &environment
   VERDICT_NATS_URL: nats://nats:4222
-  VERDICT_OWNER: replica # of the commands that are given in its container
+  VERDICT_OWNER: replica # the name under which commands in the container send requests
   OTEL_METRICS_EXPORTER: ${OTEL_METRICS_EXPORTER:-}
 
 services:
-  # Each replica has a tag of the image of its own. So `up` replaces none after a build: it would replace all at once.
+  # Each replica uses a separate image tag. With a shared tag, `up` would restart all replicas at once after a build.
   n1:
     <<: *replica
     image: verdict:n1
@@ -48,7 +48,8 @@ services:
     volumes: ["n3:/data", "backup:/backup"]
     ports: ["127.0.0.1:8083:8081"]
 
-  # By hand, once. `up` leaves it out: a replica that lost its volume and got a new store could vote twice (rule R15).
+  # Creates the stores. Run it manually, once. `up` skips it, because a replica that lost its volume and got a new store
+  # could vote twice (rule R15).
   make-group:
     image: verdict
     pull_policy: never
@@ -60,7 +61,7 @@ services:
     command:
       - |
         if ls -d /volumes/*/manifest.json 2>/dev/null; then
-          echo 'There is a group on these volumes. Nothing was changed: a group is made once.' >&2
+          echo 'These volumes already contain a group, so nothing was changed. Create a group only once.' >&2
           exit 1
         fi
         verdict group init --name main --replicas n1,n2,n3 --folder /tmp/group >/dev/null
@@ -69,9 +70,9 @@ services:
           chown -R 1000:1000 /volumes/$$replica
         done
         sync
-        echo 'The group is made. Go on with the users of NATS: docker compose run --rm make-users'
+        echo 'Created the group. Next, create the NATS users: docker compose run --rm make-users'
 
-  # By hand, whenever a service, a client or a replica joins. It writes the users into users.conf, and the passwords into .env.
+  # Writes the NATS users to users.conf and their passwords to .env. Run it whenever a service, a client or a replica joins.
   make-users:
     image: verdict
     pull_policy: never
@@ -85,11 +86,11 @@ services:
       - -euc
       - |
         umask 077
-        # The group says who is in it, and before its first start the manifest does.
+        # Ask the group for its replicas. Before its first start, read them from the manifest instead.
         [ -s users.conf ] || set -- --manifest /data/manifest.json "$$@"
         verdict group permissions "$$@" --passwords .env --participants payments,inventory --clients checkout > /tmp/users.conf
         grep -q ^POSTGRES_PASSWORD .env || echo "POSTGRES_PASSWORD: \"$$(od -An -N24 -vtx1 /dev/urandom | tr -d ' \n')\"" >> .env
-        cat /tmp/users.conf > users.conf # the same file, which NATS has mounted
+        cat /tmp/users.conf > users.conf # overwrite in place, because NATS has mounted this file
         chown --reference . .env users.conf
       - make-users
 

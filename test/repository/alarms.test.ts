@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 import { promisify } from 'node:util'
 import { metrics } from '@verdict/protocol/telemetry'
 import { beforeAll, describe, expect, test } from 'vitest'
@@ -105,13 +105,13 @@ const targets = dashboard.panels.flatMap(({ title, targets }) => targets.map((ta
 const rules = page('infra/deploy/prometheus/rules.yaml')
 const operations = page('docs/operate/monitoring.md')
 
-/** The alarms in the first table of the manual, each with the section that its row links to. */
+/** The alerts in the index of runbooks, each with the path of the page that its row links to. */
 function documentedIn(operations: Source): ReadonlyMap<string, string> {
-  const symptoms = tablesOf(operations).find(({ columns }) => columns[1] === 'Alarm')?.rows ?? []
+  const symptoms = tablesOf(operations).find(({ columns }) => columns[1] === 'Alert')?.rows ?? []
   return new Map(
     symptoms.flatMap(([symptom = '', alarms]) => {
-      const [, link = ''] = /\]\((#[^)]+)\)/.exec(symptom) ?? []
-      return namesIn(alarms).map((alarm) => [alarm, link] as const)
+      const [, link = ''] = /\]\(([^)]+)\)/.exec(symptom) ?? []
+      return namesIn(alarms).map((alarm) => [alarm, posix.join(operations.path, '..', link)] as const)
     }),
   )
 }
@@ -142,10 +142,21 @@ test('the dashboard asks for metrics, labels and variables that there are', () =
   }
 })
 
-test('the manual has each alarm beside the section that its runbook names, and no other', () => {
-  const runbooks = alarmsOf(rules).map(({ name, runbook }) => [name, runbook.replace(operations.path, '')] as const)
+test('the index of runbooks lists exactly the alerts of the rules, each with the page of its runbook_url', () => {
+  const runbooks = alarmsOf(rules).map(({ name, runbook }) => [name, runbook] as const)
   expect(runbooks.length).toBeGreaterThan(0)
   expect(documentedIn(operations)).toEqual(new Map(runbooks))
+})
+
+test('the runbook of each alert exists and names the alert', () => {
+  for (const { name, runbook } of alarmsOf(rules)) expect(page(runbook).text, runbook).toContain(`\`${name}\``)
+})
+
+test('each runbook is in the index and has the same four sections', () => {
+  for (const { path, text } of sources('docs/operate/runbooks/*.md')) {
+    expect(operations.text).toContain(`](runbooks/${posix.basename(path)})`)
+    expect(text.match(/^## .*/gm), path).toEqual(['## Symptom', '## Risk', '## Steps', '## How to check'])
+  }
 })
 
 test('each alarm is tested with a case where it fires and with one where it does not', () => {

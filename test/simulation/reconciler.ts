@@ -12,7 +12,7 @@ const roundMs = 1_000
 const timeoutMs = 1_000
 
 /**
- * Decides the unaccounted transactions of a restored group (rule R13) once all participants run, as docs/operate/monitoring.md
+ * Decides the unaccounted transactions of a restored group (rule R13) once all participants run, as docs/operate/backup-and-restore.md
  * describes. The clients' results decide. If the group may have deleted a commit before it was lost, the data of the
  * other participants do.
  */

@@ -1,4 +1,4 @@
 apiVersion: v2
 name: verdict
-description: A group of Verdict's coordinators.
+description: A Verdict coordinator group.
 version: 0.4.0

@@ -1,22 +1,24 @@
-# The image of infra/deploy/Dockerfile, in your registry. Required.
+# The image that you built from infra/deploy/Dockerfile and pushed to your registry. Required.
 image: ""
 
-# 1, 3 or 5, for the whole life of the group.
+# 1, 3 or 5. To change it for an existing group, follow "Adding and removing replicas" in README.md.
 replicas: 3
 
 nats:
-  # Addresses of NATS servers, with commas between them. Required.
+  # Comma-separated addresses of the NATS servers. Required.
   url: ""
-  # A Secret with the logins: for each pod a JSON file of settings, as `verdict-0.json`. Empty where NATS asks for none.
+  # The name of a Secret with the NATS logins. It has one JSON file of settings for each pod, such as `verdict-0.json`.
+  # Leave it empty if NATS needs no login.
   secret: ""
 
 storage:
-  # A store takes no more writes at 16 GiB.
+  # By default, a replica stops when its store holds 16 GiB.
   size: 20Gi
-  # The cluster's default, unless said. It has to be a disk, not a network file system.
+  # Empty means the cluster's default storage class. It must provide a disk, not a network file system.
   className: ""
 
-# More variables of a replica, as a pod has them: [{ name: OTEL_EXPORTER_OTLP_ENDPOINT, value: 'http://collector:4318' }]
+# Additional environment variables for the replicas, in the format of a pod spec. For example:
+# [{ name: OTEL_EXPORTER_OTLP_ENDPOINT, value: 'http://collector:4318' }]
 env: []
 
 resources: {}

@@ -1,5 +1,5 @@
 # promtool test rules rules.test.yaml
-# Each alarm fires when it should, and stays silent when it should not.
+# Checks each alert with a case in which it fires and a case in which it does not.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -26,8 +26,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
-              summary: "No replica of main leads: nothing can be decided, and prepared branches keep their locks."
-              runbook_url: docs/operate/monitoring.md#no-replica-leads
+              summary: "Group main has no leader. It cannot decide transactions, and prepared branches keep their locks."
+              runbook_url: docs/operate/runbooks/no-leader.md
   - name: a group whose replicas are all down says nothing, and has no leader
     interval: 1m
     input_series:
@@ -44,15 +44,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
-              summary: "No replica of main leads: nothing can be decided, and prepared branches keep their locks."
-              runbook_url: docs/operate/monitoring.md#no-replica-leads
+              summary: "Group main has no leader. It cannot decide transactions, and prepared branches keep their locks."
+              runbook_url: docs/operate/runbooks/no-leader.md
       - eval_time: 12h
         alertname: VerdictNoLeader
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
-              summary: "No replica of main leads: nothing can be decided, and prepared branches keep their locks."
-              runbook_url: docs/operate/monitoring.md#no-replica-leads
+              summary: "Group main has no leader. It cannot decide transactions, and prepared branches keep their locks."
+              runbook_url: docs/operate/runbooks/no-leader.md
       - eval_time: 15m
         alertname: VerdictUnwatched
         exp_alerts: []
@@ -61,8 +61,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: "Prometheus gets no metrics of any replica under the names that these alarms know: they cannot be relied on."
-              runbook_url: docs/operate/monitoring.md#alarms-to-set
+              summary: "Prometheus has no metrics from any replica under the expected names, so the other Verdict alerts are unreliable."
+              runbook_url: docs/operate/runbooks/no-metrics.md
   - name: a silent replica; one that is back within minutes raises no alarm
     interval: 1m
     input_series:
@@ -81,8 +81,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
-              summary: "The leader of main does not hear 1 of its replicas: the group may not survive the next loss."
-              runbook_url: docs/operate/monitoring.md#a-silent-replica
+              summary: "The leader of main gets no response from 1 of its replicas. The group may not survive another failure."
+              runbook_url: docs/operate/runbooks/replica-silent.md
   - name: a hazard, until an operator has resolved it
     interval: 1m
     input_series:
@@ -97,8 +97,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
-              summary: "A resource could not honour an outcome of main (transactions: 2): an operator has to correct its data."
-              runbook_url: docs/operate/monitoring.md#a-hazard
+              summary: "A participant's data contradicts an outcome of group main (transactions: 2). An operator must correct the data."
+              runbook_url: docs/operate/runbooks/hazard.md
       - eval_time: 13m
         alertname: VerdictHazard
         exp_alerts: []
@@ -119,7 +119,7 @@ tests:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
               summary: "A transaction of main was decided 7m 0s ago, and a participant has not acknowledged it."
-              runbook_url: docs/operate/monitoring.md#decided-and-not-settled-for-long
+              runbook_url: docs/operate/runbooks/not-settled.md
   - name: a branch that waits for its outcome
     interval: 1m
     input_series:
@@ -136,8 +136,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: pay, verdict_participant: payments }
             exp_annotations:
-              summary: "A branch of payments has waited 7m 0s for its outcome, and holds its locks."
-              runbook_url: docs/operate/monitoring.md#in-doubt-at-a-participant
+              summary: "A prepared branch of payments has waited 7m 0s for its outcome and is holding locks."
+              runbook_url: docs/operate/runbooks/in-doubt.md
   - name: deferred calls that have failed, or that no instance makes
     interval: 1m
     input_series:
@@ -158,8 +158,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: mail, verdict_participant: mailer }
             exp_annotations:
-              summary: "Deferred calls of mailer have failed for good, and wait for an operator (calls: 2)."
-              runbook_url: docs/operate/monitoring.md#a-deferred-call-has-failed
+              summary: "Deferred calls of mailer have failed permanently and need an operator (calls: 2)."
+              runbook_url: docs/operate/runbooks/call-failed.md
       - eval_time: 10m
         alertname: VerdictCallsWait
         exp_alerts: []
@@ -168,8 +168,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: mail, verdict_participant: mailer }
             exp_annotations:
-              summary: "A deferred call of mailer has been due for 12m 0s, and no instance makes it."
-              runbook_url: docs/operate/monitoring.md#deferred-calls-wait
+              summary: "A deferred call of mailer has been due for 12m 0s, and no instance has run it."
+              runbook_url: docs/operate/runbooks/calls-waiting.md
   - name: what participants say that they wait for in vain
     interval: 1m
     input_series:
@@ -188,8 +188,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
-              summary: "Participants tell main of branches that wait for an outcome, and get none (branches: 3)."
-              runbook_url: docs/operate/monitoring.md#in-doubt-at-a-participant
+              summary: "Participants report prepared branches that get no outcome from group main (branches: 3)."
+              runbook_url: docs/operate/runbooks/in-doubt.md
   - name: a branch that is quarantined, told by its service and by the group
     interval: 1m
     input_series:
@@ -210,12 +210,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
-              summary: "main knows of a branch in quarantine: its store is another one now, or an older copy."
-              runbook_url: docs/operate/monitoring.md#a-branch-in-quarantine
+              summary: "main reports a branch in quarantine, because its database has failed over or was restored."
+              runbook_url: docs/operate/runbooks/quarantined.md
           - exp_labels: { severity: critical, job: pay }
             exp_annotations:
-              summary: "pay knows of a branch in quarantine: its store is another one now, or an older copy."
-              runbook_url: docs/operate/monitoring.md#a-branch-in-quarantine
+              summary: "pay reports a branch in quarantine, because its database has failed over or was restored."
+              runbook_url: docs/operate/runbooks/quarantined.md
   - name: a branch that is failing, told by its service and by the group
     interval: 1m
     input_series:
@@ -236,12 +236,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: main }
             exp_annotations:
-              summary: "main knows of a resource that refuses to end a branch: its disk may be full, or a right is missing."
-              runbook_url: docs/operate/monitoring.md#a-resource-that-refuses
+              summary: "main reports a database that refuses to commit or roll back a branch. Its disk may be full, or a privilege may be missing."
+              runbook_url: docs/operate/runbooks/failing.md
           - exp_labels: { severity: critical, job: pay }
             exp_annotations:
-              summary: "pay knows of a resource that refuses to end a branch: its disk may be full, or a right is missing."
-              runbook_url: docs/operate/monitoring.md#a-resource-that-refuses
+              summary: "pay reports a database that refuses to commit or roll back a branch. Its disk may be full, or a privilege may be missing."
+              runbook_url: docs/operate/runbooks/failing.md
   - name: a poisoned transaction, also between two tries
     interval: 1m
     input_series:
@@ -260,8 +260,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: pay }
             exp_annotations:
-              summary: "Something throws whenever it deals with a transaction that pay knows of: a log has the error."
-              runbook_url: docs/operate/monitoring.md#a-poisoned-transaction
+              summary: "pay reports a transaction that throws an error every time it is processed. The error is in the log."
+              runbook_url: docs/operate/runbooks/poisoned.md
       - eval_time: 20m
         alertname: VerdictPoisoned
         exp_alerts: []
@@ -281,8 +281,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: main, verdict_limit: maxUnderway }
             exp_annotations:
-              summary: "main goes on refusing what is beyond its limit maxUnderway."
-              runbook_url: docs/operate/monitoring.md#refused-by-a-limit
+              summary: "main keeps refusing requests that exceed its limit maxUnderway."
+              runbook_url: docs/operate/runbooks/limit-reached.md
   - name: messages that cannot be used, and a single one
     interval: 1m
     input_series:
@@ -299,5 +299,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: main, verdict_sender: payments }
             exp_annotations:
-              summary: "main goes on getting messages from payments that it cannot use."
-              runbook_url: docs/operate/monitoring.md#messages-that-cannot-be-used
+              summary: "main keeps dropping messages from payments that it cannot use."
+              runbook_url: docs/operate/runbooks/unusable-messages.md

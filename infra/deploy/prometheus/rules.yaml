@@ -1,80 +1,81 @@
-# Alarms for groups of Verdict and for the services that take part. docs/operate/monitoring.md says what to do at each, docs/reference/telemetry.md how Prometheus gets the metrics.
-# Metrics have the names that OTEL_METRICS_EXPORTER=prometheus gives them. A job is one group, or one service.
+# Alerts for Verdict's coordinator groups and participants. Each runbook_url is the path of a page in the package.
+# The rules use the metric names of OTEL_METRICS_EXPORTER=prometheus, and expect one job for each group or service.
+# See docs/reference/telemetry.md for how to export the metrics.
 groups:
   - name: verdict
     rules:
       - alert: VerdictNoLeader
-        # Replicas that are down say nothing, not 0: a group is known by what it said within a day.
+        # A replica that is down reports no value instead of 0, so this rule covers every group that reported within the last day.
         expr: >-
           group by (job) (last_over_time(verdict_raft_leading[1d]))
           unless group by (job) (verdict_raft_leading == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No replica of {{ $labels.job }} leads: nothing can be decided, and prepared branches keep their locks."
-          runbook_url: docs/operate/monitoring.md#no-replica-leads
+          summary: "Group {{ $labels.job }} has no leader. It cannot decide transactions, and prepared branches keep their locks."
+          runbook_url: docs/operate/runbooks/no-leader.md
 
       - alert: VerdictUnwatched
         expr: absent(verdict_raft_leading)
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "Prometheus gets no metrics of any replica under the names that these alarms know: they cannot be relied on."
-          runbook_url: docs/operate/monitoring.md#alarms-to-set
+          summary: "Prometheus has no metrics from any replica under the expected names, so the other Verdict alerts are unreliable."
+          runbook_url: docs/operate/runbooks/no-metrics.md
 
       - alert: VerdictReplicaSilent
         expr: sum by (job) (verdict_raft_followers_silent) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "The leader of {{ $labels.job }} does not hear {{ $value }} of its replicas: the group may not survive the next loss."
-          runbook_url: docs/operate/monitoring.md#a-silent-replica
+          summary: "The leader of {{ $labels.job }} gets no response from {{ $value }} of its replicas. The group may not survive another failure."
+          runbook_url: docs/operate/runbooks/replica-silent.md
 
       - alert: VerdictHazard
         expr: sum by (job) (verdict_coordinator_hazards_open) > 0
         labels: { severity: critical }
         annotations:
-          summary: "A resource could not honour an outcome of {{ $labels.job }} (transactions: {{ $value }}): an operator has to correct its data."
-          runbook_url: docs/operate/monitoring.md#a-hazard
+          summary: "A participant's data contradicts an outcome of group {{ $labels.job }} (transactions: {{ $value }}). An operator must correct the data."
+          runbook_url: docs/operate/runbooks/hazard.md
 
       - alert: VerdictNotSettled
         expr: max by (job) (verdict_coordinator_in_doubt_age) > 300
         labels: { severity: critical }
         annotations:
           summary: "A transaction of {{ $labels.job }} was decided {{ $value | humanizeDuration }} ago, and a participant has not acknowledged it."
-          runbook_url: docs/operate/monitoring.md#decided-and-not-settled-for-long
+          runbook_url: docs/operate/runbooks/not-settled.md
 
       - alert: VerdictInDoubt
         expr: max by (job, verdict_participant) (verdict_participant_in_doubt_age) > 300
         labels: { severity: critical }
         annotations:
-          summary: "A branch of {{ $labels.verdict_participant }} has waited {{ $value | humanizeDuration }} for its outcome, and holds its locks."
-          runbook_url: docs/operate/monitoring.md#in-doubt-at-a-participant
+          summary: "A prepared branch of {{ $labels.verdict_participant }} has waited {{ $value | humanizeDuration }} for its outcome and is holding locks."
+          runbook_url: docs/operate/runbooks/in-doubt.md
 
       - alert: VerdictOverdue
         expr: sum by (job) (verdict_coordinator_troubles{verdict_trouble="overdue"}) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Participants tell {{ $labels.job }} of branches that wait for an outcome, and get none (branches: {{ $value }})."
-          runbook_url: docs/operate/monitoring.md#in-doubt-at-a-participant
+          summary: "Participants report prepared branches that get no outcome from group {{ $labels.job }} (branches: {{ $value }})."
+          runbook_url: docs/operate/runbooks/in-doubt.md
 
-      # Each instance of a service reads the same table.
+      # Uses max instead of sum, because all instances of a service count the rows of the same table.
       - alert: VerdictCallFailed
         expr: max by (job, verdict_participant) (verdict_participant_calls_failed) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Deferred calls of {{ $labels.verdict_participant }} have failed for good, and wait for an operator (calls: {{ $value }})."
-          runbook_url: docs/operate/monitoring.md#a-deferred-call-has-failed
+          summary: "Deferred calls of {{ $labels.verdict_participant }} have failed permanently and need an operator (calls: {{ $value }})."
+          runbook_url: docs/operate/runbooks/call-failed.md
 
       - alert: VerdictCallsWait
         expr: max by (job, verdict_participant) (verdict_participant_calls_due_age) > 600
         labels: { severity: warning }
         annotations:
-          summary: "A deferred call of {{ $labels.verdict_participant }} has been due for {{ $value | humanizeDuration }}, and no instance makes it."
-          runbook_url: docs/operate/monitoring.md#deferred-calls-wait
+          summary: "A deferred call of {{ $labels.verdict_participant }} has been due for {{ $value | humanizeDuration }}, and no instance has run it."
+          runbook_url: docs/operate/runbooks/calls-waiting.md
 
-      # Both sides tell of a stuck branch: the service that has it, and the group that waits for it. Either may be without metrics.
+      # Both the service and the group report a stuck branch. These rules read both, because one of them may not export metrics.
       - alert: VerdictQuarantined
         expr: >-
           sum by (job) (verdict_participant_troubles{verdict_trouble="quarantined"}
@@ -82,8 +83,8 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} knows of a branch in quarantine: its store is another one now, or an older copy."
-          runbook_url: docs/operate/monitoring.md#a-branch-in-quarantine
+          summary: "{{ $labels.job }} reports a branch in quarantine, because its database has failed over or was restored."
+          runbook_url: docs/operate/runbooks/quarantined.md
 
       - alert: VerdictFailing
         expr: >-
@@ -92,31 +93,31 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} knows of a resource that refuses to end a branch: its disk may be full, or a right is missing."
-          runbook_url: docs/operate/monitoring.md#a-resource-that-refuses
+          summary: "{{ $labels.job }} reports a database that refuses to commit or roll back a branch. Its disk may be full, or a privilege may be missing."
+          runbook_url: docs/operate/runbooks/failing.md
 
       - alert: VerdictPoisoned
-        # It is left alone between two tries, and may not be counted meanwhile.
+        # Uses max_over_time, because a poisoned transaction may not be counted between two attempts.
         expr: >-
           sum by (job) (max_over_time(verdict_participant_troubles{verdict_trouble="poisoned"}[10m])
           or max_over_time(verdict_coordinator_troubles{verdict_trouble="poisoned"}[10m])) > 0
         labels: { severity: critical }
         annotations:
-          summary: "Something throws whenever it deals with a transaction that {{ $labels.job }} knows of: a log has the error."
-          runbook_url: docs/operate/monitoring.md#a-poisoned-transaction
+          summary: "{{ $labels.job }} reports a transaction that throws an error every time it is processed. The error is in the log."
+          runbook_url: docs/operate/runbooks/poisoned.md
 
       - alert: VerdictLimitMet
         expr: sum by (job, verdict_limit) (rate(verdict_limit_refusals_total[5m])) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} goes on refusing what is beyond its limit {{ $labels.verdict_limit }}."
-          runbook_url: docs/operate/monitoring.md#refused-by-a-limit
+          summary: "{{ $labels.job }} keeps refusing requests that exceed its limit {{ $labels.verdict_limit }}."
+          runbook_url: docs/operate/runbooks/limit-reached.md
 
       - alert: VerdictUnusableMessages
         expr: sum by (job, verdict_sender) (rate(verdict_messages_unusable_total[5m])) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} goes on getting messages from {{ $labels.verdict_sender }} that it cannot use."
-          runbook_url: docs/operate/monitoring.md#messages-that-cannot-be-used
+          summary: "{{ $labels.job }} keeps dropping messages from {{ $labels.verdict_sender }} that it cannot use."
+          runbook_url: docs/operate/runbooks/unusable-messages.md

@@ -227,7 +227,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
   ] as const
 
   test('refuses all that the page on permissions says, and that is tried here', () => {
-    const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/configuration.md'), 'utf8')
+    const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/security.md'), 'utf8')
     const table = tablesOf({ text: page }).find(({ columns }) => columns[2] === 'NATS refuses when it')
     expect(table?.rows.flatMap(([, , acts = '']) => acts.split('; '))).toEqual(refused.map(([, what]) => what))
   })

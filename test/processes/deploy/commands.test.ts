@@ -6,6 +6,7 @@ import { systemRandom } from '@verdict/runtime'
 import { afterAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { runProgram } from '../../../packages/cli/src/program.ts'
+import { sources } from '../../repository/sources.ts'
 import { compose, deployed, unit } from './files.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-commands-'))
@@ -25,7 +26,7 @@ for (const program of [...noted, ...others]) writeFileSync(join(folder.path, pro
 
 /** The commands of a page, each as its words: run by a shell, where every program but the shell's own only notes them. */
 function commandsOf(page: string): readonly (readonly string[])[] {
-  const blocks = [...page.matchAll(/^```sh\n([\s\S]*?)^```/gm)].map(([, block = '']) => block)
+  const blocks = [...page.matchAll(/^ *```sh\n([\s\S]*?)^ *```/gm)].map(([, block = '']) => block)
   expect(blocks.length).toBeGreaterThan(0)
   writeFileSync(calls, '')
   writeFileSync(typed, 'secret\n')
@@ -86,11 +87,19 @@ function verdictIn([program = '', ...words]: readonly string[]): readonly string
 
 test.each([
   ['docs/operate/deployment.md', 25],
-  ['docs/operate/monitoring.md', 20],
-  ['docs/operate/configuration.md', 1],
+  ['docs/operate/monitoring.md', 4],
+  ['docs/operate/security.md', 4],
+  ['docs/operate/replicas.md', 8],
+  ['docs/operate/backup-and-restore.md', 7],
+  ['docs/operate/upgrading.md', 2],
+  ['docs/operate/runbooks/*.md', 18],
   ['infra/deploy/helm/README.md', 10],
 ])('every command that %s shows is one', async (path, least) => {
-  const commands = commandsOf(readFileSync(join(import.meta.dirname, '../../..', path), 'utf8'))
+  const commands = commandsOf(
+    sources(path)
+      .map(({ text }) => text)
+      .join('\n'),
+  )
   expect(commands.length).toBeGreaterThan(least)
   const problems = await Promise.all(
     commands.map(async (command) => {

@@ -48,7 +48,7 @@ test("the manual's commands for Compose make a group, add users, update, save an
 
   expect(await step('start')).toMatch(/^group main_\w+, led by n\d$/m)
   for (const file of ['.env', 'users.conf']) expect(statSync(join(engine.home, file)).mode & 0o777).toBe(0o600)
-  await expect(engine.sh('docker compose run --rm make-group')).rejects.toThrow('a group is made once')
+  await expect(engine.sh('docker compose run --rm make-group')).rejects.toThrow('Create a group only once')
 
   const before = engine.variables()
   const credentials = { user: 'checkout', pass: before['NATS_PASSWORD_CHECKOUT'] }

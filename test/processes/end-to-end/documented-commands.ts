@@ -1,14 +1,17 @@
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { type Ended, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 
-const manual = readFileSync(join(import.meta.dirname, '..', '..', '..', 'docs', 'operate', 'monitoring.md'), 'utf8')
+const folder = join(import.meta.dirname, '..', '..', '..', 'docs', 'operate')
+const manual = globSync('**/*.md', { cwd: folder })
+  .map((page) => readFileSync(join(folder, page), 'utf8'))
+  .join('\n')
 
-/** The commands that docs/operate/monitoring.md shows under `<!-- name -->`, each as its words, with this id in the place of `ID`. */
+/** The commands that a page in docs/operate shows under `<!-- name -->`, each as its words, with this id in the place of `ID`. */
 export function documentedCommands(name: string, id = 'ID'): string[][] {
   const block = new RegExp(`<!-- ${name} -->\n\`\`\`sh\n([^]*?)\`\`\``).exec(manual)?.[1]
-  if (block === undefined) throw new Error(`docs/operate/monitoring.md shows no command as ${name}.`)
+  if (block === undefined) throw new Error(`No page in docs/operate has a code block that is marked as ${name}.`)
   return block
     .trimEnd()
     .split('\n')

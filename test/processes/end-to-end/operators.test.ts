@@ -23,7 +23,7 @@ afterEach(async () => {
 })
 afterAll(() => shop.stop())
 
-/** The commands of docs/operate/monitoring.md under this name, one after another; each must end with 0. */
+/** The commands of docs/operate under this name, one after another; each must end with 0. */
 async function follow(name: string, id?: string): Promise<string> {
   let out = ''
   for (const command of documentedCommands(name, id)) {

@@ -3,7 +3,7 @@ kind: PodDisruptionBudget
 metadata:
   name: {{ .Release.Name }}
 spec:
-  # A majority stays. `kubectl drain` waits until the replica that was moved last is ready.
+  # Keeps a majority running. `kubectl drain` waits until the previously evicted replica is ready again.
   maxUnavailable: 1
   selector:
     matchLabels:

@@ -8,7 +8,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}
-  # None is ready before a majority runs, so they start together. An update takes one at a time all the same.
+  # The pods start together, because none is ready until a majority runs. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: *labels
@@ -16,7 +16,7 @@ spec:
     metadata:
       labels: *labels
     spec:
-      terminationGracePeriodSeconds: 30 # a leader hands over, and the store is closed: 12 seconds at most
+      terminationGracePeriodSeconds: 30 # a replica needs up to 12 seconds to hand over the leadership and close its store
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -39,8 +39,8 @@ spec:
           labelSelector:
             matchLabels: *labels
       initContainers:
-        # Waits for the store that an operator brings, or lets the group make. None is made by a start: a replica that lost
-        # its volume and got a new store could vote twice (rule R15). The chart's README.md says what to do.
+        # Waits until an operator provides the store, as the chart's README.md describes. A pod never creates its own store,
+        # because a replica that lost its volume and got a new store could vote twice (rule R15).
         - name: store
           image: {{ .Values.image | quote }}
           command:
@@ -50,7 +50,7 @@ spec:
               trap exit TERM
               [ -e /data/manifest.json ] || echo "The volume of $HOSTNAME has no store. See the chart's README."
               until [ -e /data/manifest.json ]; do sleep 1; done
-          # Commands that an operator gives in either container are told the same.
+          # Both containers have the same environment, so that an operator can run commands in either.
           env: &env
             - name: VERDICT_REPLICA
               valueFrom:
@@ -91,8 +91,8 @@ spec:
           ports:
             - name: health
               containerPort: 8081
-          # /livez reports that the process runs, with or without a leader: no replica is restarted because a majority
-          # is gone.
+          # /livez reports that the process runs, even without a leader. Kubernetes therefore does not restart replicas
+          # when the group has lost its majority.
           startupProbe:
             httpGet:
               path: /livez
