@@ -4,7 +4,7 @@ import type { Inventory } from './inventory.ts'
 const verdict = await connect<{ inventory: Inventory }>({ owner: 'jobs' })
 for (const sku of ['pot', 'cup', 'pan']) {
   try {
-    await using lease = await verdict.lock(`jobs/${sku}`, { waitMs: 0 }) // one process a job
+    await using lease = await verdict.lock(`jobs/${sku}`, { waitMs: 0 }) // Throws if the lock is taken.
     const done = verdict.setting<boolean>(`jobs/${sku}/done`)
     const { value } = await lease.transaction(async (tx) => {
       if (await tx.get(done)) return false
@@ -14,6 +14,6 @@ for (const sku of ['pot', 'cup', 'pan']) {
     })
     if (value) console.log(`did ${sku}`)
   } catch (error) {
-    if (!(error instanceof LeaseUnavailable)) throw error // else another process does it
+    if (!(error instanceof LeaseUnavailable)) throw error // Skip jobs that another process is running.
   }
 }

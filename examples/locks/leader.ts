@@ -7,11 +7,11 @@ const shutdown = new AbortController()
 process.once('SIGTERM', () => shutdown.abort())
 
 const work = verdict.election('restock').lead(
-  async (office) => {
+  async (lease) => {
     console.log('leading')
-    while (!office.signal.aborted) {
-      // Committed only if this process still leads when the group decides.
-      await office.transaction((tx) => tx.on('inventory').add({ sku: 'tea', quantity: 1 }))
+    while (!lease.signal.aborted) {
+      // This commits only if the process is still the leader at the moment of the commit.
+      await lease.transaction((tx) => tx.on('inventory').add({ sku: 'tea', quantity: 1 }))
     }
   },
   { value: hostname(), signal: shutdown.signal, releaseWhen: 'disconnected' },

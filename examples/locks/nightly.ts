@@ -7,9 +7,9 @@ const today = new Date().toISOString().slice(0, 10)
 
 const { value } = await verdict.transaction(
   async (tx) => {
-    if ((await tx.get(done)) === today) return 'it was done before'
+    if ((await tx.get(done)) === today) return 'already done'
     await tx.on('inventory').add({ sku: 'mug', quantity: 10 })
-    await tx.set(done, today) // together with the work, or not at all
+    await tx.set(done, today) // Commits together with the work, or not at all.
     return 'done'
   },
   { retry: 'contention' },

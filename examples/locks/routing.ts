@@ -5,14 +5,14 @@ import type { Inventory } from './inventory.ts'
 const verdict = await connect<{ inventory: Inventory }>({ owner: 'routing' })
 const routing = verdict.setting('orders/routing', z.object({ warehouse: z.enum(['north', 'south']) }))
 
-using seen = await routing.watch() // as every instance of a service does
+using changes = await routing.watch() // Every instance of the service would watch the setting.
 await verdict.transaction(async (tx) => {
   await tx.on('inventory').add({ sku: 'north', quantity: -5 })
   await tx.on('inventory').add({ sku: 'south', quantity: 5 })
-  await tx.set(routing, { warehouse: 'south' }) // the stock and the way to it, or neither
+  await tx.set(routing, { warehouse: 'south' }) // The stock and the routing change together.
 })
-for await (const now of seen) {
-  if (now === undefined) continue
-  console.log(`orders go to ${now.value.warehouse}`)
+for await (const current of changes) {
+  if (current === undefined) continue
+  console.log(`orders go to ${current.value.warehouse}`)
   break
 }

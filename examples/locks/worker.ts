@@ -3,7 +3,7 @@ import type { Inventory } from './inventory.ts'
 
 const verdict = await connect({ owner: 'worker' })
 /** Locks the first free shard. */
-async function freeShard(): Promise<Lease> {
+async function lockFreeShard(): Promise<Lease> {
   for (let shard = 1; ; shard = (shard % 8) + 1) {
     try {
       return await verdict.lock(`shards/${shard}`, { waitMs: 100 })
@@ -12,9 +12,9 @@ async function freeShard(): Promise<Lease> {
     }
   }
 }
-await using mine = await freeShard()
-const ending = new AbortController()
-process.once('SIGTERM', () => ending.abort())
-console.log(`working on ${mine.name}`)
-while (!ending.signal.aborted)
-  await mine.transaction((tx) => tx.on<Inventory>('inventory').add({ sku: mine.name, quantity: 1 }))
+await using lease = await lockFreeShard()
+const shutdown = new AbortController()
+process.once('SIGTERM', () => shutdown.abort())
+console.log(`working on ${lease.name}`)
+while (!shutdown.signal.aborted)
+  await lease.transaction((tx) => tx.on<Inventory>('inventory').add({ sku: lease.name, quantity: 1 }))

@@ -6,7 +6,7 @@ type Context = DeferredCallContext & PostgresSession
 export async function charge(payment: { order: number; cents: number }, { sql, key, signal }: Context) {
   const request = { method: 'POST', headers: { 'Idempotency-Key': key }, body: JSON.stringify(payment), signal }
   const { ok, status } = await fetch(process.env['CARDS_URL'] ?? '', request)
-  if (status === 402) throw refuse('declined') // for good: nothing was charged
-  if (!ok) throw new Error(`The card was not charged: status ${status}.`) // is tried again
+  if (status === 402) throw refuse('declined') // Nothing was charged, so do not retry.
+  if (!ok) throw new Error(`The card was not charged: status ${status}.`) // Verdict retries the call.
   await sql.query('insert into payments (order_id, cents) values ($1, $2)', [payment.order, payment.cents])
 }

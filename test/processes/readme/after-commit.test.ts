@@ -23,11 +23,13 @@ import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { CronTimes } from '../../../packages/participant/src/core/cron-times.ts'
 import { type Cards, defineCards, defineOrders, type Orders } from './card-service.ts'
 import { startKafka } from './kafka.ts'
 import { root, startDev } from './program.ts'
 
 const page = readFileSync(join(root, 'docs/guides/outbox.md'), 'utf8')
+const schedulesPage = readFileSync(join(root, 'docs/guides/schedules.md'), 'utf8')
 const programs = join(root, 'examples/outbox')
 const shown = ['orders', 'charge', 'cancel', 'notify', 'publish', 'produce'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
@@ -55,16 +57,37 @@ test.each(shown)('the page shows %s as it runs here', (file) => {
   expect(page).toContain(`\`\`\`ts\n// ${file}\n${readFileSync(join(programs, file), 'utf8')}\`\`\``)
 })
 
+test('the guide to schedules shows books.ts as it runs here', () => {
+  expect(schedulesPage).toContain(`\`\`\`ts\n// books.ts\n${readFileSync(join(programs, 'books.ts'), 'utf8')}\`\`\``)
+})
+
+// 1 January 2027 is a Friday.
+test.each([
+  ['0 3 1 * *', [1]],
+  ['0 3 * * MON', [4, 11, 18, 25]],
+  ['0 3 1 * MON', [1, 4, 11, 18, 25]],
+  ['0 3 */10 * MON', [1, 4, 11, 18, 21, 25, 31]],
+  ['0 3 * * MON#1', [4]],
+  ['0 3 1-7 * +MON', [4]],
+  ['0 3 L * *', [31]],
+  ['0 3 * * FRIL', [29]],
+])('the expression %s in the guide to schedules runs on the days %j of January 2027', (cron, days) => {
+  expect(schedulesPage).toContain(`| \`${cron}\` |`)
+  const times = new CronTimes(`${cron} UTC`)
+  const runsOn = (day: number) => times.next(Date.UTC(2027, 0, day)) === Date.UTC(2027, 0, day, 3)
+  expect(Array.from({ length: 31 }, (_, index) => index + 1).filter(runsOn)).toEqual(days)
+})
+
 test('the limits of deferred calls are those of the protocol', () => {
   const kib = (bytes: number): string => `${bytes / 1024} KiB`
   const mib = `${maxDeferredBytesPerBranch / 1024 ** 2} MiB`
-  const each = `${kib(maxDeferredInputBytes)} of arguments each and ${kib(maxDeferredBytes)} in all`
+  const each = `${kib(maxDeferredInputBytes)} of arguments each and ${kib(maxDeferredBytes)} in total`
   const words = page.replaceAll(/\s+/g, ' ')
-  expect(words).toContain(`at most ${maxDeferredCalls.toLocaleString('en')} calls, with ${each}`)
-  expect(words).toContain(`defer ${maxDeferredPerBranch.toLocaleString('en')} and ${mib}`)
+  expect(words).toContain(`| ${maxDeferredCalls.toLocaleString('en')} calls, with ${each}`)
+  expect(words).toContain(`| ${maxDeferredPerBranch.toLocaleString('en')} calls and ${mib}`)
 })
 
-/** Has a service make a call after a commit, until it is done. `callBudgetMs` is the time of one try. */
+/** Runs `call` as a deferred call, and retries it until it succeeds. `callBudgetMs` is the time limit of one attempt. */
 async function callAfterCommit(call: (context: DeferredCallContext) => Promise<void>, callBudgetMs = 30_000) {
   let isDone = false
   const sinks = defineParticipant({
@@ -85,7 +108,7 @@ async function callAfterCommit(call: (context: DeferredCallContext) => Promise<v
   expect(isDone).toBe(true)
 }
 
-/** Makes a call twice: the first try ends between its request and the commit. Returns its key. */
+/** Runs a deferred call twice, by failing the first attempt between its request and the commit. Returns the call's key. */
 async function callTwice(call: (context: DeferredCallContext) => Promise<void>): Promise<string> {
   const keys: string[] = []
   await callAfterCommit(async (context) => {
@@ -125,7 +148,7 @@ test('a Kafka message has the key of its call, each time', async () => {
   expect(await kafka.read()).toEqual([message, message])
 })
 
-/** A server that answers each request with a status, or not at all. */
+/** Starts an HTTP server that responds with the status that `statusOf` returns, or never responds if that is undefined. */
 async function startHttp(statusOf: (body: unknown, times: number) => number | undefined) {
   const requests: { readonly key: unknown; readonly body: unknown }[] = []
   const server = createServer((request, response) => {
@@ -191,7 +214,7 @@ test('an order is paid, or cancelled if the card is declined, also if the provid
   expect(provider.requests[1]).toEqual(provider.requests[0])
 })
 
-/** Starts a program of the page, or one like it, as its users do. */
+/** Starts a program in a child process, as a reader of the guide would. */
 function start(program: string, env: Readonly<Record<string, string>>) {
   const child = spawn(process.execPath, [...startOptions, join(import.meta.dirname, program)], {
     env: { ...process.env, ...dev.setting, DATABASE_URL: database.url, ...env },
@@ -219,7 +242,7 @@ test('a process that is killed between the request and its commit has not charge
   await client.transaction((tx) => tx.after('cards').charge({ order, cents: 900 }))
   await asked.promise
   service.kill('SIGKILL')
-  await query(database, 'update verdict.call set due = now()') // other instances would wait for 15 s
+  await query(database, 'update verdict.call set due = now()') // Otherwise another instance would wait for 15 s.
   await using _next = await defineCards(database.url).serve({ servers, settings: { callLookMs: 50 } })
   await vi.waitFor(async () => expect(await stateOf(order)).toEqual({ state: 'paid' }), patient)
   expect(provider.requests).toHaveLength(2)
@@ -230,7 +253,7 @@ test('the first program of the page sends a mail, also if the mail server refuse
   const mails: string[] = []
   const server = new SMTPServer({
     authOptional: true,
-    disabledCommands: ['STARTTLS'], // its certificate is nobody's
+    disabledCommands: ['STARTTLS'], // The server has no trusted certificate.
     onData(stream, _session, answer) {
       text(stream).then((mail) => {
         mails.push(mail)
@@ -248,4 +271,21 @@ test('the first program of the page sends a mail, also if the mail server refuse
   expect(first).toBeDefined()
   expect(second).toBe(first)
   await new Promise<void>((resolve) => server.close(resolve))
+})
+
+test('the program of the guide to schedules catches up on the latest missed run, once for two instances', async () => {
+  await query(database, 'create table closings (due_at timestamptz)')
+  const startBooks = () => start('../../../examples/outbox/books.ts', {})
+  const first = startBooks()
+  await vi.waitFor(async () => expect(await query(database, 'select from verdict.schedule')).not.toEqual([]), patient)
+  first.kill()
+  await ended(first)
+  await query(database, 'truncate closings')
+  await query(database, "update verdict.schedule set last = last - interval '3 days'") // Simulates three days of downtime.
+  const instances = [startBooks(), startBooks()]
+  const closings = () => query<{ due_at: Date }>(database, 'select due_at from closings')
+  await vi.waitFor(async () => expect(await closings()).not.toEqual([]), patient)
+  for (const instance of instances) instance.kill()
+  await Promise.all(instances.map((instance) => ended(instance)))
+  expect((await closings()).map((row) => row.due_at.toISOString().slice(11))).toEqual(['03:00:00.000Z'])
 })

@@ -39,14 +39,14 @@ const run = async (name: string): Promise<string> => {
   return (await promisify(execFile)(process.execPath, [...startOptions, join(folder, `${name}.ts`)], { env })).stdout
 }
 
-/** What a command prints. @throws an error with its exit code, and what it says. */
+/** Runs a command and returns its output. @throws an error with the command's exit code and error output. */
 const verdict = async (...args: string[]): Promise<string> => {
   const { code, out, err } = await verdictUnder(dev.setting, ...args)
   if (code !== 0) throw Object.assign(new Error(err), { code })
   return out
 }
 
-/** What a command prints as JSON, which must have the fields of the reference's example. */
+/** Runs a command with `--json`, checks that the output has the fields of the example in the reference, and returns it. */
 async function shown(command: string, ...args: string[]): Promise<unknown> {
   const data: unknown = JSON.parse(await verdict(...command.split(' '), ...args, '--json'))
   expect(shapeOf(data)).toEqual(shapeOf(documented(command)))
@@ -63,14 +63,14 @@ test.each(programs)('the page shows %s as it runs here, in at most 20 lines', (f
 })
 
 test('a job is done once, however often it is started', async () => {
-  const said = await Promise.all([run('nightly'), run('nightly'), run('nightly')])
-  expect(said.toSorted()).toEqual(['done\n', 'it was done before\n', 'it was done before\n'])
+  const outputs = await Promise.all([run('nightly'), run('nightly'), run('nightly')])
+  expect(outputs.toSorted()).toEqual(['done\n', 'already done\n', 'already done\n'])
 })
 
 test('each job of a list is done once, by any number of processes', async () => {
-  const said = await Promise.all([run('jobs'), run('jobs'), run('jobs')])
-  const again = await run('jobs') // a process skips a job whose lock another one holds
-  expect([...said, again].join('').trim().split('\n').toSorted()).toEqual(['did cup', 'did pan', 'did pot'])
+  const outputs = await Promise.all([run('jobs'), run('jobs'), run('jobs')])
+  const again = await run('jobs') // A process skips a job while another process holds its lock.
+  expect([...outputs, again].join('').trim().split('\n').toSorted()).toEqual(['did cup', 'did pan', 'did pot'])
 })
 
 test('one process leads, and another one takes over', async () => {
