@@ -71,11 +71,11 @@ export function faultInAddress(given: Address): string | undefined {
   if (password !== undefined && typeof password !== 'string') return `password is ${kindOf(password)}: expected a text.`
   // The host's name appears in errors, and a URL may contain a password.
   if (host !== undefined && (/:\/\/|@|%[2-4]/.test(host) || looksSecret(host)))
-    return 'host is a URL: expected the name alone, or the URL as uri.'
+    return 'host is a URL: expected only the host name. Pass a URL as uri.'
   if (uri === undefined) return undefined
-  if (!/^[a-z][\w+.-]*:\/\//i.test(uri)) return 'uri is no URL: expected mysql://user:password@host:port/database.'
+  if (!/^[a-z][\w+.-]*:\/\//i.test(uri)) return 'uri is not a URL: expected mysql://user:password@host:port/database.'
   return isBrokenUrl(uri) || !URL.canParse(uri)
-    ? `uri cannot be read. If its password has a character with a meaning in a URL, ${urlEncoding}.`
+    ? `uri cannot be read. If its password contains a character that is special in URLs, ${urlEncoding}.`
     : undefined
 }
 
@@ -83,15 +83,15 @@ export function faultInAddress(given: Address): string | undefined {
 const remedies: ReadonlyMap<number | string, string> = new Map<number | string, string>([
   [
     errorNumbers.accessDenied,
-    `Check user and password; if it has a character with a meaning in a URL, ${urlEncoding}.`,
+    `Check user and password; if it contains a character that is special in URLs, ${urlEncoding}.`,
   ],
   [errorNumbers.databaseDenied, 'Run GRANT ALL for this user on the database, or name another one.'],
   [errorNumbers.unknownDatabase, 'Create the database, or name another one.'],
   [errorNumbers.tooManyConnections, 'Raise max_connections, or run fewer instances.'],
   [errorNumbers.tooManyOfUser, 'Raise the limit of the user, or run fewer instances.'],
-  [errorNumbers.encryptionRequired, 'The server takes encrypted connections only: add ssl: {}.'],
+  [errorNumbers.encryptionRequired, 'The server accepts only encrypted connections: add ssl: {}.'],
   ['HANDSHAKE_NO_SSL_SUPPORT', 'Leave ssl out.'],
-  ['HANDSHAKE_SSL_ERROR', 'Give ssl the CA certificate of the server, as in { ca }.'],
+  ['HANDSHAKE_SSL_ERROR', 'Pass the CA certificate of the server in the option ssl, as in { ca }.'],
 ])
 
 /** The error for an unreachable database, with advice about its address. */
@@ -101,7 +101,8 @@ export function unreached(error: unknown, place: string | undefined): ResourceUn
   const said = [...texts].filter((text) => text !== '').join(', ') || String(cause)
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   const remedy =
-    remedies.get(errorNumber(error) ?? code) ?? 'Check that it runs, and that uri, or host and port, name it.'
+    remedies.get(errorNumber(error) ?? code) ??
+    'Check that the server is running, and that uri, or host and port, point to it.'
   return new ResourceUnfitError(
     `The database server${place === undefined ? '' : ` at ${place}`} could not be reached: ${said}. ${remedy}`,
     { cause },
@@ -111,7 +112,7 @@ export function unreached(error: unknown, place: string | undefined): ResourceUn
 /** Replaces an error that may contain a secret part of the address. Others are returned unchanged. */
 function withoutSecrets(error: unknown): unknown {
   if (!(error instanceof Error)) return error
-  if ('input' in error) return new Error('its address is no URL')
+  if ('input' in error) return new Error('its address is not a URL')
   // If the server refuses a user without a password, the user's name may be the password.
   return error.message.includes('using password: NO')
     ? Object.assign(new Error(error.message.replace(/user '.*?'@/s, "user '…'@")), { code: Reflect.get(error, 'code') })

@@ -62,7 +62,7 @@ async function proveCommit(
   xa: string,
 ): Promise<void> {
   if ((await findRow(connection, branches, id)).kind === 'final') return
-  const message = `MariaDB said that it committed ${xa}, and did not. Its rows stay locked until the server restarts; then Verdict ends it`
+  const message = `MariaDB reported that it committed ${xa}, but it did not. The rows stay locked until you restart the server, and Verdict then finishes the transaction`
   throwStoreError(new Error(message))
 }
 

@@ -80,7 +80,7 @@ export function reasonOf(error: Error): Reason {
   if (error instanceof ResourceUnfitError) return reason(reasonCodes.resourceRefused, error.message, true)
   if (error instanceof ScarceConnectionsError) return reason(reasonCodes.overloaded, `${error.message}.`, true)
   if (!isServerError(error)) {
-    const text = `The connection to the database was lost, or could not be made: ${messageOf(error)}.`
+    const text = `The connection to the database was lost, or could not be opened: ${messageOf(error)}.`
     return reason(reasonCodes.resourceRefused, text, true)
   }
   const table = missingTableOf(error)
@@ -89,7 +89,7 @@ export function reasonOf(error: Error): Reason {
     case errorNumbers.lockTimeout:
     case errorNumbers.lockNotFree:
     case errorNumbers.rolledBackByTimeout:
-      return lockReason(reasonCodes.lockTimeout, `A lock was not free${statementOf(error)}.`, error)
+      return lockReason(reasonCodes.lockTimeout, `Timed out waiting for a lock${statementOf(error)}.`, error)
     case errorNumbers.deadlock:
     case errorNumbers.rolledBackByDeadlock:
       return lockReason(reasonCodes.deadlock, `Chosen as the victim of a deadlock${statementOf(error)}.`, error)
@@ -101,11 +101,11 @@ export function reasonOf(error: Error): Reason {
       )
     case errorNumbers.tooManyConnections:
     case errorNumbers.tooManyOfUser: {
-      const text = `The database takes no more connections: ${withoutInput(error)}. Raise max_connections, or the limit of the user, or run fewer instances.`
+      const text = `The database accepts no more connections: ${withoutInput(error)}. Raise max_connections, or the limit of the user, or run fewer instances.`
       return reason(reasonCodes.overloaded, text, true)
     }
     case errorNumbers.wrongState: {
-      const text = `The database refused${statementOf(error)}: it would end the transaction of the branch, as COMMIT, LOCK TABLES and changes of tables do. Run it outside of operations.`
+      const text = `The database refused${statementOf(error)}: it would end the transaction of the branch, as COMMIT, LOCK TABLES and schema changes do. Run it outside of operations.`
       return reason(reasonCodes.resourceRefused, text, false)
     }
   }

@@ -30,17 +30,20 @@ export function unflushed(
   const found: Fault[] = []
   if (flushLog !== 1)
     found.push({
-      what: `innodb_flush_log_at_trx_commit is ${flushLog}, expected 1: a crash loses what was voted for.`,
+      what: `innodb_flush_log_at_trx_commit is ${flushLog}, expected 1: a crash can lose prepared transactions.`,
       cure: changing(kind, 'innodb_flush_log_at_trx_commit', '1'),
     })
   if (hasBinaryLog === 1 && syncBinaryLog !== 1)
     found.push({
-      what: `sync_binlog is ${syncBinaryLog}, expected 1: after a power cut the binary log lacks what was voted for, and so do replicas.`,
+      what: `sync_binlog is ${syncBinaryLog}, expected 1: after a power cut, the binary log and the replicas can lack prepared transactions.`,
       cure: changing(kind, 'sync_binlog', '1'),
     })
   return found
 }
 
 export function unfit(kind: ServerKind, message: string, cause?: unknown): ResourceUnfitError {
-  return new ResourceUnfitError(`This ${kind} cannot keep a vote. ${message}`, cause === undefined ? {} : { cause })
+  return new ResourceUnfitError(
+    `This ${kind} server is not configured for durable two-phase commit. ${message}`,
+    cause === undefined ? {} : { cause },
+  )
 }

@@ -35,7 +35,7 @@ export async function migrate(connection: Connection): Promise<string> {
   const before = (await findUnlisted(connection)).includes(storeTable) ? undefined : await readStore(connection)
   if (before !== undefined && before.version > version)
     throw new ResourceUnfitError(
-      `The tables of Verdict in this database are of version ${before.version}, this release knows versions up to ${version}. Start the release that made them, or a later one.`,
+      `The tables of Verdict in this database are of version ${before.version}, but this release supports versions up to ${version}. Start the release that created them, or a later one.`,
     )
   const unlisted = await findUnlisted(connection)
   const wasComplete = before
@@ -135,7 +135,7 @@ async function attemptToCreate(connection: Connection, table: string): Promise<v
   } catch (cause) {
     if (!isStoreError(cause) || connection.lost) throw cause
     throw new ResourceUnfitError(
-      `The tables of Verdict are missing, and the user ${connection.user} could not make them (${cause.message}). Grant CREATE on this database, or run what \`verdict mysql schema\` prints.`,
+      `The tables of Verdict are missing, and the user ${connection.user} could not create them (${cause.message}). Grant CREATE on this database, or run the SQL that \`verdict mysql schema\` prints.`,
       { cause },
     )
   }
@@ -149,7 +149,7 @@ export async function warnOfEngines(connection: Connection): Promise<void> {
     where table_schema = database() and table_type = 'BASE TABLE' and engine <> 'InnoDB' order by table_name limit 5`
   for (const { name, engine } of await connection.query<{ name: string; engine: string }>(text))
     warnOnce(
-      `The table ${name} is ${engine}, expected InnoDB: what operations write there is final at once, whatever becomes of the transaction.`,
+      `The table ${name} is ${engine}, expected InnoDB: writes to this table take effect at once, and stay even if the transaction aborts.`,
       { code: 'VERDICT_TABLE_WITHOUT_TRANSACTIONS' },
     )
 }

@@ -26,17 +26,17 @@ const names: readonly string[] = [
 export function obstacleIn(kind: ServerKind, variables: Variables): Fault | undefined {
   if (variables.get('wsrep_on') === 'ON')
     return {
-      what: 'It is a node of a Galera cluster, which knows no XA transactions.',
-      cure: 'Use a server with replicas.',
+      what: 'It is a node of a Galera cluster, which does not support XA transactions.',
+      cure: 'Use a single primary server, with replicas if you need them.',
     }
   if (!['OFF', '0'].includes(variables.get('read_only') ?? 'OFF'))
     return {
       what: 'It is a replica (read_only is ON), expected the primary.',
-      cure: 'Connect to that, or promote this one.',
+      cure: 'Connect to the primary, or promote this server.',
     }
   if (variables.get('xa_detach_on_prepare') === 'OFF')
     return {
-      what: 'xa_detach_on_prepare is OFF, expected ON: no other session could end a branch.',
+      what: 'xa_detach_on_prepare is OFF, expected ON: otherwise no other session can finish a prepared branch.',
       cure: changing(kind, 'xa_detach_on_prepare', 'ON'),
     }
   return undefined
@@ -59,8 +59,8 @@ export function weaknessesIn(
   const doublewrite = variables.get('innodb_doublewrite') ?? 'ON'
   if (allowed !== 'trust-storage' && !['ON', 'DETECT_AND_RECOVER'].includes(doublewrite))
     found.push({
-      what: `innodb_doublewrite is ${doublewrite}, expected ON: a power cut tears pages.`,
-      cure: `Start the server with it. ${orTrustStorage}`,
+      what: `innodb_doublewrite is ${doublewrite}, expected ON: a power cut can corrupt partly written pages.`,
+      cure: `Restart the server with this setting on. ${orTrustStorage}`,
     })
   if (hasBinaryLog && variables.get('binlog_format') === 'STATEMENT')
     found.push({
@@ -99,10 +99,7 @@ export async function checkServer(
   await checkRights(connection)
   const found = weaknessesIn(kind, variables, allowed)
   if (found.length > 0 && allowed !== 'weak')
-    throw unfit(
-      kind,
-      `${found.map(describeFault).join(' ')} Or allow votes that can be lost with the option durability: 'weak'.`,
-    )
+    throw unfit(kind, `${found.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak'.`)
   return { durability: found.length === 0 ? 'full' : 'weak', capacity: capacityOf(kind, variables, capacity) }
 }
 

@@ -105,7 +105,7 @@ describe.each([
     ] as const) {
       const branch = await own.resource.open({ lockTimeoutMs })
       await branch.session.sql.query(`insert into entry values ('${kind}', 'one half')`)
-      await expect(branch.session.sql.query(text)).rejects.toThrow('is not for operations')
+      await expect(branch.session.sql.query(text)).rejects.toThrow('is not allowed in an operation')
       expect(await own.value(kind)).toBeUndefined()
       expect((await branch.commit({ ...makeNote(), rowAlways: false })).kind).toBe(kind)
     }
@@ -345,7 +345,9 @@ describe.each([
     )
     const [, statement = 'select none'] = /Run (SET \w+ \w+ = \w+)/.exec(message) ?? []
     expect([message, statement]).toEqual([
-      expect.stringContaining(`This ${kind} cannot keep a vote. ${name} is ${value}, expected `),
+      expect.stringContaining(
+        `This ${kind} server is not configured for durable two-phase commit. ${name} is ${value}, expected `,
+      ),
       expect.stringContaining(name),
     ])
     await own.pool.query(statement)

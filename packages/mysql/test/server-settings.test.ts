@@ -20,7 +20,7 @@ test('a sound server has no fault', () => {
 test.each([
   ['MySQL', { innodb_flush_log_at_trx_commit: '2' }, 'SET PERSIST innodb_flush_log_at_trx_commit = 1'],
   ['MariaDB', { sync_binlog: '0' }, 'SET GLOBAL sync_binlog = 1'],
-  ['MySQL', { innodb_doublewrite: 'OFF' }, 'Start the server with it'],
+  ['MySQL', { innodb_doublewrite: 'OFF' }, 'Restart the server with this setting on'],
   ['MariaDB', { binlog_format: 'STATEMENT' }, 'SET GLOBAL binlog_format = ROW'],
 ] as const)('%s with %o is weak, and what mends it is told', (kind, changed, cure) => {
   expect(weaknessesIn(kind, variables(changed))).toEqual([

@@ -129,10 +129,10 @@ export function faultInAddress(given: Address, address: Address): string | undef
   if (!isNamed && named !== undefined)
     return `No database is named: ${named} is ${given[named] === undefined ? 'undefined' : 'empty'}, and none of PGHOST, PGDATABASE and PGUSER is set. Is ${named === 'connectionString' ? 'DATABASE_URL' : 'its variable'} set for this process?`
   if (password !== undefined && !['string', 'function'].includes(typeof password))
-    return `password is ${kindOf(password)}: expected a text, or a function that gives one.`
+    return `password is ${kindOf(password)}: expected a string, or a function that returns one.`
   // The host's name appears in errors, and a URL may contain a password.
   if (host !== undefined && (/:\/\/|@|%[2-4]/.test(host) || looksSecret(host)))
-    return 'host is a URL: expected the name alone, or the URL as connectionString.'
+    return 'host is a URL: expected only the host name. Pass a URL as connectionString.'
   return unreadable(connectionString)
 }
 
@@ -143,9 +143,9 @@ function unreadable(connectionString: string | undefined): string | undefined {
     connectionString !== '' &&
     !/^([a-z][\w+.-]*:\/\/|socket:|\/|[^=:]*\?)/i.test(connectionString)
   )
-    return 'connectionString is no URL: expected postgres://user:password@host:port/database.'
+    return 'connectionString is not a URL: expected postgres://user:password@host:port/database.'
   return isBrokenUrl(connectionString ?? '')
-    ? `connectionString cannot be read. If its password has a character with a meaning in a URL, ${urlEncoding}.`
+    ? `connectionString cannot be read. If its password contains a character that is special in URLs, ${urlEncoding}.`
     : undefined
 }
 
@@ -170,22 +170,22 @@ const ofUrl: Wording = {
   server: 'connectionString names it',
   role: 'let connectionString name another',
   database: 'let connectionString name another',
-  password: `Check the password; if it has a character with a meaning in a URL, ${urlEncoding}.`,
+  password: `Check the password; if it contains a character that is special in URLs, ${urlEncoding}.`,
   noPassword: 'connectionString has none',
   encrypt: 'add ?sslmode=require to connectionString',
   plain: 'Leave sslmode out of connectionString.',
-  certificate: 'Let sslrootcert=FILE in connectionString name the CA certificate of the server.',
+  certificate: 'Add sslrootcert=FILE to connectionString, with the CA certificate of the server.',
 }
 
 const ofOptions: Wording = {
   server: 'host and port name it',
-  role: 'let user name another',
-  database: 'let database name another',
+  role: 'set user to another role',
+  database: 'set database to another one',
   password: 'Check user and password.',
   noPassword: 'password is not given',
   encrypt: 'add ssl: true',
   plain: 'Leave ssl out.',
-  certificate: 'Give ssl the CA certificate of the server, as in { ca }.',
+  certificate: 'Pass the CA certificate of the server in the option ssl, as in { ca }.',
 }
 
 /** Advice for connection errors, by code, and by text if the code is not enough. */
@@ -195,7 +195,7 @@ const remedies: readonly (readonly [code: string, said: RegExp, remedy: (wording
     '28000',
     /pg_hba/,
     ({ encrypt }) =>
-      `Let pg_hba.conf of the server admit it. If the server takes encrypted connections only, ${encrypt}.`,
+      `Allow the connection in the server's pg_hba.conf. If the server accepts only encrypted connections, ${encrypt}.`,
   ],
   ['28000', /./, ({ role }) => `Create the role with LOGIN, or ${role}.`],
   ['3D000', /./, ({ database }) => `Create the database, or ${database}.`],
@@ -237,7 +237,7 @@ function tellable(error: unknown, address: Address): string | undefined {
   // `sslkey` and similar options name files, or contain a file's content by mistake.
   if ('path' in error && typeof error.path === 'string')
     return `a file that connectionString names (sslcert, sslkey, sslrootcert) cannot be read (${whyUnread(error, error.path)})`
-  if ('input' in error) return 'its address is no URL'
+  if ('input' in error) return 'its address is not a URL'
   // If the server refuses a role without a password, the role's name may be the password.
   const isNamed = /^28/.test(String(codeOf(error))) && !hasPassword(address)
   return isNamed ? error.message.replace(/".*"/s, '"…"') : undefined
@@ -259,5 +259,5 @@ function remedyFor(code: unknown, said: string, wording: Wording): string {
   if (/certificate/.test(said)) return wording.certificate
   if (said.includes('does not support SSL')) return wording.plain
   const [, , remedy] = remedies.find(([known, pattern]) => known === code && pattern.test(said)) ?? []
-  return remedy?.(wording) ?? `Check that it runs and that ${wording.server}.`
+  return remedy?.(wording) ?? `Check that the server is running and that ${wording.server}.`
 }

@@ -81,11 +81,11 @@ function readBind(read: Reader): ClientMessage {
   const formats = read.list(() => read.int16())
   const values = read.list(() => read.value())
   const isBinary = [...formats, ...read.list(() => read.int16())].some((format) => format !== 0)
-  if (isBinary) throw new BranchMisuseError(`Values travel as text in a branch. ${keepOptions}`)
+  if (isBinary) throw new BranchMisuseError(`A branch supports only values in text format. ${keepOptions}`)
   return { type: 'bind', name, values }
 }
 
-export const keepOptions = 'Leave prepare: false as it is in the options that postgresJs gives.'
+export const keepOptions = 'Do not override prepare: false in the options that postgresJs provides.'
 
 class Reader {
   readonly #bytes: Buffer
@@ -123,7 +123,9 @@ class Reader {
     const bytes = this.#bytes.subarray(this.#at, this.#at + length)
     this.#at += length
     if (!isUtf8(bytes))
-      throw new BranchMisuseError('A value is no text in UTF-8. Give bytes as a Buffer, for a column of type bytea.')
+      throw new BranchMisuseError(
+        'A value is not valid UTF-8 text. Pass bytes as a Buffer, and store them in a column of type bytea.',
+      )
     return bytes.toString('utf8')
   }
 

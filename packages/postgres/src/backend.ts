@@ -115,7 +115,8 @@ export class Backend extends EventEmitter {
         return [...(found.columns ? [say.columns(found.columns)] : []), ...rowsOf(found), this.#ready()]
       }
       case 'parse': {
-        if (message.name !== '') throw new BranchMisuseError(`Statements have no names in a branch. ${keepOptions}`)
+        if (message.name !== '')
+          throw new BranchMisuseError(`Named statements are not supported in a branch. ${keepOptions}`)
         const before = await this.#describe()
         this.#statement = { text: message.text, oids: message.oids }
         this.#questions.push('parsed')
@@ -193,7 +194,7 @@ const readyLetter = 'Z'.charCodeAt(0)
 const syncLetter = 'S'.charCodeAt(0)
 const nothing: Partial<ExtendedResult> = {}
 
-const noCopies = 'COPY TO STDOUT gives no rows here. Read them by SELECT.'
+const noCopies = 'COPY TO STDOUT is not supported in a Verdict transaction. Read the rows with SELECT.'
 
 function rowsOf({ rows = [], tag, command }: Partial<ExtendedResult>): readonly Buffer[] {
   // A command that the branch handles itself, such as BEGIN, has no tag of its own.

@@ -82,7 +82,7 @@ export class ClientFactory {
       return await record.end()
     } catch (cause) {
       throw new ResourceUnfitError(
-        `What the service's pool does with a new connection has failed in a session for branches: ${isServerError(cause) ? withoutInput(cause) : saidBy(cause)}.`,
+        `A connect hook of the service's pool failed on one of Verdict's connections: ${isServerError(cause) ? withoutInput(cause) : saidBy(cause)}.`,
         { cause },
       )
     }

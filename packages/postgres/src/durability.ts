@@ -46,8 +46,8 @@ export function obstacle(settings: ServerSettings): Fault | undefined {
     return { what: `The server's version is ${version / 10_000}, expected 14 or later.`, cure: 'Upgrade it.' }
   if (maxPreparedTransactions === 0 && settings.mayPrepare !== false) {
     return {
-      what: 'max_prepared_transactions is 0, so nothing can be prepared; expected some hundreds.',
-      cure: `${changing('max_prepared_transactions', 200)} and restart it. If you cannot, set the option preparedTransactions: false of postgres(). The service can then write only where it is the only writer: docs/guides/without-prepared-transactions.md.`,
+      what: 'max_prepared_transactions is 0, so PostgreSQL cannot prepare transactions.',
+      cure: `${changing('max_prepared_transactions', 200)} and restart the server. If you cannot, set the option preparedTransactions: false of postgres(). The service can then write only where it is the only writer: docs/guides/without-prepared-transactions.md.`,
     }
   }
   if (foreignOwner !== null && !isSuperuser) return notTheOwner(role, foreignOwner)
@@ -70,10 +70,13 @@ function flushFaults({ fsync, fullPageWrites }: Pick<ServerSettings, 'fsync' | '
   const cure = (name: string): string =>
     `${changing(name, 'on')} and have it read by SELECT pg_reload_conf(). ${orTrustStorage}`
   if (fsync !== 'on')
-    found.push({ what: `fsync is ${fsync}, expected on: a power cut loses what was voted for.`, cure: cure('fsync') })
+    found.push({
+      what: `fsync is ${fsync}, expected on: a power cut can lose prepared transactions.`,
+      cure: cure('fsync'),
+    })
   if (fullPageWrites !== 'on') {
     found.push({
-      what: `full_page_writes is ${fullPageWrites}, expected on: a power cut tears pages.`,
+      what: `full_page_writes is ${fullPageWrites}, expected on: a power cut can corrupt partly written pages.`,
       cure: cure('full_page_writes'),
     })
   }
@@ -88,7 +91,7 @@ export function weaknesses(settings: ServerSettings, allowed: AllowedDurability)
     synchronousStandbyNames === '' ? ['local', 'remote_write', 'on', 'remote_apply'] : ['on', 'remote_apply']
   if (!expected.includes(synchronousCommit)) {
     found.push({
-      what: `synchronous_commit is ${synchronousCommit}, expected on or remote_apply: ${synchronousStandbyNames === '' ? 'a crash' : 'a failover'} loses what was acknowledged.`,
+      what: `synchronous_commit is ${synchronousCommit}, expected on or remote_apply: ${synchronousStandbyNames === '' ? 'a crash' : 'a failover'} can lose acknowledged commits.`,
       cure: `Run ALTER ROLE ${role} SET synchronous_commit = on, or correct the server's setting.`,
     })
   }
@@ -105,13 +108,14 @@ export function durabilityOf(settings: ServerSettings, allowed: AllowedDurabilit
   const found = weaknesses(settings, allowed)
   if (found.length === 0) return 'full'
   if (allowed === 'weak') return 'weak'
-  throw unfit(
-    `${found.map(describeFault).join(' ')} Or allow votes that can be lost with the option durability: 'weak'.`,
-  )
+  throw unfit(`${found.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak'.`)
 }
 
 export function unfit(message: string, cause?: unknown): ResourceUnfitError {
-  return new ResourceUnfitError(`This PostgreSQL cannot keep a vote. ${message}`, cause === undefined ? {} : { cause })
+  return new ResourceUnfitError(
+    `This PostgreSQL server is not configured for durable two-phase commit. ${message}`,
+    cause === undefined ? {} : { cause },
+  )
 }
 
 /** The default limit on the open and prepared branches of one instance. */
@@ -135,13 +139,13 @@ export function capacityOf(settings: ServerSettings, configured: number | undefi
   const wanted = configured ?? Math.min(defaultCapacity, bySlots, byConnections)
   if (wanted > bySlots) {
     throw unfit(
-      `max_prepared_transactions is ${maxPreparedTransactions}, expected at least ${Math.ceil(wanted / slotShare)} for a capacity of ${wanted}. ${changing('max_prepared_transactions', Math.ceil(wanted / slotShare))} and restart it; or lower the option capacity to ${bySlots}.`,
+      `max_prepared_transactions is ${maxPreparedTransactions}, expected at least ${Math.ceil(wanted / slotShare)} for a capacity of ${wanted}. ${changing('max_prepared_transactions', Math.ceil(wanted / slotShare))} and restart the server, or lower the option capacity to ${bySlots}.`,
     )
   }
   if (wanted > byConnections || wanted < 1) {
     const enough = Math.max(1, wanted) + maxConnections - byConnections
     throw unfit(
-      `max_connections is ${maxConnections}, expected at least ${enough} for a capacity of ${Math.max(1, wanted)}. ${changing('max_connections', enough)} and restart it; or set the option capacity to a number from 1 to ${byConnections}.`,
+      `max_connections is ${maxConnections}, expected at least ${enough} for a capacity of ${Math.max(1, wanted)}. ${changing('max_connections', enough)} and restart the server, or set the option capacity to a number from 1 to ${byConnections}.`,
     )
   }
   return wanted

@@ -48,10 +48,10 @@ const troubles: readonly (readonly [states: RegExp, code: TroubleCode])[] = [
 
 /** Advice for errors of which the server gives none. */
 const advice: Readonly<Record<string, string>> = {
-  '25001': 'Run it outside of operations, as a migration for example.',
-  '42P01': 'Is this the right database, and is its schema up to date?',
-  '42703': 'Is the schema of this database up to date?',
-  '42501': 'Grant it to the role that the service connects as.',
+  '25001': 'Run it outside of operations, for example in a migration.',
+  '42P01': 'Check that this is the right database, and that its schema is up to date.',
+  '42703': 'Check that the schema of this database is up to date.',
+  '42501': 'Grant the privilege to the role that the service connects as.',
 }
 
 /** The reason for an error of an operation, as far as it comes from the database or from the branch's session. */
@@ -99,7 +99,7 @@ export function reasonOf(error: Error): Reason {
   if (error instanceof ResourceUnfitError) return reason(reasonCodes.resourceRefused, error.message, true)
   if (error instanceof ScarceConnectionsError) return reason(reasonCodes.overloaded, `${error.message}.`, true)
   if (!isServerError(error) || isProxyFailure(error)) {
-    const text = `The connection to PostgreSQL was lost, or could not be made: ${saidBy(error)}.`
+    const text = `The connection to PostgreSQL was lost, or could not be opened: ${saidBy(error)}.`
     return reason(reasonCodes.resourceRefused, text, true)
   }
   const loss = lossBehind(error)
@@ -107,7 +107,11 @@ export function reasonOf(error: Error): Reason {
   const state = error.code ?? ''
   switch (state) {
     case sqlStates.lockNotAvailable:
-      return lockReason(reasonCodes.lockTimeout, `A lock was not free${afterOf(error)}${tableOf(error)}.`, error)
+      return lockReason(
+        reasonCodes.lockTimeout,
+        `Timed out waiting for a lock${afterOf(error)}${tableOf(error)}.`,
+        error,
+      )
     case sqlStates.deadlockDetected:
       return lockReason(reasonCodes.deadlock, `Chosen as the victim of a deadlock${tableOf(error)}.`, error)
     case sqlStates.serializationFailure:
@@ -119,11 +123,11 @@ export function reasonOf(error: Error): Reason {
     case sqlStates.noFreeSlot:
       return reason(reasonCodes.overloaded, `PostgreSQL is out of a resource: ${withHint(error)}`, true)
     case sqlStates.tooManyConnections: {
-      const text = `PostgreSQL takes no more connections: ${saidOf(error)}. Raise max_connections, or the limit of the role or the database, or run fewer instances.`
+      const text = `PostgreSQL accepts no more connections: ${saidOf(error)}. Raise max_connections, or the limit of the role or the database, or run fewer instances.`
       return reason(reasonCodes.overloaded, text, true)
     }
     case sqlStates.cancelled: {
-      const text = `PostgreSQL cancelled a statement${afterOf(error)}${tableOf(error)}: ${saidOf(error)}. Its longest time is statement_timeout, a setting of the role, the database or the server.`
+      const text = `PostgreSQL cancelled a statement${afterOf(error)}${tableOf(error)}: ${saidOf(error)}. The time limit is statement_timeout, a setting of the role, the database or the server.`
       return reason(reasonCodes.resourceRefused, text, true)
     }
   }

@@ -51,18 +51,18 @@ function whatToRun(role: string, found: Found | undefined, why: string): string 
   const print = (from: number): string =>
     `\`verdict postgres schema ${from === 0 ? '' : `--from ${from} `}--role ${word}\` prints`
   if (found === undefined)
-    return `The role ${role} may not use the tables of Verdict (${why}). Let their owner run what ${print(newest)}.`
+    return `The role ${role} may not use the tables of Verdict (${why}). Have their owner run the SQL that ${print(newest)}.`
   if (found.needsRepair)
-    return `Verdict's tables are incomplete, and the role ${role} may not repair them (${why}). Let their owner run what ${print(newest)}. ${found.dropped.length > 0 ? droppedTables(found.dropped) : ''}`.trimEnd()
+    return `Verdict's tables are incomplete, and the role ${role} may not repair them (${why}). Have their owner run the SQL that ${print(newest)}. ${found.dropped.length > 0 ? droppedTables(found.dropped) : ''}`.trimEnd()
   if (found.version > 0)
-    return `The tables of Verdict are of version ${found.version}, this release needs ${newest}, and the role ${role} may not change them (${why}). Let their owner run what ${print(found.version)}.`
-  return `The tables of Verdict are missing, and the role ${role} may not make them (${why}). Let an administrator run what ${print(0)}, or CREATE SCHEMA verdict AUTHORIZATION ${role}, in which the service makes them itself.`
+    return `The tables of Verdict are of version ${found.version}, this release needs ${newest}, and the role ${role} may not change them (${why}). Have their owner run the SQL that ${print(found.version)}.`
+  return `The tables of Verdict are missing, and the role ${role} may not create them (${why}). Have an administrator run the SQL that ${print(0)}, or CREATE SCHEMA verdict AUTHORIZATION ${role}, so that the service can create them.`
 }
 
 async function bringUpToDate(connection: Connection, { hasSchema, version, needsRepair }: Found): Promise<void> {
   if (version > newest) {
     throw new ResourceUnfitError(
-      `The tables of Verdict in this database are of version ${version}, this release knows versions up to ${newest}. Start the release that made them, or a later one.`,
+      `The tables of Verdict in this database are of version ${version}, but this release supports versions up to ${newest}. Start the release that created them, or a later one.`,
     )
   }
   const changing = connection.script([
@@ -74,7 +74,7 @@ async function bringUpToDate(connection: Connection, { hasSchema, version, needs
   await changing.catch((cause: unknown) => {
     if (sqlState(cause) !== sqlStates.lockNotAvailable) throw cause
     throw new ResourceUnfitError(
-      'The tables of Verdict could not be brought up to date, since branches in doubt hold them. Let the release that prepared these branches end them, then start this one.',
+      'The tables of Verdict could not be migrated, because branches in doubt hold locks on them. Run the release that prepared these branches until they are finished, and then start this release.',
       { cause },
     )
   })

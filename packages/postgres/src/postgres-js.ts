@@ -47,7 +47,7 @@ export function postgresJs<Sql extends object>(
     const session = sessionBehind(pool)
     if (session === undefined || session.connection.isPipelined) {
       throw new BranchMisuseError(
-        'What postgresJs gives has to be the option db itself: postgres({ db: postgresJs(createSql) }). What is made of that sql comes second: postgresJs(createSql, drizzle).',
+        'Pass the result of postgresJs directly as the option db: postgres({ db: postgresJs(createSql) }). To wrap the client, pass the wrapper as the second argument: postgresJs(createSql, drizzle).',
       )
     }
     const sql = make({

@@ -20,11 +20,11 @@ export function notTheOwner(role: string, owner: string): { readonly what: strin
     owner === ''
       ? [
           'a role that was dropped',
-          `Only a superuser may: run ALTER ROLE ${quoted(role)} SUPERUSER until they have ended.`,
+          `Only a superuser can finish them. Run ALTER ROLE ${quoted(role)} SUPERUSER, and revoke that once they are finished.`,
         ]
       : [`the role ${owner}`, `Run GRANT ${quoted(owner)} TO ${quoted(role)}, or connect as ${owner}.`]
   return {
     what: `Branches of this participant were prepared by ${found}, and ${role} may not end them.`,
-    cure: `${remedy} Verdict then ends them. Do not end them by hand: that may undo half of a transaction.`,
+    cure: `${remedy} Verdict then finishes them. Do not finish them by hand, because that may undo half of a transaction.`,
   }
 }

@@ -113,23 +113,23 @@ export function conditionOf(
 const standby: StoreFinding = {
   severity: 'error',
   what: 'The server is a standby, on which nothing can be written.',
-  cure: 'Let the address of the service name the primary, as by target_session_attrs=read-write.',
+  cure: 'Connect the service to the primary, for example with target_session_attrs=read-write.',
 }
 
 function findingOfTables(version: number): readonly StoreFinding[] {
   if (version === newest) return []
-  const cure = `Start the service, which ${version === 0 ? 'makes' : 'changes'} them. If its role may not, let their owner run what \`verdict postgres schema${version === 0 ? '' : ` --from ${version}`}\` prints.`
+  const cure = `Start the service, which ${version === 0 ? 'creates' : 'migrates'} them. If its role lacks the privilege, have their owner run the SQL that \`verdict postgres schema${version === 0 ? '' : ` --from ${version}`}\` prints.`
   if (version === 0) return [{ severity: 'warning', what: 'The tables of Verdict are missing.', cure }]
   const what = `The tables of Verdict are of version ${version}, and this release needs ${newest}.`
   if (version < newest) return [{ severity: 'warning', what, cure }]
-  return [{ severity: 'error', what, cure: 'Run the release that made them, or a later one.' }]
+  return [{ severity: 'error', what, cure: 'Run the release that created them, or a later one.' }]
 }
 
 function fullOfPrepared(prepared: number, most: number): StoreFinding {
   return {
     severity: prepared < most ? 'warning' : 'error',
     what: `${prepared} of ${most} prepared transactions are in use${prepared < most ? '' : ', so no branch can be prepared'}.`,
-    cure: `See why they do not end: their group or a service may be down. Or run ALTER SYSTEM SET max_prepared_transactions = ${2 * most}, and restart the server. Do not end them by hand: each may be committed already.`,
+    cure: `Find out why they are not finishing: their coordinator group or a service may be down. Or run ALTER SYSTEM SET max_prepared_transactions = ${2 * most}, and restart the server. Do not roll them back by hand, because their transactions may already be committed.`,
   }
 }
 

@@ -49,7 +49,7 @@ const maxValues = 65_535 // the protocol counts them in two bytes
 export const severalStatements = 'The text has several statements. Send them one by one.'
 
 const nul =
-  'has the character NUL (\\0), which PostgreSQL cannot have in a text or in JSON. Remove it, or store the data as bytea.'
+  'has the character NUL (\\0), which PostgreSQL cannot store in text or JSON. Remove it, or store the data as bytea.'
 
 /**
  * The cause of an error whose message from PostgreSQL does not name it. Undefined if the message does.

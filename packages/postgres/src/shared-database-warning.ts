@@ -27,8 +27,8 @@ export async function warnIfShared(connection: Connection, participant: Particip
   const others = rows.filter(({ name }) => !served.has(name)).map(({ name }) => name.slice(prefix.length))
   if (others.length === 0) return
   process.emitWarning(
-    `${participant} works in the database of ${others.join(' and ')}, at ${connection.address}, with the same login. Was the address copied from there? ` +
-      'Services that share a database on purpose have a role and a schema each.',
+    `${participant} works in the database of ${others.join(' and ')}, at ${connection.address}, with the same login. Check that the address was not copied by mistake. ` +
+      'If the services share a database on purpose, give each of them a separate role and schema.',
     { code: 'VERDICT_SHARED_DATABASE' },
   )
 }

@@ -19,9 +19,9 @@ export function currentBorrower(): Borrower | undefined {
  * transaction would be committed without a query whose `await` was forgotten. It is only a warning, since there may have been nothing to do.
  */
 export function warnOfUnsentQuery({ operation, line }: Borrower): void {
-  const place = line === undefined ? '' : ` It was taken ${line}.`
+  const place = line === undefined ? '' : ` It was accessed ${line}.`
   warnOnce(
-    `${operation} took db and sent no statement. Was an await forgotten? Most libraries send a query only when it is awaited.${place}`,
+    `${operation} accessed db but sent no statement. Check for a missing await. Most libraries send a query only when it is awaited.${place}`,
     { code: 'VERDICT_NOTHING_SENT' },
   )
 }

@@ -24,7 +24,7 @@ test.each([
   '"postgres://shop:secret@127.0.0.1:1/shop"\r\n',
 ])('%s can be read, and no server is there', async (connectionString) => {
   const started = postgres({ connectionString }).start({ participant: participantName('payments') })
-  await expect(started).rejects.toThrow(/(ECONNREFUSED|ENOENT).*Check that it runs/)
+  await expect(started).rejects.toThrow(/(ECONNREFUSED|ENOENT).*Check that the server is running/)
 })
 
 test.each([
@@ -39,7 +39,10 @@ test.each([
   [{ host: 'postgres://shop:secret@127.0.0.1/shop' }, 'host is a URL'],
   [{ host: 'shop:secret@127.0.0.1' }, 'host is a URL'],
   [{ host: '127.0.0.1', password: 123456 as never }, 'password is a number'],
-  [{ host: ' "127.0.0.1"\n', port: 1, user: 'shop', password: 'secret' }, 'Check that it runs and that host and port'],
+  [
+    { host: ' "127.0.0.1"\n', port: 1, user: 'shop', password: 'secret' },
+    'Check that the server is running and that host and port',
+  ],
 ])('the error for %j names the cause, and no part of the password', async (options, found) => {
   const error = await postgres(options)
     .start({ participant: participantName('payments') })

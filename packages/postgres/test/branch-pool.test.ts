@@ -182,7 +182,7 @@ describe('a COMMIT beside a statement that fails', () => {
     for (const client of [other, one]) expect(await client.query('rollback')).toMatchObject({ command: 'ROLLBACK' })
     expect(await branch.commit(commitNote())).toMatchObject({
       kind: 'refused',
-      reason: { message: expect.stringContaining('others had worked in the same branch') },
+      reason: { message: expect.stringContaining('other code had worked in the same branch') },
     })
   })
 })
@@ -195,7 +195,9 @@ test('savepoints named by their depth may follow each other, also after a rollba
     await client.query(text)
   }
   await client.query('savepoint sp1')
-  await expect(client.query('savepoint sp1')).rejects.toThrow(/parallel transactions were begun inside of another one/)
+  await expect(client.query('savepoint sp1')).rejects.toThrow(
+    /parallel transactions were begun inside another transaction/,
+  )
   await client.query('commit')
   expect((await pool.query("select cents from account where id = 'a1'")).rows).toEqual([{ cents: before - 2 }])
 })
@@ -205,7 +207,7 @@ test('a savepoint of a client is not rolled back if others have worked since', a
   await client.query('begin')
   await client.query('savepoint part')
   await pool.query(debit)
-  await expect(client.query('rollback to savepoint part')).rejects.toThrow(/others had worked in the same branch/)
+  await expect(client.query('rollback to savepoint part')).rejects.toThrow(/other code had worked in the same branch/)
   await client.query('commit')
   expect(await branch.commit(commitNote())).toMatchObject({ kind: 'refused', reason: { retryable: false } })
 })
@@ -234,7 +236,7 @@ test('a savepoint of the operation that cannot be rolled back refuses the branch
   await client.query('commit')
   expect(await branch.commit(commitNote())).toMatchObject({
     kind: 'refused',
-    reason: { message: expect.stringContaining('others had worked in the same branch') },
+    reason: { message: expect.stringContaining('other code had worked in the same branch') },
   })
 })
 
@@ -336,7 +338,7 @@ test('a library that would connect by itself is refused: with another copy of pg
 test('a cursor is refused, and so is what reads from it', async () => {
   const rows = Promise.withResolvers<void>()
   const cursor = { submit: () => undefined, handleError: rows.reject, text: 'select 1' } // as those of pg-cursor
-  const misused = /Cursors and streams are not for operations/
+  const misused = /Cursors and streams are not supported/
   await Promise.all([
     expect(pool.query(cursor as never)).rejects.toThrow(misused),
     expect(rows.promise).rejects.toThrow(misused),

@@ -83,7 +83,7 @@ test.each([
     kind: 'refused',
     reason: {
       retryable: false,
-      message: expect.stringMatching(/database a participant of its own\.( Notifications|$)/),
+      message: expect.stringMatching(/a separate participant for (its|their) database\.( Notifications|$)/),
     },
   })
   expect(await remote()).toEqual([])

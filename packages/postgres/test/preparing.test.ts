@@ -138,7 +138,7 @@ test.each(['rollback', 'abort'])('what an operation wanted to take back by %s is
   await branch.session.sql.query(statement).catch(() => undefined) // the usual consequence of an earlier failure
   expect(await branch.prepare(makeNote())).toMatchObject({
     kind: 'refused',
-    reason: { code: 'operation-failed', message: expect.stringContaining('is not for operations') },
+    reason: { code: 'operation-failed', message: expect.stringContaining('is not allowed in an operation') },
   })
   expect(await testDb.cents('a7')).toBe(100)
 })

@@ -28,7 +28,7 @@ test.each<[Partial<ServerSettings>, Partial<ServerState>, string, RegExp, RegExp
   [{ mayWrite: false }, { tables: 0 }, 'warning', /tables of Verdict are missing/, /verdict postgres schema`/],
   [{}, { tables: 2 }, 'warning', /are of version 2/, /schema --from 2/],
   [{}, { tables: 99 }, 'error', /are of version 99/, /a later one/],
-  [{}, { prepared: 160 }, 'warning', /^160 of 200 prepared/, /= 400.*Do not end them by hand/],
+  [{}, { prepared: 160 }, 'warning', /^160 of 200 prepared/, /= 400.*Do not roll them back by hand/],
   [{}, { prepared: 200 }, 'error', /no branch can be prepared/, /= 400/],
   [{}, { limits: [{ what: 'max_connections', most: 100, taken: 81 }] }, 'warning', /^81 of 100 conn/, /^Raise max_con/],
   [

@@ -196,7 +196,7 @@ test.each<[string, (client: pg.PoolClient) => unknown]>([
   pool.on('connect', fail)
   await expect(resource.open({ lockTimeoutMs: 300 })).rejects.toMatchObject({
     reason: {
-      message: expect.stringMatching(/the service's pool does with a new connection has failed.*division by zero/),
+      message: expect.stringMatching(/connect hook of the service's pool failed.*division by zero/),
     },
   })
   pool.removeAllListeners('connect')

@@ -161,7 +161,7 @@ test('tables of a later version are not touched', async () => {
   const empty = await emptyDatabase('later')
   await testDb.start(empty)
   await testDb.sql('update verdict.version set version = 4', empty.connectionString)
-  await expect(testDb.start(empty)).rejects.toThrow('version 4, this release knows versions up to 3')
+  await expect(testDb.start(empty)).rejects.toThrow('version 4, but this release supports versions up to 3')
   expect(await testDb.sql('select version from verdict.version', empty.connectionString)).toEqual([{ version: 4 }])
 })
 
@@ -213,7 +213,7 @@ test('separate options take any password unchanged, or a function that returns i
     /password authentication failed(?!.*hunter2).*Check user and pass/,
   )
   expect(await told({})).toContain('asks for a password, and password is not given')
-  expect(await told({ user: 'postgres', database: 'nowhere' })).toContain('let database name another')
+  expect(await told({ user: 'postgres', database: 'nowhere' })).toContain('set database to another one')
 })
 
 test('a server that is not there is refused', async () => {

@@ -15,7 +15,7 @@ export class ScarceConnectionsError extends Error {
   /** @param database its kind, for people: `PostgreSQL` */
   constructor(database: string, { what, most, taken }: ConnectionLimit) {
     super(
-      `${database} has no connection to spare for another branch: ${taken - 1} of ${most} are taken, and a fifth is kept for ending branches. Raise ${what}, or run fewer instances`,
+      `${database} has no connection to spare for another branch: ${taken - 1} of ${most} are in use, and a fifth is reserved for finishing prepared branches. Raise ${what}, or run fewer instances`,
     )
   }
 }
@@ -26,7 +26,7 @@ export function findScarceConnections(limits: readonly ConnectionLimit[]): reado
     .filter(({ taken, most }) => taken > most - most / 5)
     .map(({ what, taken, most }) => ({
       severity: 'warning',
-      what: `${taken} of ${most} connections are in use. A fifth is kept for ending branches, so new ones are refused.`,
+      what: `${taken} of ${most} connections are in use. A fifth is reserved for finishing prepared branches, so new branches are refused.`,
       cure: `Raise ${what}, or run fewer instances.`,
     }))
 }

@@ -16,7 +16,7 @@ export async function examineOn<Connection extends { end(): Promise<void> }>(
     return await examine(connection)
   } catch (error) {
     if (!isStoreError(error)) throw error
-    const cure = 'See that the server runs, and that the service can reach it.'
+    const cure = 'Check that the server is running and that the service can reach it.'
     return { findings: [{ severity: 'error', what: reasonOf(error).message, cure }] }
   } finally {
     await connection?.end()

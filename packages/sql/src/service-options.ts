@@ -9,7 +9,9 @@ const timeoutMs = 10_000 // a service may ask a cloud provider for a new passwor
 export async function computed<Options>(computing: Promise<Options>): Promise<Options> {
   let timer: ReturnType<typeof timers.setTimeout> | undefined
   const late = new Promise<never>((_, reject) => {
-    const error = new Error(`the options for a connection were not there after ${timeoutMs} ms (a fixed time limit)`)
+    const error = new Error(
+      `the options for a connection were not available after ${timeoutMs} ms (a fixed time limit)`,
+    )
     timer = timers.setTimeout(() => reject(error), timeoutMs)
   })
   return Promise.race([computing, late]).finally(() => timers.clearTimeout(timer))

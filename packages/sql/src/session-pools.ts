@@ -121,7 +121,7 @@ export class SessionPools<Connection extends PooledConnection> {
     const { capacity, resource } = this.#options
     return reason(
       reasonCodes.overloaded,
-      `All ${capacity} branches that this instance may have (option capacity of ${resource}) are open. Try again later, or run more instances.`,
+      `All ${capacity} branches that this instance may have (option capacity of ${resource}) are in use. Try again later, or run more instances.`,
       true,
     )
   }

@@ -445,7 +445,7 @@ test('a session that was kept from another transaction writes nothing for the fu
     const session = await kept.promise
     await failureOf(Promise.resolve(session?.table.add('orders', 1)))
   }).finally(held.resolve)
-  expect((await abortedBy(stranger)).reason.message).toMatch(/through the session of another transaction/)
+  expect((await abortedBy(stranger)).reason.message).toMatch(/which belongs to another transaction/)
   await owner
   expect(changes()).toEqual([0, 0, 0])
 })

@@ -112,7 +112,7 @@ async function whileLocked(work: () => Promise<unknown>): Promise<void> {
 
 /** One statement each, with a value of the caller's where it takes one, and what is told of it. Trying again is in vain. */
 const statements: [what: string, text: string, told: string, value?: unknown][] = [
-  ['a table that is not there', 'select * from acount where id = $1', 'is this the right database', secret],
+  ['a table that is not there', 'select * from acount where id = $1', 'that this is the right database', secret],
   ['a column that is not there', 'select colour from account', '"colour" does not exist'],
   ['a function that is not there', 'select totals(cents) from account', 'totals(integer) does not exist'],
   ['a key that is taken', "insert into account values ('ada', $1, 1)", 'at account: duplicate key', 'Eve'],
@@ -126,7 +126,7 @@ const statements: [what: string, text: string, told: string, value?: unknown][] 
   ['a UUID that is none', 'select $1::uuid', 'invalid input syntax for type uuid', secret],
   ['a value that ends its literal', `select 'O'${secret}'`, 'quoted string at or near …, at character 18'],
   ['a value too few', 'select $1::int + $2::int', 'supplies 1 parameters', 1],
-  ['a table without permission', 'select * from closed', 'Grant it to the role'],
+  ['a table without permission', 'select * from closed', 'Grant the privilege to the role'],
   ['a schema without permission', 'select * from hidden.t', 'permission denied for schema hidden'],
   ['a trigger that refuses', 'insert into guarded values (1)', 'No sales on Sundays. Wait for Monday.'],
 ]
@@ -180,7 +180,7 @@ describe('the caller is told why, by whom, and whether to try again, of', () => 
   test.each([
     ['a statement that takes too long', 'resource-refused', true, '«select pg_sleep(…)»: canceling statement'],
     ['a lock that somebody else has', 'lock-timeout', true, '3000 ms (settings.lockTimeoutMs of serve)'],
-    ['a lock that is not waited for', 'lock-timeout', true, 'was not free'],
+    ['a lock that is not waited for', 'lock-timeout', true, 'waiting for a lock'],
     ['a change since the snapshot', 'not-serializable', true, 'other transactions'],
     ['a session that is ended', 'resource-refused', true, 'administrator command'],
     ['a statement after one that failed', 'resource-refused', false, '"nowhere" does not exist'],
@@ -189,7 +189,7 @@ describe('the caller is told why, by whom, and whether to try again, of', () => 
     ['an error without a text', 'operation-failed', false, 'connect ECONNREFUSED'],
     ['what is no error', 'operation-failed', false, 'with the fields status'],
     ['a value that cannot be sent', 'operation-failed', false, 'circular structure'],
-    ['a COMMIT', 'operation-failed', false, 'COMMIT is not for operations'],
+    ['a COMMIT', 'operation-failed', false, 'COMMIT is not allowed in an operation'],
   ])('%s', async (what, code, retryable, told) => {
     check(await fail(works[what] ?? neverFails), code, retryable, told)
   })

@@ -81,7 +81,7 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
   async 'a service whose PostgreSQL is down'() {
     await database.kill()
     const start = serving(postgres({ connectionString: database.url }))
-    return { start, says: /could not be reached: .*Check that it runs/, mend: () => database.restart() }
+    return { start, says: /could not be reached: .*Check that the server is running/, mend: () => database.restart() }
   },
   async 'a service that PostgreSQL does not admit'() {
     const [{ file } = { file: '' }] = await query<{ file: string }>(

@@ -78,7 +78,7 @@ describe.each(Object.entries(shops))('%s', (_, db) => {
       await shop.take('a2')
     }
     expect(await run(db, first, second)).toEqual([
-      expect.stringContaining('through the session of another transaction'),
+      expect.stringContaining('which belongs to another transaction'),
       'committed',
     ])
     expect(await cents()).toEqual([100, 99])
@@ -103,7 +103,7 @@ test.each<[string, (sql: Sql, work: (sql: Sql) => Promise<void>) => Promise<unkn
     await Promise.all([paying, done.promise])
   }
   expect(await run(db, first, (sql) => inside(sql, second))).toEqual([
-    expect.stringContaining('through the session of another transaction'),
+    expect.stringContaining('which belongs to another transaction'),
     'committed',
   ])
   expect(await cents()).toEqual([100, 99])
@@ -137,7 +137,7 @@ test("Drizzle's transactions beside each other in another one take nothing of ea
       await Promise.allSettled([failing, taking])
     }),
   )
-  expect(ends).toEqual([expect.stringContaining('parallel transactions were begun inside of another one')])
+  expect(ends).toEqual([expect.stringContaining('parallel transactions were begun inside another transaction')])
 })
 
 test('nor do those of postgres.js, which may have parts of their own one after another', async () => {

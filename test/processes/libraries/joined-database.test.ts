@@ -194,7 +194,9 @@ test('what the function writes into a database that takes no part is warned of, 
   })
   const told = warned.mock.calls.map(([text]) => String(text))
   warned.mockRestore()
-  expect(told).toEqual([expect.stringMatching(/insert into note \(text\).*Its database takes no part/s)])
+  expect(told).toEqual([
+    expect.stringMatching(/insert into note \(text\).*That database is not part of the transaction/s),
+  ])
   expect(await notes(urlOf('reports'))).toBe('forgotten meant')
   await testDb.sql('truncate note', urlOf('reports'))
 })
@@ -278,7 +280,7 @@ test("others: 'warn' lets other connections go on, and tells of them in producti
   )
   await new Promise(setImmediate)
   process.off('warning', note)
-  expect(warnings).toEqual([expect.stringContaining('through a connection of its own')])
+  expect(warnings).toEqual([expect.stringContaining('through a separate connection')])
   expect(await notes(urlOf('reports'))).toBe('w')
 })
 
@@ -473,6 +475,6 @@ test.each(Object.entries(makers))('%s cannot reach its database, and serve says 
   const serving = defineParticipant({ name, resource }).serve({ world: verdict.world })
   await expect(serving).rejects.toMatchObject({
     code: 'resource-unfit',
-    message: expect.stringMatching(/^PostgreSQL could not be reached: .*Check that it runs/),
+    message: expect.stringMatching(/^PostgreSQL could not be reached: .*Check that the server is running/),
   })
 })

@@ -78,7 +78,7 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
 
   const others = {
     kind: 'refused',
-    reason: { message: expect.stringContaining('others had worked in the same branch') },
+    reason: { message: expect.stringContaining('other code had worked in the same branch') },
   }
 
   test('loses no work with a transaction beside it that is taken back: the branch is refused', async () => {
@@ -129,7 +129,7 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     const late = await resource.open({ lockTimeoutMs: 200 })
     await late.session.db.take('a2')
     await expect(late.session.db.inside((inner) => inner.take('a2'), 'repeatable read')).rejects.toSatisfy(
-      saying(/asks for the isolation repeatable read, and the branch has read committed/),
+      saying(/asks for the isolation repeatable read, but the branch has read committed/),
     )
     await late.rollback()
   })

@@ -217,14 +217,17 @@ describe.skipIf(programs === undefined)('on a server', () => {
 })
 
 test.each<[object: () => object, advice: RegExp]>([
+  [() => new Kysely({ dialect: new MysqlDialect({ pool: createPool({}) }) }), /Pass the pool of its dialect to mysql/],
+  [() => drizzle.mock(), /Create it with a pool, as in drizzle\(createPool/],
+  [() => createKnex({ client: 'pg' }), /a Knex with the client pg, but mysql\(\) requires the client mysql2/],
   [
-    () => new Kysely({ dialect: new MysqlDialect({ pool: createPool({}) }) }),
-    /give mysql the pool that its dialect has/,
+    () => new DataSource({ type: 'postgres' }),
+    /a DataSource of the type postgres, but mysql\(\) requires the type mysql/,
   ],
-  [() => drizzle.mock(), /make it with one, as in drizzle\(createPool/],
-  [() => createKnex({ client: 'pg' }), /a Knex with the client pg: mysql takes one with mysql2/],
-  [() => new DataSource({ type: 'postgres' }), /a DataSource of the type postgres: mysql takes one of the type mysql/],
-  [() => new Sequelize({ dialect: 'postgres' }), /a Sequelize with the dialect postgres: mysql takes one with mysql/],
+  [
+    () => new Sequelize({ dialect: 'postgres' }),
+    /a Sequelize with the dialect postgres, but mysql\(\) requires the dialect mysql/,
+  ],
   [() => ({ source: new DataSource({ type: 'mysql' }) }), /as in mysql\(source\)/],
 ])('an object that cannot take part is refused with what to do (%#)', (make, advice) => {
   expect(() => mysql(make())).toThrow(advice)

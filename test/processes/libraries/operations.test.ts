@@ -143,7 +143,9 @@ test('an operation that takes db and sends nothing is told of, once: an await ma
   for (const [name, db] of Object.entries(shops)) {
     await once(`busy-${name.replaceAll(' ', '-')}`, db, (shop) => shop.take('a1'))
   }
-  expect(warnings).toEqual([expect.stringMatching(/^forgetful\.work took db and sent no statement\. Was an await/)])
+  expect(warnings).toEqual([
+    expect.stringMatching(/^forgetful\.work accessed db but sent no statement\. Check for a missing await/),
+  ])
 })
 
 test('so is each line that takes the client of Prisma by follow, and sends nothing', async () => {
@@ -161,7 +163,7 @@ test('so is each line that takes the client of Prisma by follow, and sends nothi
 })
 
 const line =
-  /^caller\.\(local\) took db and sent no statement.* It was taken at .*operations\.test\.ts\S*:\d+:\d+\)?\.$/
+  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\.$/
 
 test('code far below an operation finds its session', async () => {
   const database = postgres({ connectionString: testDb.server.url, db: shops.drizzle })

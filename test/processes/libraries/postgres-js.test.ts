@@ -57,11 +57,11 @@ test('an error is the one that the server sent', async () => {
 
 describe('is refused', () => {
   test.each<[string, RegExp, (on: Sql) => PromiseLike<unknown>]>([
-    ['commit', /COMMIT is not for operations/, (on) => on`commit`],
-    ['a rollback behind a comment', /ROLLBACK is not for operations/, (on) => on.unsafe('/* a */ rollback')],
+    ['commit', /COMMIT is not allowed in an operation/, (on) => on`commit`],
+    ['a rollback behind a comment', /ROLLBACK is not allowed in an operation/, (on) => on.unsafe('/* a */ rollback')],
     ['several statements', /multiple commands/, (on) => on.unsafe('select 1; commit')],
     ['a cursor', /Cursors and streams/, (on) => on`select 1`.cursor(1, () => undefined)],
-    ['copying out', /COPY TO STDOUT gives no rows/, (on) => on`copy account to stdout`.readable()],
+    ['copying out', /COPY TO STDOUT is not supported/, (on) => on`copy account to stdout`.readable()],
     ['copying in', /COPY FROM STDIN gets no rows/, (on) => on`copy account from stdin`.writable()],
   ])('%s, and so is the branch', async (_, words, ask) => {
     await sql`update account set cents = 7 where id = ${'a1'}`
@@ -77,7 +77,7 @@ describe('is refused', () => {
 
   test('preparing it, and then the branch, which a transaction was left open in', async () => {
     const preparing = sql.begin((tx) => tx.prepare('mine') as never)
-    await expect(preparing).rejects.toThrow(/PREPARE TRANSACTION is not for operations/)
+    await expect(preparing).rejects.toThrow(/PREPARE TRANSACTION is not allowed in an operation/)
     expect(await branch.prepare(makeNote())).toMatchObject({ kind: 'refused' })
     expect(await testDb.gids()).toEqual([])
   })
@@ -89,7 +89,7 @@ describe('is refused', () => {
     })
     await named.start({ participant: payments })
     const other = await named.open({ lockTimeoutMs: 200 })
-    await expect(other.session.db`select ${1}::int`.execute()).rejects.toThrow(/Leave prepare: false/)
+    await expect(other.session.db`select ${1}::int`.execute()).rejects.toThrow(/Do not override prepare: false/)
     await other.rollback()
     await named.stop()
   })
@@ -99,10 +99,10 @@ describe('is refused', () => {
     const wrapped = postgres({ connectionString: testDb.server.url, db: (pool) => library(pool) })
     await wrapped.start({ participant: payments })
     const other = await wrapped.open({ lockTimeoutMs: 200 })
-    expect(() => other.session.db).toThrow(/has to be the option db itself/)
+    expect(() => other.session.db).toThrow(/directly as the option db/)
     await other.rollback()
     await wrapped.stop()
-    expect(() => library(new pg.Pool())).toThrow(/has to be the option db itself/)
+    expect(() => library(new pg.Pool())).toThrow(/directly as the option db/)
   })
 })
 

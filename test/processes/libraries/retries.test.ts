@@ -74,7 +74,7 @@ test('an object of Sequelize that an aborted attempt has saved is refused, and n
 
   const built = Item.build({ n: 1 })
   await expect(run(() => built.save())).rejects.toMatchObject(refused)
-  await expect(built.save()).rejects.toThrow('Create or load it inside the function')
+  await expect(built.save()).rejects.toThrow('Create or load it inside the transaction callback')
   await run(() => Item.create({ n: 2 }))
   expect(await numbers()).toEqual([10, 2])
 

@@ -321,8 +321,8 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'an operation commits by hand': {
     make: () => shop('commits'),
-    cause: 'COMMIT is not for operations',
-    cure: 'Throw to refuse; use SAVEPOINT for a part',
+    cause: 'COMMIT is not allowed in an operation',
+    cure: 'Throw an error to abort, or use SAVEPOINT',
     code: 'operation-failed',
   },
   'an operation does what no transaction can': {
@@ -341,7 +341,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'a table is misspelt, or was never made': {
     make: () => shop('misspellsTable'),
     cause: 'relation "acount" does not exist',
-    cure: 'Is this the right database, and is its schema up to date?',
+    cure: 'Check that this is the right database, and that its schema is up to date.',
     code: 'resource-refused',
     retryable: false,
   },
@@ -567,8 +567,8 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'the library of the service is given as its pool': {
     make: () => postgres(loosely({ pool: { select: () => 1 } })),
-    cause: 'postgres takes a pool of pg',
-    cure: 'name the database by connectionString',
+    cause: 'is not a pool of pg',
+    cure: 'or set connectionString',
     code: 'VERDICT_UNKNOWN_OPTION',
   },
   'a module is given that has the database in it, in a service without types': {
@@ -579,8 +579,8 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'a Kysely is given': {
     make: () => postgres(loosely(new Kysely({ dialect: new PostgresDialect({ pool: new pg.Pool() }) }))),
-    cause: 'That is a Kysely, which does not show its pool',
-    cure: 'give postgres the pool that its dialect has',
+    cause: 'That is a Kysely instance, which does not expose its pool',
+    cure: 'Pass the pool of its dialect to postgres()',
     code: 'resource-unfit',
   },
   'a client of Prisma is given': {
@@ -597,8 +597,8 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'one connection is given instead of a pool': {
     make: () => postgres(loosely(new pg.Client())),
-    cause: 'That is one connection of pg',
-    cure: 'give postgres a pool',
+    cause: 'That is a single connection of pg',
+    cure: 'Pass a pool to postgres()',
     code: 'resource-unfit',
   },
   'a DataSource is served before it is initialized': {
@@ -615,7 +615,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await serving(defineShop(`postgres://127.0.0.1:${port}/shop`, 'other'))
     },
     cause: 'PostgreSQL at 127.0.0.1:',
-    cure: 'Check that it runs and that connectionString names it',
+    cure: 'Check that the server is running and that connectionString names it',
     code: 'resource-unfit',
   },
   'the password is wrong': {
@@ -627,7 +627,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'the role may only read': {
     make: () => serveShopAs('reader'),
     cause: 'The role reader may not use the tables of Verdict',
-    cure: 'Let their owner run what `verdict postgres schema --from 3 --role reader` prints',
+    cure: 'Have their owner run the SQL that `verdict postgres schema --from 3 --role reader` prints',
     code: 'resource-unfit',
   },
   'the server wants TLS': {
@@ -651,7 +651,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await serving(defineShop(pooler.url, 'other'))
     },
     cause: 'A connection pooler, such as PgBouncer, answers at',
-    cure: 'Let connectionString name the database server itself',
+    cure: 'Point connectionString at the database server itself',
     code: 'resource-unfit',
   },
 }

@@ -17,18 +17,24 @@ function branchOf(object: object): CallerBranch {
   return branch
 }
 
-const postgresOnly = 'takes part with PostgreSQL only. With MySQL write by sql, the session that operations get.'
+const postgresOnly = 'Verdict supports only with PostgreSQL. With MySQL, use the sql session that operations receive.'
 
 /** The database objects that `mysql` takes. */
 export const databases: ServiceDatabases<PoolSource, CallerBranch, ServicePool> = new ServiceDatabases({
   resource: 'mysql',
   libraries: [typeOrm, sequelize, knex, mysqlPool],
   others: [
-    ['getExecutor', 'That is a Kysely, which does not show its pool: give mysql the pool that its dialect has.'],
-    ['$client', 'That is a Drizzle without a pool of mysql2: make it with one, as in drizzle(createPool(…)).'],
+    [
+      'getExecutor',
+      'That is a Kysely instance, which does not expose its pool. Pass the pool of its dialect to mysql().',
+    ],
+    [
+      '$client',
+      'That is a Drizzle instance without a pool of mysql2. Create it with a pool, as in drizzle(createPool(…)).',
+    ],
     ['$transaction', `That is a client of Prisma, which ${postgresOnly}`],
     ['em', `That is MikroORM, which ${postgresOnly}`],
-    ['threadId', 'That is one connection of mysql2: give mysql a pool, as createPool makes it.'],
+    ['threadId', 'That is a single connection of mysql2. Pass a pool from createPool to mysql().'],
   ],
   branchOf,
   isPool,

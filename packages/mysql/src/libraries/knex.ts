@@ -28,7 +28,9 @@ export const knex: DatabaseLibrary<PoolSource, CallerBranch> = databaseLibrary(
   isKnex,
   ({ client }: Knex, branch: CallerBranch) => {
     if (client.driverName !== 'mysql2')
-      throw new ResourceUnfitError(`That is a Knex with the client ${client.driverName}: mysql takes one with mysql2.`)
+      throw new ResourceUnfitError(
+        `That is a Knex with the client ${client.driverName}, but mysql() requires the client mysql2.`,
+      )
     const { connectionPool, pool: { afterCreate } = {} } = client.config
     // A pool of mysql2 that Knex was given has listeners of its own, so it is joined itself.
     if (isPool(connectionPool)) joinServicePool(connectionPool, branch)

@@ -21,7 +21,9 @@ export const sequelize: DatabaseLibrary<PoolSource, CallerBranch> = databaseLibr
   (object: MysqlSequelize, branch: CallerBranch) => {
     const dialect = object.getDialect()
     if (dialect !== 'mysql')
-      throw new ResourceUnfitError(`That is a Sequelize with the dialect ${dialect}: mysql takes one with mysql.`)
+      throw new ResourceUnfitError(
+        `That is a Sequelize with the dialect ${dialect}, but mysql() requires the dialect mysql.`,
+      )
     const checkJoined = joinSequelize(object, branch)
     return async (): Promise<PoolSource> => {
       await checkJoined()

@@ -14,7 +14,10 @@ export const databases: ServiceDatabases<ClientSource, CallerBranch, pg.Pool> = 
   // The pool comes last: a DataSource of TypeORM 0.3 has its members, too.
   libraries: [typeOrm, sequelize, knex, mikroOrm, pgPool],
   others: [
-    ['getExecutor', 'That is a Kysely, which does not show its pool: give postgres the pool that its dialect has.'],
+    [
+      'getExecutor',
+      'That is a Kysely instance, which does not expose its pool. Pass the pool of its dialect to postgres().',
+    ],
     [
       '$transaction',
       'That is a client of Prisma: write postgres({ connectionString, db }) and follow(database, client).',
@@ -23,7 +26,7 @@ export const databases: ServiceDatabases<ClientSource, CallerBranch, pg.Pool> = 
       'unsafe',
       'That is postgres.js: write postgres({ connectionString, db: postgresJs(createSql) }) and follow(database, sql).',
     ],
-    ['connectionParameters', 'That is one connection of pg: give postgres a pool.'],
+    ['connectionParameters', 'That is a single connection of pg. Pass a pool to postgres().'],
   ],
   branchOf: () => new CallerBranch(),
   isPool: (value): value is pg.Pool => isPool(value),

@@ -74,7 +74,7 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
     // With an address it is an unknown option, and the resource does not miss it.
     if (name === undefined || databases.includes('pool') || this.#kind.isAddressed(object)) return // `pool` is an option, too
     throw new ResourceUnfitError(
-      `${resource} was given an object that has the database in its ${name}: give it that, as in ${resource}(${name}).`,
+      `${resource} was given an object that has the database in its property ${name}. Pass that property instead, as in ${resource}(${name}).`,
     )
   }
 
