@@ -1,8 +1,8 @@
 import { connect, type Verdict } from '@verdict/client'
 import { stock } from './stock.ts'
 
-await stock.serve({ takeOver: true }) // first stops the instance from before the change, gracefully
+await stock.serve({ takeOver: true }) // first stops the old instance gracefully
 
 const kept = globalThis as { verdict?: Verdict }
-kept.verdict ??= await connect({ owner: 'checkout' }) // has none of your code: one is enough
+kept.verdict ??= await connect({ owner: 'checkout' }) // survives a reload
 export const verdict = kept.verdict

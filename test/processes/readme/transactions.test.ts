@@ -1,0 +1,65 @@
+import { execFile } from 'node:child_process'
+import { mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import {
+  maxBranches,
+  maxCallsPerBranch,
+  maxOperationsBytes,
+  maxOperationsPerBranch,
+  maxPayloadBytes,
+} from '@verdict/protocol'
+import { expect, test } from 'vitest'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { startOptions } from '../../../infra/servers/process.ts'
+import { query } from '../../../infra/servers/query.ts'
+import { root, startDev, startProgram } from './program.ts'
+
+const page = (name: string): string => readFileSync(join(root, 'docs', `${name}.md`), 'utf8')
+const program = (name: string): string => join(import.meta.dirname, 'transactions', `${name}.ts`)
+
+test.each([
+  ['transactions', 'stock'],
+  ['transactions', 'orders'],
+  ['errors-and-retries', 'refused'],
+  ['isolation', 'concurrent'],
+])('the guide %s shows the program %s that is type-checked and run here', (guide, name) => {
+  expect(page(`guides/${guide}`)).toContain(`\`\`\`ts\n// ${name}.ts\n${readFileSync(program(name), 'utf8')}\`\`\``)
+})
+
+test('the documented limits of a transaction are those of the protocol', () => {
+  const limits = page('reference/limits')
+  const kib = (bytes: number): string => `${bytes / 1024} KiB`
+  expect(limits).toContain(`| Participants in one transaction | ${maxBranches} |`)
+  expect(limits).toContain(
+    `| Calls to one participant in \`transaction\` | ${maxCallsPerBranch.toLocaleString('en')} |`,
+  )
+  expect(limits).toContain(`| Calls to one participant in \`submit\` | ${maxOperationsPerBranch} |`)
+  expect(limits).toContain(`| The argument of one call, or its return value | ${kib(maxPayloadBytes)} |`)
+  expect(limits).toContain(`| All arguments of one \`submit\` | ${kib(maxOperationsBytes)} |`)
+})
+
+test('the programs of the guides print what the guides say, and a refused order leaves no row', async () => {
+  const data = join(root, '.tools', 'data') // the system's temporary folder may be in memory, where no vote is durable
+  mkdirSync(data, { recursive: true })
+  using folder = mkdtempDisposableSync(join(data, 'transactions-'))
+  await using server = await startPostgres()
+  await using dev = await startDev(folder.path)
+  const database = (name: string) => ({ url: server.url.replace(/postgres$/, name) })
+  for (const name of ['stock', 'orders']) await query(server, `create database ${name}`)
+  for (const [, statement = '', name = ''] of page('guides/transactions').matchAll(/^(.*); -- in (\w+)$/gm)) {
+    await query(database(name), statement)
+  }
+
+  const env = (name: string) => ({ ...dev.setting, DATABASE_URL: database(name).url })
+  await using _stock = await startProgram([program('stock')], /stock is ready/, env('stock'))
+  const run = async (name: string): Promise<string> => {
+    const options = { env: { ...process.env, ...env('orders') } }
+    return (await promisify(execFile)(process.execPath, [...startOptions, program(name)], options)).stdout
+  }
+  expect(await run('orders')).toBe('Ordered a mug. Mugs left: 0\n')
+  await expect(run('orders')).rejects.toThrow(/TransactionAborted.*sold-out/)
+  expect(await query(database('orders'), 'select sku from orders')).toEqual([{ sku: 'mug' }])
+  expect(await run('refused')).toBe('stock sold-out\n409 No teapot is left.\n')
+  expect(await run('concurrent')).toBe('2 plates sold\n')
+})

@@ -1,0 +1,19 @@
+import { Pool } from 'pg'
+import { defineParticipant, refuse } from 'verdict'
+import { postgres } from 'verdict/postgres'
+
+const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
+
+async function reserve({ sku }: { sku: string }) {
+  const { rows } = await pool.query('select free from items where sku = $1 for update', [sku])
+  const free: number = rows[0]?.free ?? 0
+  if (free === 0) throw refuse('sold-out', `No ${sku} is left.`)
+  await pool.query('update items set free = $2 where sku = $1', [sku, free - 1])
+  return { left: free - 1 }
+}
+
+const stock = defineParticipant({ name: 'stock', resource: postgres(pool, { strict: true }), operations: { reserve } })
+export type Stock = typeof stock
+
+await stock.serve({ until: 'SIGTERM' })
+console.log('stock is ready')
