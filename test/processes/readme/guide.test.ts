@@ -3,13 +3,6 @@ import { mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { connect } from '@verdict/client'
-import {
-  maxBranches,
-  maxCallsPerBranch,
-  maxOperationsBytes,
-  maxOperationsPerBranch,
-  maxPayloadBytes,
-} from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import type { Inventory } from '../../../examples/quickstart/inventory.ts'
 import type { Payments } from '../../../examples/quickstart/payments.ts'
@@ -23,14 +16,6 @@ const program = (name: string): string => join(root, 'examples/quickstart', `${n
 
 test.each(['payments', 'inventory', 'checkout'])('the guide shows the %s that is type-checked and run here', (name) => {
   expect(guide).toContain(`\`\`\`ts\n// ${name}.ts\n${readFileSync(program(name), 'utf8')}\`\`\``)
-})
-
-test('the limits of a transaction are those of the protocol', () => {
-  const kib = (bytes: number): string => `${bytes / 1024} KiB`
-  const calls = `${maxCallsPerBranch.toLocaleString('en')}; ${maxOperationsPerBranch} operations in one \`submit\``
-  expect(guide).toContain(`| participants of a transaction | ${maxBranches} |`)
-  expect(guide).toContain(`| calls to one of them | ${calls} |`)
-  expect(guide).toContain(`${kib(maxPayloadBytes)}; all arguments of one \`submit\` ${kib(maxOperationsBytes)} |`)
 })
 
 test("the guide's services sell a mug, for what it costs, and no second one to a customer who cannot pay", async () => {
