@@ -64,7 +64,7 @@ test.each(programs)('the page shows %s as it runs here, in at most 20 lines', (f
 
 test('a job is done once, however often it is started', async () => {
   const outputs = await Promise.all([run('nightly'), run('nightly'), run('nightly')])
-  expect(outputs.toSorted()).toEqual(['done\n', 'already done\n', 'already done\n'])
+  expect(outputs.toSorted()).toEqual(['already done\n', 'already done\n', 'done\n'])
 })
 
 test('each job of a list is done once, by any number of processes', async () => {
