@@ -1,9 +1,11 @@
 import { Module } from '@nestjs/common'
 import { TypeOrmModule } from '@nestjs/typeorm'
+import { VerdictModule } from 'verdict/nestjs'
 import { source } from './data-source.js'
 import { Order } from './order.entity.js'
 import { OrdersController } from './orders.controller.js'
 import { OrdersService } from './orders.service.js'
+import { orders } from './participant.js'
 
 @Module({
   imports: [
@@ -12,6 +14,7 @@ import { OrdersService } from './orders.service.js'
       dataSourceFactory: () => source.initialize(),
     }),
     TypeOrmModule.forFeature([Order]),
+    VerdictModule.forRootAsync({ owner: 'orders', useFactory: () => orders }),
   ],
   providers: [OrdersService],
   controllers: [OrdersController],

@@ -1,9 +1,16 @@
 import { Injectable } from '@nestjs/common'
 import { InjectRepository } from '@nestjs/typeorm'
 import { Repository } from 'typeorm'
+import type { Verdict } from 'verdict'
+import { InjectVerdict } from 'verdict/nestjs'
+import type { stock } from '../stock/items.js'
 import { Order } from './order.entity.js'
+import type { orders } from './participant.js'
+
+type Services = { stock: typeof stock; orders: typeof orders }
 
 export interface NewOrder {
+  email: string
   sku: string
   quantity: number
 }
@@ -12,17 +19,16 @@ export interface NewOrder {
 export class OrdersService {
   constructor(
     @InjectRepository(Order) private readonly orders: Repository<Order>,
+    @InjectVerdict() private readonly verdict: Verdict<Services>,
   ) {}
 
-  async place(sent: NewOrder) {
+  async place({ email, ...sent }: NewOrder) {
     const order = this.orders.create(sent)
-    await this.orders.save(order)
-    const reserved = await fetch(`${process.env.STOCK_URL}/reservations`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ order: order.id, ...sent }),
+    await this.verdict.transaction(async (tx) => {
+      await this.orders.save(order)
+      await tx.on('stock').reserve({ order: order.id, ...sent })
+      tx.after('orders').confirm({ to: email, order: order.id })
     })
-    if (!reserved.ok) throw new Error(`Stock answers ${reserved.status}.`)
     return order
   }
 }

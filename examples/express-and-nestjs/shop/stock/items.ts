@@ -1,4 +1,6 @@
 import { DataTypes, Model } from 'sequelize'
+import { defineParticipant } from 'verdict'
+import { postgres } from 'verdict/postgres'
 import { sequelize } from './db.js'
 
 export interface Reservation {
@@ -26,3 +28,10 @@ export async function reserve({ order, sku, quantity }: Reservation) {
     return { order, left: item.free - quantity }
   })
 }
+
+export const stock = defineParticipant({
+  name: 'stock',
+  resource: postgres(sequelize, { strict: true }),
+  operations: { reserve },
+  refusals: { 'sold-out': SoldOut },
+})

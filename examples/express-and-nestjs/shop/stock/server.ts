@@ -1,6 +1,7 @@
 import express from 'express'
-import { reserve } from './items.js'
+import { reserve, stock } from './items.js'
 
+await stock.serve({ until: 'SIGTERM' })
 const app = express().use(express.json())
 
 app.post('/reservations', async (request, response) => {

@@ -1,0 +1,68 @@
+// `npm run example -- NAME`: starts PostgreSQL and `verdict dev`, runs a project of examples/, and stops everything.
+import { spawn } from 'node:child_process'
+import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePort } from '../servers/port.ts'
+import { startPostgres } from '../servers/postgres.ts'
+import { ended, Guard, lineOf, startOptions } from '../servers/process.ts'
+import { createDatabases, databasesOf, listExamples, runExample } from './example.ts'
+
+const root = join(import.meta.dirname, '..', '..')
+
+/** Starts `verdict dev` on a free port, and returns the address of its broker. */
+async function startDev(folder: string, running: AsyncDisposableStack): Promise<string> {
+  const options = ['--json', '--broker', 'own', '--port', String(await freePort()), '--folder', folder]
+  // In a separate process group, so that Ctrl-C stops the example before its coordinator.
+  const child = spawn(process.execPath, [...startOptions, join(root, 'packages/cli/src/main.ts'), 'dev', ...options], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    detached: process.platform !== 'win32',
+  })
+  const guard = new Guard('KILL')
+  guard.watch(child)
+  running.defer(async () => {
+    child.kill()
+    await ended(child)
+    guard.release()
+  })
+  const [line] = await lineOf(child.stdout, /^{.*}$/, 'verdict dev')
+  return (JSON.parse(line) as { url: string }).url
+}
+
+async function run(example: string, signal: AbortSignal): Promise<void> {
+  await using running = new AsyncDisposableStack()
+  const data = join(root, '.tools', 'data') // the system's temporary folder may be in memory, where no vote is durable
+  mkdirSync(data, { recursive: true })
+  const { path } = running.use(mkdtempDisposableSync(join(data, 'example-')))
+  const env: Record<string, string> = {}
+  const databases = databasesOf(example)
+  if (databases.length > 0) {
+    console.log(`Starting a temporary PostgreSQL server (databases: ${databases.join(', ')}).`)
+    Object.assign(env, await createDatabases(example, running.use(await startPostgres())))
+  }
+  signal.throwIfAborted()
+  console.log('Starting `verdict dev`, which runs a message broker and a coordinator.')
+  env['VERDICT_NATS_URL'] = await startDev(join(path, '.verdict'), running)
+  console.log(`Running examples/${example}/main.ts.\n`)
+  await runExample(example, { folder: join(path, example), env, output: process.stdout, signal })
+}
+
+const examples = listExamples()
+const [name, ...rest] = process.argv.slice(2)
+if (name !== undefined && examples.has(name) && rest.length === 0) {
+  const interrupted = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort())
+  try {
+    await run(name, interrupted.signal)
+    console.log(`\nThe servers are stopped and their data is deleted. To continue, read examples/${name}/README.md.`)
+  } catch (error) {
+    console.error(`\n${interrupted.signal.aborted ? 'The example was interrupted.' : String(error)}`)
+    process.exitCode = interrupted.signal.aborted ? 130 : 1
+  }
+} else {
+  const isWrong = name !== undefined && !['--help', '-h'].includes(name)
+  const print = isWrong ? console.error : console.log
+  if (isWrong) print(`There is no example "${[name, ...rest].join(' ')}".\n`)
+  print('Usage: npm run example -- NAME\n')
+  for (const [example, description] of examples) print(`  ${example.padEnd(20)}${description}`)
+  if (isWrong) process.exitCode = 2
+}
