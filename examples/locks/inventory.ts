@@ -9,7 +9,7 @@ const inventory = defineParticipant({
     add: {
       input: z.object({ sku: z.string(), quantity: z.number().int() }),
       async run({ sku, quantity }, { store }) {
-        const left = Number((await store.getForUpdate(sku)) ?? 10) + quantity // ten of each in the beginning
+        const left = Number((await store.getForUpdate(sku)) ?? 10) + quantity // Each item starts with a stock of 10.
         if (left < 0) throw refuse('out-of-stock', { sku, missing: -left })
         await store.put(sku, left)
         return left

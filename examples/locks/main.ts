@@ -14,6 +14,7 @@ await inventory.started
 
 console.log('Three processes work through the same list of jobs. Each job is done once.')
 await Promise.all([run('jobs.ts'), run('jobs.ts'), run('jobs.ts')])
+await run('jobs.ts') // A later run picks up any job that is left.
 
 console.log('\nTwo processes compete for leadership. The second waits until the first stops.')
 const leader = startCopy('leader.ts', 1)

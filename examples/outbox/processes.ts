@@ -8,7 +8,13 @@ import type { Readable } from 'node:stream'
 export function start(file: string, env: NodeJS.ProcessEnv = {}) {
   const child = spawn(process.execPath, [...process.execArgv, import.meta.filename, file], {
     env: { ...process.env, ...env },
-    stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+  })
+  // Verdict logs each failed attempt with a stack trace. Only the first line of that entry is of interest here.
+  let isDetail = false
+  createInterface({ input: child.stderr as Readable }).on('line', (line) => {
+    if (!isDetail) console.error(`  ${line.replace(/ {$/, '')}`)
+    isDetail = isDetail ? line !== '}' : /failed: .* {$/.test(line)
   })
   const finished = once(child, 'exit').then(([code, signal]) => {
     if (code !== 0 && signal !== 'SIGTERM') throw new Error(`${file} failed.`)

@@ -21,4 +21,4 @@ const payments = defineParticipant({
 })
 export type Payments = typeof payments
 
-await payments.serve({ until: 'SIGTERM' }) // NATS is where VERDICT_NATS_URL says
+await payments.serve({ until: 'SIGTERM' }) // Connects to the NATS server in VERDICT_NATS_URL.

@@ -128,6 +128,20 @@ test('the rules for imports find what breaks them', () => {
   expect(forbiddenImports('raft', manifest, [{ path, text }])).toEqual(broken.map((from) => `${path}: ${from}`))
 })
 
+test('an example imports only its own files, the entries of `verdict` and ordinary libraries', () => {
+  const found = sources('examples/**/*.ts').flatMap(({ path, text }) => {
+    const home = `${path.split('/').slice(0, 2).join('/')}/`
+    const isForbidden = (specifier: string): boolean =>
+      specifier.startsWith('.')
+        ? !posix.join(path, '..', specifier).startsWith(home)
+        : /^@verdict\/|\/internal$/.test(specifier)
+    return importsOf(text)
+      .filter(isForbidden)
+      .map((specifier) => `${path}: ${specifier}`)
+  })
+  expect(found).toEqual([])
+})
+
 test('services import each other by their entries only, and never a file of another folder', () => {
   const found = sources('services/*/src/**/*.ts').flatMap(({ path, text }) => {
     const home = `${path.split('/').slice(0, 2).join('/')}/`

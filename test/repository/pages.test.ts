@@ -50,7 +50,7 @@ test('each link of a page leads to a file, or to a heading, that is there', () =
 })
 
 test('each source that a page names is there', () => {
-  const paths = sources('{packages,services,infra,test}/**/*').map(({ path }) => path)
+  const paths = sources('{packages,services,examples,infra,test}/**/*').map(({ path }) => path)
   const found = [...pages.values()].flatMap((page) => strangers(page, paths).map((name) => `${page.path}: ${name}`))
   expect(found).toEqual([])
 })

@@ -10,7 +10,7 @@ interface Rule {
   readonly example: Partial<Source>
 }
 
-const typescript = '{packages,services,infra,test}/**/*.ts'
+const typescript = '{packages,services,examples,infra,test}/**/*.ts'
 const folders = ['work', 'home', 'root', 'Users'].join('|')
 const machinePath = new RegExp(`(?<![\\w.)}])/(${folders})/\\w`)
 const unfinished = new RegExp(`\\b(TO${'DO'}|FIX${'ME'})\\b`)

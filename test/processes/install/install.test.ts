@@ -30,7 +30,7 @@ test('without `pg` and `mysql2` only what needs them is refused, with the comman
   await expect(user.run('node', '-e', "require('verdict/mysql')")).rejects.toThrow('npm install mysql2')
 })
 
-test('the bundle contains only the libraries for which the guide gives a reason', () => {
+test('the bundle contains only the libraries for which the installation page gives a reason', () => {
   const dist = user.path('node_modules/verdict/dist')
   const bundled = globSync('**/*.cjs.map', { cwd: dist }).flatMap((file) => {
     const { sources } = JSON.parse(readFileSync(join(dist, file), 'utf8')) as { readonly sources: readonly string[] }

@@ -38,7 +38,7 @@ export function newProject() {
   }
 }
 
-/** Adds packages to a project by pnpm, with the setting that the guide gives for install scripts. */
+/** Adds packages to a project by pnpm, with the setting that the installation page gives for install scripts. */
 export function addByPnpm(user: ReturnType<typeof newProject>, ...packages: string[]): Promise<string> {
   writeFileSync(user.path('pnpm-workspace.yaml'), 'allowBuilds:\n  msgpackr-extract: false\n  protobufjs: false\n')
   return user.run('npx', '--yes', 'pnpm@12.21.0', 'add', ...packages)

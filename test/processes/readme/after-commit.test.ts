@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { json, text } from 'node:stream/consumers'
+import { json } from 'node:stream/consumers'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect as connectNats } from '@nats-io/transport-node'
 import { connect } from '@verdict/client'
@@ -17,14 +17,15 @@ import {
   maxDeferredPerBranch,
 } from '@verdict/protocol'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { SMTPServer } from 'smtp-server'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { createDatabases } from '../../../infra/examples/example.ts'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { CronTimes } from '../../../packages/participant/src/core/cron-times.ts'
 import { type Cards, defineCards, defineOrders, type Orders } from './card-service.ts'
+import { outputOfExample } from './example.ts'
 import { startKafka } from './kafka.ts'
 import { root, startDev } from './program.ts'
 
@@ -249,28 +250,14 @@ test('a process that is killed between the request and its commit has not charge
   expect(provider.requests[1]).toEqual(provider.requests[0])
 })
 
-test('the first program of the page sends a mail, also if the mail server refuses it at first', async () => {
-  const mails: string[] = []
-  const server = new SMTPServer({
-    authOptional: true,
-    disabledCommands: ['STARTTLS'], // The server has no trusted certificate.
-    onData(stream, _session, answer) {
-      text(stream).then((mail) => {
-        mails.push(mail)
-        answer(mails.length === 1 ? Object.assign(new Error('Greylisted'), { responseCode: 451 }) : null)
-      }, answer)
-    },
-  })
-  const listening = server.listen(0, '127.0.0.1')
-  await once(listening, 'listening')
-  start('../../../examples/outbox/orders.ts', {
-    SMTP_URL: `smtp://127.0.0.1:${(listening.address() as AddressInfo).port}`,
-  })
-  await vi.waitFor(() => expect(mails).toHaveLength(2), patient)
-  const [first, second] = mails.map((mail) => /^Message-ID:\s+<\S+\.1@example\.com>$/im.exec(mail)?.[0])
-  expect(first).toBeDefined()
-  expect(second).toBe(first)
-  await new Promise<void>((resolve) => server.close(resolve))
+test('the outbox example sends its email again, under the same id, after the mail server has rejected it', async () => {
+  const env = { ...dev.setting, ...(await createDatabases('outbox', database)) }
+  const output = await outputOfExample('outbox', join(folder, 'example'), env)
+  const [, id] = /id (<\S+\.1@example\.com>)$/m.exec(output) ?? []
+  expect(output.match(/mail server: .*/g)).toEqual([
+    `mail server: rejected "Your order 1" for anna@example.com, id ${id}`,
+    `mail server: accepted "Your order 1" for anna@example.com, id ${id}`,
+  ])
 })
 
 test('the program of the guide to schedules catches up on the latest missed run, once for two instances', async () => {

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ended, startOptions } from '../../../infra/servers/process.ts'
 import { documented, shapeOf } from '../../../packages/cli/test/reference.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { outputOfExample } from './example.ts'
 import { type Program, root, startDev, startProgram } from './program.ts'
 
 const page = readFileSync(join(root, 'docs/guides/locks.md'), 'utf8')
@@ -13,6 +14,7 @@ const folder = join(root, 'examples/locks')
 const programs = ['instances', 'jobs', 'leader', 'nightly', 'routing', 'slots', 'worker'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
 let dev: Program & { readonly setting: Readonly<Record<string, string>> }
+let exampleOutput: string
 
 beforeAll(async () => {
   const data = join(root, '.tools', 'data')
@@ -20,6 +22,8 @@ beforeAll(async () => {
   const own = mkdtempDisposableSync(join(data, 'coordination-'))
   resources.defer(() => own.remove())
   dev = resources.use(await startDev(own.path))
+  exampleOutput = await outputOfExample('locks', own.path, dev.setting)
+  // The example has stopped its inventory service, so the other tests start it again on the same store.
   const env = { ...process.env, ...dev.setting }
   const inventory = spawn(process.execPath, [...startOptions, join(folder, 'inventory.ts')], {
     cwd: own.path,
@@ -67,27 +71,20 @@ test('a job is done once, however often it is started', async () => {
   expect(outputs.toSorted()).toEqual(['already done\n', 'already done\n', 'done\n'])
 })
 
-test('each job of a list is done once, by any number of processes', async () => {
-  const outputs = await Promise.all([run('jobs'), run('jobs'), run('jobs')])
-  const again = await run('jobs') // A process skips a job while another process holds its lock.
-  expect([...outputs, again].join('').trim().split('\n').toSorted()).toEqual(['did cup', 'did pan', 'did pot'])
+test('in the locks example, each job of a list is done once by several processes', () => {
+  expect(exampleOutput.match(/did \w+/g)?.toSorted()).toEqual(['did cup', 'did pan', 'did pot'])
 })
 
-test('one process leads, and another one takes over', async () => {
-  const first = await start('leader', /leading/)
-  const second = start('leader', /leading/)
-  await first[Symbol.asyncDispose]()
-  await (await second)[Symbol.asyncDispose]()
+test('in the locks example, a second process takes over when the leader stops', () => {
+  expect(exampleOutput).toContain('leader.ts #1: leading\n  (stopping #1)\n  leader.ts #2: leading\n')
 })
 
-test('each worker has a shard of its own', async () => {
-  await using first = await start('worker', /working.*/)
-  await using second = await start('worker', /working.*/)
-  expect([first.line, second.line]).toEqual(['working on shards/1', 'working on shards/2'])
+test('in the locks example, each worker locks a different shard', () => {
+  expect(exampleOutput.match(/working on .*/g)).toEqual(['working on shards/1', 'working on shards/2'])
 })
 
 test('routing changes with the stock, and instances are found', async () => {
-  expect(await run('routing')).toBe('orders go to south\n')
+  expect(exampleOutput).toContain('routing.ts: orders go to south\n')
   expect(await run('instances')).toBe("[ 'http://10.0.0.7:8080' ]\n")
   expect(await run('slots')).toBe('rendering with reports/render\n')
 })

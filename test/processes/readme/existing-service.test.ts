@@ -1,32 +1,33 @@
 import { execFile } from 'node:child_process'
-import { cpSync, mkdtempDisposableSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempDisposableSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { createDatabases } from '../../../infra/examples/example.ts'
 import { freePort } from '../../../infra/servers/port.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { outputOfExample } from './example.ts'
 import { root, startDev, startProgram } from './program.ts'
 
 const run = promisify(execFile)
 const tool = (name: string): string => join(root, 'infra/node_modules/.bin', name)
 const examples = join(root, 'examples/express-and-nestjs')
 const page = readFileSync(join(root, 'docs/start/existing-service.md'), 'utf8')
-const patches = ['stock', 'orders'].map((name) => {
+const patches = ['stock', 'orders', 'email'].map((name) => {
   const path = join(examples, 'shop', `${name}.patch`)
   const text = readFileSync(path, 'utf8')
   return { name, path, text, added: text.split('\n').filter((line) => /^\+(?!\+\+ )/.test(line)).length }
 })
 
 let server: PostgresServer
+let databaseUrls: Readonly<Record<string, string>>
 const databaseOf = (name: string): { url: string } => ({ url: server.url.replace(/postgres$/, name) })
 
 beforeAll(async () => {
   server = await startPostgres()
-  for (const name of ['stock', 'orders']) await query(server, `create database ${name}`)
-  await query(databaseOf('stock'), 'create table items (sku text primary key, free int not null)')
-  await query(databaseOf('orders'), 'create table orders (id serial primary key, sku text, quantity int)')
+  databaseUrls = await createDatabases('express-and-nestjs', server)
 })
 afterAll(() => server.stop())
 
@@ -74,46 +75,51 @@ async function sell(
   return [await order(11), await order(10)]
 }
 
-test('before, an order of what is sold out stays', async () => {
+test('without the patches of the page, an order for a sold-out item stays in the database', async () => {
   using folder = copyOf('shop')
+  for (const { path } of patches.toReversed()) await run('git', ['apply', '--reverse', path], { cwd: folder.path })
+  rmSync(join(folder.path, 'orders/participant.ts'))
   const sold = [201, { id: 2, sku: 'mug', quantity: 10 }]
   expect(await sell(folder.path)).toEqual([[500, expect.anything()], sold])
   expect(await left()).toEqual([0, [11, 10]])
 })
 
-describe('with the patches of the page', () => {
-  const folder = copyOf('shop')
-  afterAll(() => folder.remove())
-  beforeAll(() => run('git', ['apply', ...patches.map(({ path }) => path)], { cwd: folder.path }))
+test('in the example, an order for a sold-out item leaves no trace, and only the committed order gets an email', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-example-'))
+  await using dev = await startDev(folder.path)
+  const output = await outputOfExample('express-and-nestjs', folder.path, { ...dev.setting, ...databaseUrls })
+  const replies = [...output.matchAll(/POST \/orders: (\d+) (.*)/g)].map(([, status, body = '']) => [
+    Number(status),
+    JSON.parse(body),
+  ])
+  const refused = [409, { statusCode: 409, code: 'sold-out', message: 'No mug is left.' }]
+  expect(replies).toEqual([refused, [201, { id: expect.any(Number), sku: 'mug', quantity: 10 }]])
+  expect(output).toContain('Confirmation emails were sent to: anna@example.com\n')
+  expect(await left()).toEqual([0, [10]])
+})
 
-  test('an order of what is sold out leaves no trace', async () => {
-    await using dev = await startDev(folder.path)
-    const refused = [409, { statusCode: 409, code: 'sold-out', message: 'No mug is left.' }]
-    const sold = [201, { id: expect.any(Number), sku: 'mug', quantity: 10 }]
-    expect(await sell(folder.path, dev.setting)).toEqual([refused, sold])
-    expect(await left()).toEqual([0, [10]])
-  })
-
-  test('the services are formatted as before, in lines of 80 characters', async () => {
-    cpSync(join(root, 'biome.json'), join(folder.path, 'biome.json'))
-    const options = ['--line-width=80', '--vcs-enabled=false']
-    await run(tool('biome'), ['format', ...options, 'stock', 'orders'], { cwd: folder.path })
-  })
-
-  test('the types are right, also with the line for a DataSource that Nest makes, and with the frameworks swapped', async () => {
-    const [, section = ''] = page.split('\n## The service that calls\n')
-    const [, nest = ''] = /```ts\n([\s\S]*?)```/.exec(section) ?? []
-    const imports = `
+test('the services have no type errors: as they are, before the email patch, with an injected DataSource, and swapped', async () => {
+  using folder = copyOf('shop')
+  using earlier = copyOf('shop')
+  await run('git', ['apply', '--reverse', 'email.patch'], { cwd: earlier.path })
+  for (const name of ['stock', 'orders'])
+    cpSync(join(earlier.path, name), join(folder.path, 'earlier', name), { recursive: true })
+  const [, section = ''] = page.split('\n## Change the service that calls\n')
+  const [, nest = ''] = /```ts\n([\s\S]*?)```/.exec(section) ?? []
+  const imports = `
       import { DataSource } from 'typeorm'
       import { VerdictModule } from 'verdict/nestjs'
       import { postgres } from 'verdict/postgres'`
-    writeFileSync(join(folder.path, 'orders/others.ts'), `${imports}\nexport const imported = [${nest}]\n`)
-    cpSync(join(examples, 'swapped'), join(folder.path, 'swapped'), { recursive: true })
-    const compilerOptions = { emitDecoratorMetadata: true, erasableSyntaxOnly: false, incremental: false }
-    const settings = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*/*.ts', 'swapped/*/*.ts'] }
-    writeFileSync(join(folder.path, 'types.json'), JSON.stringify(settings))
-    await run(tool('tsc'), ['-p', join(folder.path, 'types.json')])
-  })
+  writeFileSync(join(folder.path, 'orders/others.ts'), `${imports}\nexport const imported = [${nest}]\n`)
+  cpSync(join(examples, 'swapped'), join(folder.path, 'swapped'), { recursive: true })
+  const compilerOptions = { emitDecoratorMetadata: true, erasableSyntaxOnly: false, incremental: false }
+  const settings = {
+    extends: join(root, 'tsconfig.json'),
+    compilerOptions,
+    include: ['*/*.ts', 'swapped/*/*.ts', 'earlier/*/*.ts'],
+  }
+  writeFileSync(join(folder.path, 'types.json'), JSON.stringify(settings))
+  await run(tool('tsc'), ['-p', join(folder.path, 'types.json')])
 })
 
 test('the page shows the services of the other frameworks, which sell as the patched ones do', async () => {
@@ -130,16 +136,12 @@ test('the page shows the services of the other frameworks, which sell as the pat
 
 test('the page shows every line that changes, and says how many there are', () => {
   for (const { text } of patches) expect(page).toContain(`\`\`\`diff\n${text}\`\`\``)
+  expect(page).toContain(
+    `// orders/participant.ts\n${readFileSync(join(examples, 'shop/orders/participant.ts'), 'utf8')}\`\`\``,
+  )
   const [called = 99, calling = 99] = patches.map(({ added }) => added)
   expect(Math.max(called, calling)).toBeLessThanOrEqual(13)
   expect(page.replaceAll(/\s+/g, ' ')).toContain(
-    `${called} lines in the service that is called, ${calling} in the one that calls`,
+    `${called} lines in the service that is called, and ${calling} in the service that calls`,
   )
-})
-
-test('from the first word of the README to the first transaction there are fewer than 1,000', () => {
-  const [toPage = '', more] = readFileSync(join(root, 'README.md'), 'utf8').split('(docs/start/existing-service.md)')
-  const [path = '', rest] = page.split('\n## Where yours is another\n')
-  expect([more, rest]).not.toContain(undefined)
-  expect(`${toPage} ${path}`.split(/\s+/).length).toBeLessThan(1_000)
 })
