@@ -195,7 +195,7 @@ test('a refused login gets the cause and advice, without any password', async ()
     expect(message).not.toContain('hunter2')
   }
   const noUrl = testDb.start({ connectionString: `host=127.0.0.1 port=${port} password=hunter2` })
-  await expect(noUrl).rejects.toThrow('is no URL: expected postgres://user:password@host:port/database.')
+  await expect(noUrl).rejects.toThrow('is not a URL: expected postgres://user:password@host:port/database.')
 })
 
 test('separate options take any password unchanged, or a function that returns it', async () => {
