@@ -72,7 +72,7 @@ test('a link to nothing is found', () => {
 test('a packed page names the files that only the repository has, and links to the others', () => {
   const text =
     '[guide](guide.md#limits) [one](../test/one.txt) [pack.ts](../infra/release/pack.ts#L1) `[a](b)`\n```\n[c](d)\n```'
-  const packed = withoutMissingFiles('docs/sample.md', text, (path) => path === 'docs/guides/transactions.md')
+  const packed = withoutMissingFiles('docs/sample.md', text, (path) => path === 'docs/guide.md')
   expect(packed).toBe(
     '[guide](guide.md#limits) one (`test/one.txt` in the repository) `infra/release/pack.ts` in the repository `[a](b)`\n```\n[c](d)\n```',
   )
