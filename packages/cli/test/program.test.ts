@@ -72,6 +72,6 @@ test('the SQL of the tables is data, with the rights of a role by its name', asy
   expect({ code, err }).toEqual({ code: 0, err: '' })
   expect(out).toMatch(/^create schema verdict;\n.*;\ngrant usage on schema verdict to "pay""ments";\n/s)
   expect((await new FakeGroup().run('postgres', 'schema', '--from', '3')).out).toMatch(
-    /^do [^;]*create table verdict\.call /,
+    /^do \$repair\$.*end \$repair\$;\ndo [^;]*create table verdict\.call /s,
   )
 })
