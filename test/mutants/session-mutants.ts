@@ -15,6 +15,19 @@ export const sessionMutants: readonly Mutant[] = [
     caughtBy: shared('PostgreSQL', 'parallel transactions that lock a row and pause run one after another'),
   },
   {
+    fault: 'a pool skips the checks for code outside of transactions',
+    package: 'sql',
+    code: '    if (resource === undefined) return undefined\n    try {',
+    replacement: '    if (resource === undefined || surroundingWork() === undefined) return undefined\n    try {',
+    caughtBy: [
+      {
+        kind: 'test',
+        file: 'test/processes/libraries/joined-database.test.ts',
+        name: 'a strict pool refuses code that a read-only branch has left running',
+      },
+    ],
+  },
+  {
     fault: 'a parallel client replaces the tenant that a hook has set',
     package: 'sql',
     code: ' || this.#overlaps.hasLastingState(client)',

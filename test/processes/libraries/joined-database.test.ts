@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { execFile } from 'node:child_process'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
@@ -88,7 +89,36 @@ const aborted = (message: RegExp) => ({
   reason: { message: expect.stringMatching(message) },
 })
 
-const throughAnother = /to its own database through another connection, and it was not run/
+test('a strict pool refuses code that a read-only branch has left running', async () => {
+  const pool = poolTo(urlOf('reports'))
+  const ended = Promise.withResolvers<void>()
+  let late: Promise<unknown> | undefined
+  async function read(): Promise<void> {
+    await pool.query('select 1')
+    late = ended.promise.then(() => pool.query("insert into note values ('late')"))
+  }
+  const reader = defineParticipant({ name: 'reader', resource: postgres(pool, { strict: true }), operations: { read } })
+  await using _serving = await reader.serve({ world: verdict.world })
+  await client.transaction(async (tx) => {
+    await tx.on<typeof reader>('reader').read()
+    await save('a')
+  })
+  ended.resolve()
+  await expect(late).rejects.toThrow(/reader\.read left running/)
+  expect(await notes(urlOf('reports'))).not.toContain('late')
+})
+
+test('a pool is refused in a transaction of another version of Verdict', async () => {
+  const versions = Reflect.get(globalThis, Symbol.for('verdict: the versions that this process has loaded'))
+  const inOther = new AsyncLocalStorage<true>()
+  versions.set('99.0.0', { refuse: () => inOther.getStore() === true, outside: (work: () => unknown) => work() })
+  closing.push(async () => versions.delete('99.0.0'))
+  await expect(inOther.run(true, () => save('a'))).rejects.toThrow('in a transaction of Verdict 99.0.0')
+  await save('b')
+  expect(await notes()).toBe('b')
+})
+
+const throughAnother = /to its own database through another connection, so the statement was not run/
 
 test.each(Object.entries(places))('%s writes by the repository that the service has', async (_, run) => {
   await run(() => save('a'))

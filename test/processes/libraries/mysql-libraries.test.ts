@@ -189,7 +189,7 @@ describe.skipIf(programs === undefined)('on a server', () => {
         Promise.allSettled([service.add('a'), other.query("insert into note (text) values ('b')")]),
       )
       await expect(half).rejects.toMatchObject({
-        reason: { message: expect.stringMatching(/through another connection, and it was not run/) },
+        reason: { message: expect.stringMatching(/through another connection, so the statement was not run/) },
       })
       expect(await notes()).toBe('')
     })
