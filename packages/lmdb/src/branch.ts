@@ -97,7 +97,7 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
 
   /** Takes calls for another participant along: the commit deletes them. */
   takeCalls(of: TakeOptions): readonly PassedCall[] {
-    if (!this.#isOpen) throw new Error('The branch has ended: it can pass nothing on.')
+    if (!this.#isOpen) throw new Error('The branch has ended, so it cannot forward deferred calls.')
     return this.#journal.calls.take(this.#transaction, of)
   }
 
@@ -164,6 +164,6 @@ function trackedStore(store: LmdbStore, work: SessionWork): LmdbStore {
 
 const alreadyEnded = {
   code: reasonCodes.resourceRefused,
-  message: 'The branch has ended: its time was over, or it was asked to prepare or to commit before.',
+  message: 'The branch has ended, because it timed out or was already asked to prepare or commit.',
   retryable: false,
 }

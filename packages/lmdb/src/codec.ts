@@ -59,7 +59,7 @@ export function encodeData(value: unknown): Uint8Array {
   } catch (cause) {
     if (cause instanceof ValueTooLargeError) throw branchTooLarge()
     const why = messageOf(cause)
-    throw new TypeError(`The value cannot be kept in the store: ${why}.`, { cause })
+    throw new TypeError(`The value cannot be stored: ${why}.`, { cause })
   }
 }
 

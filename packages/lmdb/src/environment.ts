@@ -175,7 +175,7 @@ export class Environment {
       if (!isReadable) await this.#reopen()
       await Promise.race([this.#closing.promise, pause()])
       if (this.#isClosing)
-        throw new Error('The store was closed before it was known whether a write is there.', { cause: failure })
+        throw new Error('The store was closed before the result of a write was known.', { cause: failure })
     }
     this.#broken = undefined
   }

@@ -10,7 +10,7 @@ export class LmdbLimitError extends Error {
 
 export function branchTooLarge(): LmdbLimitError {
   return new LmdbLimitError(
-    `A branch writes at most ${maxBranchBytes} bytes: only what may happen without the rest can go into another transaction.`,
+    `A branch may write at most ${maxBranchBytes} bytes. Write less, or move writes that need not be atomic with the rest to another transaction.`,
   )
 }
 
@@ -21,7 +21,7 @@ export class LmdbReadOnlyError extends Error {
 
   constructor(key: string) {
     super(
-      `${JSON.stringify(key)} cannot be changed by an operation that is declared read-only: leave out \`readOnly\`.`,
+      `${JSON.stringify(key)} cannot be changed by an operation that is declared read-only. Remove \`readOnly\` from the operation.`,
     )
   }
 }
@@ -37,7 +37,7 @@ export class LmdbBrokenError extends Error {
 
   constructor(cause: unknown, why: string = String(cause)) {
     super(
-      `A write to the LMDB store failed (${why}). Make room on its disk, or repair it: the store then goes on by itself.`,
+      `A write to the LMDB store failed (${why}). Free some space on its disk, or repair the disk. The store then recovers automatically.`,
       { cause },
     )
   }

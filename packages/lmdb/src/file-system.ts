@@ -25,14 +25,13 @@ export function checkFileSystem(path: string, durability: 'full' | 'weak'): void
   const network = networked[type]
   if (network) {
     throw new ResourceUnfitError(
-      `The LMDB store ${path} lies on ${network}. LMDB needs a local file system: give it a path on a disk of this machine.`,
+      `The LMDB store ${path} is on ${network}, but LMDB needs a local file system. Use a path on a disk of this machine.`,
     )
   }
   const memory = volatile[type]
   if (memory && durability === 'full') {
     throw new ResourceUnfitError(
-      `The LMDB store ${path} lies on ${memory}, which a power cut empties. Give it a path on a disk, or allow the loss of ` +
-        "votes with durability: 'weak'.",
+      `The LMDB store ${path} is on ${memory}, which loses its data in a power failure. Use a path on a disk, or set durability: 'weak' to accept the loss of prepared transactions.`,
     )
   }
 }

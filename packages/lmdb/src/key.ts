@@ -3,7 +3,7 @@ import { maxKeyBytes } from './limits.ts'
 
 /** @throws LmdbLimitError if this cannot be the key of an entry */
 export function checkKey(key: string): void {
-  if (Buffer.byteLength(key) > maxKeyBytes) throw new LmdbLimitError(`A key has at most ${maxKeyBytes} bytes.`)
+  if (Buffer.byteLength(key) > maxKeyBytes) throw new LmdbLimitError(`A key may have at most ${maxKeyBytes} bytes.`)
   checkText(key)
 }
 
@@ -14,7 +14,6 @@ export function checkKey(key: string): void {
 export function checkText(text: string): void {
   if (text.isWellFormed()) return
   throw new LmdbLimitError(
-    `The key ${JSON.stringify(text)} is cut in the middle of a character. Cut texts between characters, as ` +
-      "[...text].slice(0, 20).join('') does. What 0.1.0 wrote under such a key is found under key.toWellFormed().",
+    `The key ${JSON.stringify(text)} is cut in the middle of a character. Cut strings between characters, for example with [...text].slice(0, 20).join(''). Values that version 0.1.0 wrote under such a key are stored under key.toWellFormed().`,
   )
 }

@@ -23,7 +23,7 @@ export class LockTimeoutError extends Error {
 
   constructor(key: string, timeoutMs: number, heldBy: readonly LockHolder[]) {
     super(
-      `The lock of ${JSON.stringify(key)} was not free within ${timeoutMs} ms: ${describeHolders(heldBy)}. Try again.`,
+      `The lock on ${JSON.stringify(key)} was not released within ${timeoutMs} ms: ${describeHolders(heldBy)}. Try again.`,
     )
     this.heldBy = heldBy
   }
@@ -41,8 +41,7 @@ export class LockDeadlockError extends Error {
 
   constructor(key: string, heldBy: readonly LockHolder[]) {
     super(
-      `The lock of ${JSON.stringify(key)} is held by several that all want to write: ${describeHolders(heldBy)}. Try again, and read ` +
-        'what is going to be changed by `getForUpdate`.',
+      `The lock on ${JSON.stringify(key)} is shared by several transactions that all want to write: ${describeHolders(heldBy)}. Try again, and use \`getForUpdate\` to read values that you are going to change.`,
     )
     this.heldBy = heldBy
   }
@@ -55,7 +54,7 @@ export class LockAbandonedError extends Error {
 
   constructor(key: string) {
     super(
-      `The branch ended while it waited for the lock of ${JSON.stringify(key)}. Await each operation before the last.`,
+      `The branch ended while it was waiting for the lock on ${JSON.stringify(key)}. Await every call to the store before the operation returns.`,
     )
   }
 }

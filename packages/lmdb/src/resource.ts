@@ -91,7 +91,7 @@ export interface LmdbResource extends Resource<LmdbSession> {
 export function lmdb(options: LmdbOptions): LmdbResource {
   checkResourceOptions('lmdb', options, lmdbOptions)
   if (!options.path)
-    throw new ResourceUnfitError("path is missing: expected a folder, as in lmdb({ path: './stock' }).")
+    throw new ResourceUnfitError("path is missing: expected a directory, as in lmdb({ path: './stock' }).")
   return new Lmdb(options)
 }
 
@@ -297,7 +297,7 @@ class Lmdb implements LmdbResource {
 
   #store(): Opened {
     if (!this.#opened)
-      throw new Error(`The LMDB store ${this.#path} is not open: await start() first, and stop() last.`)
+      throw new Error(`The LMDB store ${this.#path} is not open. Use it only after start() has resolved and before stop().`)
     return this.#opened
   }
 }
@@ -307,13 +307,12 @@ async function claim(environment: Environment, path: string, participant: Partic
   const store = readMark(environment)
   if (store && store.format > deferringFormat) {
     throw new ResourceUnfitError(
-      `The LMDB store ${path} has format ${store.format}, this version reads up to ${deferringFormat}: use the version that wrote it.`,
+      `The LMDB store ${path} has format ${store.format}, but this version of Verdict reads formats up to ${deferringFormat}. Use the version that wrote the store.`,
     )
   }
   if (store && store.participant !== participant) {
     throw new ResourceUnfitError(
-      `The LMDB store ${path} belongs to participant ${store.participant}, not to ${participant}. Its branches bear that ` +
-        'name: give this participant a path of its own.',
+      `The LMDB store ${path} belongs to participant ${store.participant}, not to ${participant}. Its branches are stored under that name. Give this participant a separate path.`,
     )
   }
   if (store && store.format >= format) return
@@ -333,14 +332,14 @@ function cannotOpen(path: string, error: unknown): ResourceUnfitError {
   const cause = error instanceof LmdbBrokenError ? error.cause : error
   const cure =
     cause instanceof DamagedFileError
-      ? 'Put a backup of the folder in its place: what was committed since then is lost.'
-      : 'See that this process may write to the folder and its files, and that its disk has room; then start again.'
+      ? 'Restore the directory from a backup. Everything that was committed after the backup will be lost.'
+      : 'Check that this process may write to the directory and its files, and that the disk has free space. Then start the service again.'
   return new ResourceUnfitError(`The LMDB store ${path} cannot be opened: ${describeDiskError(cause, path)}. ${cure}`, {
     cause,
   })
 }
 
 function noRoom(capacity: number): Reason {
-  const message = `All ${capacity} branches that this participant may hold are in use. Try again.`
+  const message = `All ${capacity} branches that this participant allows (capacity) are in use. Try again.`
   return { code: reasonCodes.overloaded, message, retryable: true }
 }

@@ -23,8 +23,7 @@ export function takeStore(storePath: string): StoreOwnership {
   const folder = realpathSync(storePath)
   if (ownedHere.has(folder)) {
     throw new ResourceUnfitError(
-      `The LMDB store ${storePath} is in use by this very process, probably by the instance from before its code was replaced (hot reloading). ` +
-        'Serve with takeOver: true, which stops that one first; or stop it yourself.',
+      `The LMDB store ${storePath} is already in use by this process, probably by an instance from before a hot reload. Pass takeOver: true to serve, which stops that instance first, or stop the instance yourself.`,
     )
   }
   const locks = takeLocks(folder, storePath)
@@ -92,8 +91,7 @@ function own(file: string, storePath: string): Ownership {
 
 function inUse(storePath: string, holder: string, cause?: unknown): ResourceUnfitError {
   return new ResourceUnfitError(
-    `The LMDB store ${storePath} is in use by ${holder}. One process owns a store: stop that one first, or give ` +
-      'this service a path of its own. A service that shall run as several processes needs a database server as resource.',
+    `The LMDB store ${storePath} is in use by ${holder}. Only one process can open a store. Stop that process first, or give this service a separate path. A service that runs as several processes needs a database server as its resource.`,
     { cause },
   )
 }

@@ -111,7 +111,7 @@ export class Transaction implements LmdbStore, LockOwner {
   }
 
   async put(key: string, value: unknown): Promise<void> {
-    if (value === undefined) throw new TypeError(`${key} cannot be set to undefined: use delete, or null as a value.`)
+    if (value === undefined) throw new TypeError(`${key} cannot be set to undefined. Use delete, or store null.`)
     this.#checkWritable(key)
     const bytes = encodeData(value)
     await this.#lockKey(key, 'exclusive')
@@ -128,7 +128,7 @@ export class Transaction implements LmdbStore, LockOwner {
   }
 
   async list({ prefix = '', after, limit = maxListed }: LmdbListOptions = {}): Promise<readonly LmdbEntry[]> {
-    if (limit > maxListed) throw new LmdbLimitError(`list gives at most ${maxListed} entries: go on with \`after\`.`)
+    if (limit > maxListed) throw new LmdbLimitError(`list returns at most ${maxListed} entries. Use \`after\` to fetch the next page.`)
     checkText(prefix)
     checkText(after ?? '')
     await this.#lock(allKeys, 'shared')
@@ -187,7 +187,7 @@ export class Transaction implements LmdbStore, LockOwner {
   }
 
   #check(): void {
-    if (!this.#isOpen) throw new Error('The branch has ended: nothing can be asked of its store any more.')
+    if (!this.#isOpen) throw new Error('The branch has ended, so its store can no longer be used.')
   }
 }
 

@@ -77,7 +77,7 @@ test('a branch whose outcome does not fit on a full disk stays prepared, with it
   expect(resource.troubleCode?.(error)).toBe('disk-full')
   expect(resource.troubleCode?.(new Error('Input/output error'))).toBeUndefined()
   expect(await resource.look(note.id)).toMatchObject({ state: 'prepared' })
-  await expect(openWith(resource, 'a')).rejects.toThrow('was not free')
+  await expect(openWith(resource, 'a')).rejects.toThrow('was not released')
   expect(await resource.finish(note, 'committed')).toBe('done')
   expect(resource.read('a')).toBe(1)
 })
@@ -97,7 +97,7 @@ test.for([true, false])(
     expect(await other.prepare(makeNote())).toEqual(refusal)
     await vi.waitFor(() => expect(resource.read('kept')).toBe(1))
     expect(await vote).toEqual({ kind: 'prepared' })
-    await expect(openWith(resource, 'a')).rejects.toThrow('was not free')
+    await expect(openWith(resource, 'a')).rejects.toThrow('was not released')
     await resource.stop()
     const next = await testStore.start()
     expect(await next.look(note.id)).toMatchObject({ state: 'prepared', token: note.token })
@@ -146,7 +146,7 @@ test('a store stops while it is unknown whether a vote is on disk, and the next 
   const [branch, note] = [await openWith(resource, 'a'), makeNote()]
   failAtTheMetaPage(true)
   const vote = branch.prepare(note)
-  const lost = expect(vote).rejects.toThrow('closed before it was known')
+  const lost = expect(vote).rejects.toThrow('closed before the result of a write was known')
   await vi.waitFor(() => expect(resource.open({ lockTimeoutMs: 30 })).rejects.toThrow('Input/output error'))
   await resource.stop()
   await lost
@@ -237,7 +237,7 @@ test.runIf(canMount)(
     expect(await once(child, 'exit')).toEqual([0, null])
     expect(JSON.parse(await said)).toEqual([
       ['committed', null, 50_000],
-      ['refused', expect.stringMatching(/failed \(.*; 0 MiB are free\)\. Make room on its disk/), null],
+      ['refused', expect.stringMatching(/failed \(.*; 0 MiB are free\)\. Free some space on its disk/), null],
       50_000,
       expect.stringMatching(/other cannot be opened: the disk is full; 0 MiB are free\./),
       ['committed', null, 50_000],

@@ -44,7 +44,7 @@ test('a store of the first version stays usable, its rows are cleaned up, and th
 test('a store of a later version is not touched', async () => {
   await using testStore = new TestStore()
   await firstRelease(testStore, 4)
-  await expect(testStore.start()).rejects.toThrow('format 4, this version reads up to 3')
+  await expect(testStore.start()).rejects.toThrow('format 4, but this version of Verdict reads formats up to 3')
 })
 
 test('floors that are raised at the same time end at the highest', async () => {

@@ -196,7 +196,7 @@ test('the error of a lock time-out names the holder, or the waiter before', asyn
   await expect(waits[1]).rejects.toMatchObject({ heldBy: [{ what: 'k', mode: 'shared', transaction: 't1' }] })
   fire[0]?.()
   await expect(waits[0]).rejects.toThrow(
-    '"k" was not free within 100 ms: k is held by transaction t1 (shared). Try again.',
+    '"k" was not released within 100 ms: k is held by transaction t1 (shared). Try again.',
   )
   const upgrade = table.acquire(holder, 'k', 'exclusive', 100)
   await expect(upgrade).resolves.toBeUndefined()

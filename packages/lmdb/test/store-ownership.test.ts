@@ -50,7 +50,7 @@ test('a second resource of the same process is refused, until the first one has 
   const first = await testStore.start()
   const error = await refusal()
   expect(error).toBeInstanceOf(ResourceUnfitError)
-  expect(String(error)).toMatch(/in use by this very process.*takeOver: true/)
+  expect(String(error)).toMatch(/already in use by this process.*takeOver: true/)
   await first.stop()
   await expect(testStore.start()).resolves.toBeDefined()
 })

@@ -89,19 +89,19 @@ class EventLog {
     switch (event.kind) {
       case 'hazard':
         this.#waiting.delete(event.id)
-        this.#log.error({ transaction: event.id, hazard: event.hazard }, 'hazard: an outcome could not be honoured')
+        this.#log.error({ transaction: event.id, hazard: event.hazard }, 'hazard: an outcome could not be applied')
         return
       case 'quarantined':
         if (!isPowerOfTwo(this.#wait(event.id))) return
         this.#log.error(
           { transaction: event.id },
-          'quarantined: another store prepared this branch; it waits for an operator',
+          'quarantined: this branch was prepared in another history of the store, and is waiting for an operator',
         )
         return
       case 'trouble':
         this.#log.error(
           { transaction: event.id, trouble: event.trouble, note: event.note },
-          'trouble: a branch does not end',
+          'trouble: a branch is stuck',
         )
         return
       case 'failed':
@@ -133,7 +133,7 @@ class EventLog {
         return
       case 'ignored':
         this.#sometimes('ignored', (count) =>
-          this.#log.warn({ transaction: event.id, told: event.told, count }, 'ignored what is not about this branch'),
+          this.#log.warn({ transaction: event.id, told: event.told, count }, 'ignored a message that does not match the prepared branch'),
         )
         return
       case 'rejected':
@@ -156,8 +156,8 @@ class EventLog {
   #rejected({ sender, subject, why }: Extract<ParticipantEvent, { kind: 'rejected' }>): void {
     const count = this.#complaints.count(sender, timers.nowMs())
     if (count === undefined) return
-    const from = sender === undefined ? '' : ` of ${sender}`
-    this.#log.warn({ sender, subject, why, count }, `dropped a message${from} that cannot be used: ${why}`)
+    const from = sender === undefined ? '' : ` from ${sender}`
+    this.#log.warn({ sender, subject, why, count }, `dropped an invalid message${from}: ${why}`)
   }
 
   /** Logs a refusal only if the store may be down or full. Others are normal. */
@@ -170,7 +170,7 @@ class EventLog {
 
   /** Logs a failure. `what` is an operation's name or one of a few words, and each is counted separately. */
   #failed({ what, id, error, call, retryInMs }: Extract<ParticipantEvent, { kind: 'failed' }>): void {
-    const again = retryInMs === undefined ? '' : `; it is tried again in ${Math.ceil(retryInMs / 1_000)} s`
+    const again = retryInMs === undefined ? '' : `; retrying in ${Math.ceil(retryInMs / 1_000)} s`
     const of = { ...(id !== undefined && { transaction: id }), ...(call !== undefined && { call }) }
     this.#sometimes(`failed ${what}`, (count) =>
       this.#log.error({ ...of, err: error, count }, `failed: ${what}${again}`),
@@ -212,7 +212,7 @@ export function guardHandler(participant: string, onEvent: Observer): Observer {
   const tell = (error: unknown): void => {
     if (isTold) return
     isTold = true
-    const message = `The onEvent of ${participant} failed: ${describeError(error)}. Correct it: an error on the event 'opened' aborts the transaction.`
+    const message = `The onEvent callback of ${participant} failed: ${describeError(error)}. Fix the callback, because an error on the event 'opened' aborts the transaction.`
     process.emitWarning(message, { code: 'VERDICT_EVENT_HANDLER' })
   }
   return (event) => {

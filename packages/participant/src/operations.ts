@@ -32,13 +32,13 @@ export function runnable(
   if (typeof given !== 'object' || given === null) {
     throw new ParticipantError(
       'bad-definition',
-      `The operations of ${participant} are ${kindOf(given)}: expected an object of functions, as in { charge }.`,
+      `The operations of ${participant} are ${kindOf(given)}: expected an object of functions, such as { charge }.`,
     )
   }
   if (Object.keys(given).length === 0 && !isPlain(given)) {
     throw new ParticipantError(
       'bad-definition',
-      `The operations of ${participant} are ${kindOf(given)}, whose methods are not looked for: name them, as in { charge: (input, context) => accounts.charge(input, context) }.`,
+      `The operations of ${participant} are ${kindOf(given)}, but Verdict does not use the methods of a class. List each operation, as in { charge: (input, context) => accounts.charge(input, context) }.`,
     )
   }
   const operations = Object.entries(given).map(([name, operation]: [string, unknown]) => {
@@ -106,7 +106,7 @@ function readRefusals(participant: string, given: unknown): readonly Refusing[] 
   const bad = (what: string): ParticipantError =>
     new ParticipantError(
       'bad-definition',
-      `The refusals of ${participant} cannot be used: ${what}. Expected a class of the service's own errors, several in a list, or classes by codes of 1 to ${maxLabelLength} characters, as in { declined: PaymentDeclined }.`,
+      `The refusals of ${participant} cannot be used: ${what}. Expected one of your error classes, an array of them, or an object of classes by codes of 1 to ${maxLabelLength} characters, such as { declined: PaymentDeclined }.`,
     )
   const hasCodes = typeof given === 'object' && given !== null && !Array.isArray(given)
   const classes: readonly (readonly [string | undefined, unknown])[] = hasCodes
@@ -114,7 +114,7 @@ function readRefusals(participant: string, given: unknown): readonly Refusing[] 
     : [given].flat().map((errors) => [undefined, errors])
   return classes.map(([code, errors]) => {
     if (!isClass(errors)) throw bad(`${code ?? 'they are'}${code === undefined ? '' : ' is'} ${kindOf(errors)}`)
-    if (code === undefined && errors === Error) throw bad('every failure is an Error, so each would refuse')
+    if (code === undefined && errors === Error) throw bad('the class Error would turn every failure into a refusal')
     if (code === '' || (code ?? '').length > maxLabelLength) throw bad(`a code has ${code?.length} characters`)
     if (code === undefined) checkRefusalClass(participant, errors)
     return { errors, code }
@@ -126,8 +126,8 @@ function isClass(value: unknown): value is ErrorClass {
 }
 
 function faultInName(name: string): string | undefined {
-  if (reservedOperations.has(name)) return 'JavaScript itself asks objects for this name, so choose another one'
-  if (name.length === 0 || name.length > maxLabelLength) return `its name has not 1 to ${maxLabelLength} characters`
+  if (reservedOperations.has(name)) return 'JavaScript gives this property name a special meaning, so choose another name'
+  if (name.length === 0 || name.length > maxLabelLength) return `its name must have 1 to ${maxLabelLength} characters`
   return undefined
 }
 
@@ -135,11 +135,11 @@ function faultIn(operation: unknown): string | undefined {
   const isObject = typeof operation === 'object' && operation !== null
   const unlike = `it is ${kindOf(operation)}, expected a function of the input, or { input, run }`
   if (!isObject && typeof operation !== 'function') return unlike
-  if ('~standard' in operation) return 'it is a schema alone, expected { input, run }, whose input is the schema'
+  if ('~standard' in operation) return 'it is only a schema, expected { input, run } with the schema as input'
   if (typeof operation === 'function') return faultInFunction(operation as (...args: never) => unknown)
   const { input, readOnly, run }: Partial<Record<keyof AnyOperation, unknown>> = operation
   if (input === undefined && run === undefined) return unlike
-  if (!isSchema(input)) return 'its input is no Standard Schema, such as one of zod'
+  if (!isSchema(input)) return 'its input is not a Standard Schema, such as a zod schema'
   if (readOnly !== undefined && typeof readOnly !== 'boolean') return 'its readOnly is neither true nor false'
   return typeof run === 'function' ? undefined : 'it has no function run(input, context)'
 }

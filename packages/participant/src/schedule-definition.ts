@@ -38,7 +38,7 @@ type InputOf<Taken> = Taken extends StandardSchemaV1 ? StandardSchemaV1.InferInp
 
 const cronOptions: OptionNames<CronSchedule> = { cron: true, zone: true, missed: true }
 
-const expected = "expected minute, hour, day of the month, month and weekday, as in '0 3 * * *' for each day at 3"
+const expected = "expected minute, hour, day of the month, month and weekday, such as '0 3 * * *' for every day at 3:00"
 
 /**
  * Reads the schedules of a participant.
@@ -53,7 +53,7 @@ export function readSchedules(
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw new ParticipantError(
       'bad-definition',
-      `The schedules of ${participant} are ${kindOf(given)}: expected cron expressions by the names of operations, as in { closeBooks: '0 3 * * *' }.`,
+      `The schedules of ${participant} are ${kindOf(given)}: expected an object of cron expressions by operation name, such as { closeBooks: '0 3 * * *' }.`,
     )
   }
   const entries = Object.entries(given).filter(([, one]) => one !== undefined)
@@ -83,7 +83,7 @@ function faultInOperation(name: string, operations: Readonly<Record<string, AnyO
   }
   const checked = operation.input['~standard'].validate(undefined)
   if (!(checked instanceof Promise))
-    return checked.issues && 'its operation needs input, which a schedule has not. Name one without input'
+    return checked.issues && 'its operation needs input, but a schedule passes none. Schedule an operation that needs no input'
   checked.catch(() => undefined) // the operation finds the same when it is called
   return undefined
 }
@@ -110,7 +110,7 @@ function faultInCron(cron: unknown): string | undefined {
   }
   const zone = fields.map((field) => field.replace(/^.*=/, '')).find(isZone)
   const advice =
-    zone === undefined ? adviseOnFields(fields) : `. The time zone has an option of its own: zone: '${zone}'`
+    zone === undefined ? adviseOnFields(fields) : `. Put the time zone in a separate option: zone: '${zone}'`
   return `${JSON.stringify(cron)} has ${fields[0] === '' ? 0 : fields.length} fields: ${expected}${advice}`
 }
 
@@ -124,7 +124,7 @@ function adviseOnFields(fields: readonly string[]): string {
   if (fields.length !== 6) return ''
   // Amazon EventBridge has no seconds, but a year. It requires `?` as the day of the month or as the weekday.
   if (fields[2] === '?' || fields[4] === '?') return `. Leave out the year (last field). ${weekdays}`
-  return '. Leave out the seconds: a schedule has none'
+  return '. Leave out the seconds, which schedules do not support'
 }
 
 /** Whether a field is a time zone, and not a number or the name of a month or weekday. */
@@ -133,7 +133,7 @@ function isZone(field: string): boolean {
 }
 
 function faultInZone(zone: unknown): string | undefined {
-  if (typeof zone !== 'string') return `its zone is ${kindOf(zone)}: expected a time zone, as 'Europe/Berlin'`
+  if (typeof zone !== 'string') return `its zone is ${kindOf(zone)}: expected a time zone, such as 'Europe/Berlin'`
   try {
     new Intl.DateTimeFormat('en', { timeZone: zone })
     return undefined
@@ -151,9 +151,9 @@ function faultInMissed(missed: unknown): string | undefined {
 function faultInTimes(text: string): string | undefined {
   try {
     if (new CronTimes(text).next(0) !== undefined) return undefined
-    return `${JSON.stringify(text)} names a day that never comes`
+    return `${JSON.stringify(text)} specifies a date that never occurs`
   } catch (error) {
     const why = error instanceof Error ? error.message.replace(/^Cron\w+: /, '').replace(/\.$/, '') : String(error)
-    return `${JSON.stringify(text)} cannot be read (${why}): ${expected}`
+    return `${JSON.stringify(text)} cannot be parsed (${why}): ${expected}`
   }
 }

@@ -76,8 +76,7 @@ export async function stopInstances(): Promise<void> {
 
 function warn(name: string): void {
   process.emitWarning(
-    `This process serves ${name} more than once: an earlier instance takes some of the calls, with its own code. If its code was replaced while ` +
-      'it ran (hot reloading), serve with takeOver: true.',
+    `This process serves ${name} more than once, so an earlier instance handles some of the calls with its own code. If you use hot reloading, pass takeOver: true to serve.`,
     { code: 'VERDICT_SERVED_TWICE' },
   )
 }

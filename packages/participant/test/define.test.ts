@@ -51,7 +51,7 @@ describe('a definition', () => {
   })
 
   test.each<[unknown, RegExp]>([
-    [{ write: { input: {}, run: () => 1 } }, /payments\.write cannot be used: its input is no Standard Schema/],
+    [{ write: { input: {}, run: () => 1 } }, /payments\.write cannot be used: its input is not a Standard Schema/],
     [{ write: { input: fields({}) } }, /it has no function run/],
     [{ ['x'.repeat(65)]: { input: fields({}), run: () => 1 } }, /its name/],
   ])('with a bad operation is refused', (operations, message) => {
@@ -77,7 +77,7 @@ describe('a definition', () => {
     })
     process.start()
     await simulation.runUntil(() => outcomes.length > 0, { withinMs: 1_000 })
-    expect(outcomes).toMatchObject([{ code: 'already-serving', message: expect.stringContaining('define it again') }])
+    expect(outcomes).toMatchObject([{ code: 'already-serving', message: expect.stringContaining('define the participant again') }])
   })
 })
 

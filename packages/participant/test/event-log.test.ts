@@ -52,7 +52,7 @@ test('a failed try of a deferred call is logged with its key and the time of the
   const { write, lines } = recorded()
   const call = callKey(idOf(1), 1)
   write({ kind: 'failed', id: idOf(1), what: 'mailer.send', error: new Error('down'), call, retryInMs: 8_000 })
-  expect(lines).toMatchObject([{ fields: { call }, message: 'failed: mailer.send; it is tried again in 8 s' }])
+  expect(lines).toMatchObject([{ fields: { call }, message: 'failed: mailer.send; retrying in 8 s' }])
 })
 
 test('endless retries are logged more and more rarely', () => {
@@ -88,8 +88,8 @@ test('a flood of failures and of unusable messages writes few lines, each kind o
   write({ kind: 'failed', what: 'payments.refund', error: new TypeError('no such account') })
   expect(lines.filter(({ message }) => message.includes('charge'))).toHaveLength(9)
   expect(lines.filter(({ message }) => message.startsWith('dropped')).map(({ message }) => message)).toEqual([
-    'dropped a message of checkout that cannot be used: damaged',
-    'dropped a message of billing that cannot be used: damaged',
+    'dropped an invalid message from checkout: damaged',
+    'dropped an invalid message from billing: damaged',
   ])
   expect(lines.at(-1)).toMatchObject({ level: 'error', message: 'failed: payments.refund' })
 })

@@ -22,7 +22,7 @@ describe('the reason of an operation that failed', () => {
     expect(told(new Error('lock'), () => lock('main_1'))).toMatchObject({
       code: 'lock-timeout',
       retryable: false,
-      message: expect.stringContaining('waits for itself'),
+      message: expect.stringContaining('waiting for its own lock'),
     })
     expect(told(new Error('lock'), () => lock('main_2'))).toMatchObject({ retryable: true })
   })

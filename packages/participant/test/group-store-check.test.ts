@@ -111,7 +111,7 @@ test("R9: a group without a leader at an instance's start is asked once it has o
   scene.depose()
   await scene.start({ lineage: 'west' })
   await scene.lead(2)
-  const refusal = /stood on another store before.* it used the store east, and now the store west/
+  const refusal = /previously used another store.* it used the store east, and now uses the store west/
   expect(scene.told.slice(1)).toEqual(['serves at once', expect.stringMatching(refusal)])
 })
 
@@ -131,7 +131,7 @@ test('R9: a late report that there is no other instance does not end the questio
   await scene.lead(1)
   await (await scene.start({ lineage: 'east' }))()
   await scene.start({ lineage: 'west' }, { busOf: tardy })
-  expect(scene.told).toEqual(['serves at once', expect.stringContaining('stood on another store before')])
+  expect(scene.told).toEqual(['serves at once', expect.stringContaining('previously used another store')])
 })
 
 test('R9: a service without an event handler writes to stderr that it no longer serves', async () => {

@@ -88,8 +88,8 @@ describe('operations that are functions alone', () => {
 
 test.each<[string, unknown, string]>([
   ['a class', { charge: PaymentDeclined }, 'charge cannot be used: it is a class'],
-  ['a schema', { charge: fields({}) }, 'charge cannot be used: it is a schema alone'],
-  ['a schema that can be called', { charge: Object.assign(() => 1, fields({})) }, 'it is a schema alone'],
+  ['a schema', { charge: fields({}) }, 'charge cannot be used: it is only a schema'],
+  ['a schema that can be called', { charge: Object.assign(() => 1, fields({})) }, 'it is only a schema'],
   ['nothing', { charge: undefined }, 'it is undefined, expected a function of the input, or { input, run }'],
   ['a function of three', { charge: (a: 1, b: 2, c: 3) => a + b + c }, 'it takes 3 arguments'],
   [
@@ -97,7 +97,7 @@ test.each<[string, unknown, string]>([
     new (class Accounts {
       charge() {}
     })(),
-    'whose methods are not looked for',
+    'does not use the methods of a class',
   ],
 ])('%s is no operation', (_, operations, message) => {
   expect(() => defineParticipant({ name: 'payments', resource, operations: operations as never })).toThrow(message)
@@ -157,7 +157,7 @@ describe("the service's own errors", () => {
   test.each<[unknown, string]>([
     [() => PaymentDeclined, 'they are a function'],
     [[PaymentDeclined, 'declined'], 'they are a string'],
-    [Error, 'every failure is an Error'],
+    [Error, 'would turn every failure into a refusal'],
     [{ declined: 'PaymentDeclined' }, 'declined is a string'],
     [{ ['x'.repeat(65)]: PaymentDeclined }, 'codes of 1 to 64 characters'],
   ])('that are none are refused', (given, message) => {

@@ -42,7 +42,7 @@ test('a resource works for one participant: another one is refused until the fir
     const orders = await serve('orders', world)
     await expect(serve('billing', world)).rejects.toMatchObject({
       code: 'already-serving',
-      message: expect.stringMatching(/^billing was given .* serves orders with.*Give billing a resource of its own/),
+      message: expect.stringMatching(/^billing was given .* orders already uses.*Give billing a separate resource/),
     })
     expect(store.log).not.toContain('stop')
     await orders.stop()

@@ -85,10 +85,10 @@ describe('schedules', () => {
     ['0 3 1 april *', 'has the name april'],
     ['@every 5m', "is an interval, which is not supported: use a step, as in '*/5 * * * *'"],
     ['60/5 * * * *', 'Invalid value for minute: 60'],
-    ['0 3 * * * Europe/Berlin', "The time zone has an option of its own: zone: 'Europe/Berlin'"],
+    ['0 3 * * * Europe/Berlin', "Put the time zone in a separate option: zone: 'Europe/Berlin'"],
     ['CRON_TZ=Europe/Berlin 0 3 * * *', "zone: 'Europe/Berlin'"],
     ['0 25 * * *', '"0 25 * * * UTC" cannot be read (Invalid value for hour: 25): expected minute, hour,'],
-    ['0 3 30 2 *', 'names a day that never comes'],
+    ['0 3 30 2 *', 'specifies a date that never occurs'],
     ['2027-01-01T00:00:00Z', 'has a colon'],
     ['0 3:00 * * *', '"0 3:00 * * *" has a colon: expected minute, hour,'],
     ['0 9:00-17:00 * * *', 'has a colon'],
@@ -110,6 +110,6 @@ describe('schedules', () => {
   })
 
   test.each(['0 3 * * *', ['0 3 * * *'], null])('that are %j are refused', (given) => {
-    expect(() => read(given)).toThrow('expected cron expressions by the names of operations')
+    expect(() => read(given)).toThrow('expected an object of cron expressions by operation name')
   })
 })

@@ -85,10 +85,10 @@ test('code that runs on after its operation returned is rejected, and writes not
   expect(await run(forEach)).toBeUndefined() // nothing was begun yet
   await expect.poll(() => failures.length).toBe(2)
   expect(written).toEqual([])
-  expect(work.left?.message).toMatch(/a put of a was asked for afterwards|had no answer/)
+  expect(work.left?.message).toMatch(/a put of a was requested afterwards|was still running/)
   expect(late.map(({ message }) => message)).toEqual([
-    expect.stringContaining('a put of a was asked for afterwards, and not run'),
-    expect.stringContaining('a put of b was asked for afterwards, and not run'),
+    expect.stringContaining('a put of a was requested afterwards and was not run'),
+    expect.stringContaining('a put of b was requested afterwards and was not run'),
   ])
   expect(failures).toEqual(late)
 })

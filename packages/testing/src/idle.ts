@@ -39,4 +39,4 @@ async function settleAll(bus: object, upTo?: Date): Promise<void> {
 }
 
 const tooLong =
-  'idle() has waited for 30 s: a transaction is still open, or its outcome is unknown, or an operation does not return. Await each transaction before.'
+  'idle() timed out after 30 s. A transaction is still open, its outcome is unknown, or an operation has not returned. Await each transaction before you call idle().'

@@ -140,7 +140,7 @@ async function serveAll(
     for (const [name, participant] of Object.entries(participants)) {
       if (participant.name !== name)
         throw new TypeError(
-          `The participant ${participant.name} stands under ${name}: expected { '${participant.name}': … }.`,
+          `The participant ${participant.name} was passed under the key ${name}: expected { '${participant.name}': … }.`,
         )
       served.push(await participant.serve())
       await rollBackStaleBranches(participant.resource)

@@ -337,7 +337,7 @@ test('a client that is closed inside its own transaction says why that takes so 
 
 test('the name of the log is no name of a service', () => {
   expect(() => defineParticipant({ name: 'verdict--log', resource: money, operations: {} })).toThrow(
-    'verdict--log stands for the log of a group',
+    'verdict--log is reserved for the log of a coordinator group',
   )
 })
 

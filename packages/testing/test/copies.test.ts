@@ -66,7 +66,7 @@ describe('a second copy of the same version', () => {
 
   test('refuses its database in an operation of the first copy on another database', async () => {
     const ignoring = () => second.store.add('stray').catch(() => undefined)
-    await expect(runOperation('first', ignoring)).rejects.toThrow('used another database')
+    await expect(runOperation('first', ignoring)).rejects.toThrow('used a database other than')
     expect(second.store.alone).toEqual([])
   })
 })

@@ -238,7 +238,7 @@ describe('what it throws', () => {
 
   test.each([
     [0, /: nothing to pay\. A call that fails aborts the whole transaction/],
-    [-1, /: Error: less than nothing\. Name its class in the refusals .* its HTTP status\. A call that fails aborts/],
+    [-1, /: Error: less than nothing\. Add its class to the refusals .* its HTTP status\. A call that fails aborts/],
   ])('is a sentence of its own before the advice: %j', async (cents, told) => {
     const run = verdict.client.transaction(async (tx) => {
       await tx

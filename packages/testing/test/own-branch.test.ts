@@ -298,7 +298,7 @@ describe('what the function leaves behind', () => {
       void failureOf(orders.add('locked'))
     }
     const { reason } = await abortedBy(run(work))
-    expect(reason.message).toMatch(/The function of the transaction returned, and an add had no answer/)
+    expect(reason.message).toMatch(/The transaction callback returned, but an add was still running/)
     held.resolve()
     await other
   })
@@ -383,7 +383,7 @@ describe('who asks for the database gets', () => {
     const { reason } = await abortedBy(
       run(async (tx) => {
         await tx.on('kiosk').later()
-        const message = expect.stringMatching(/asked for afterwards/)
+        const message = expect.stringMatching(/requested afterwards/)
         expect(await failureOf(left)).toMatchObject({ code: 'unawaited-work', message })
       }),
     )

@@ -120,6 +120,6 @@ test('a service with schedules does not start on a resource that cannot keep the
   })
   await using verdict = await startInProcess()
   await expect(books.serve({ world: verdict.world })).rejects.toThrow(
-    'books has schedules, but its resource cannot keep them',
+    'books has schedules, but its resource does not support them',
   )
 })

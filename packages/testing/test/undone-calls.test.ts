@@ -224,7 +224,7 @@ describe('what is no undo', () => {
     const undo = encodeRefusal(refusal, participantName('cards'))
     const call = { n: 1, operation: 'cancel', input: encodePayload('12', 'an input'), undo }
     const aborted = verdict.client.transaction((tx) => tx.on<ParticipantContract>('orders')[deferOperation]?.([call]))
-    await expect(aborted).rejects.toThrow(/as if its call had been refused/)
+    await expect(aborted).rejects.toThrow(/as if the original call had been refused/)
   })
 
   test('counts into the limit of the input', async () => {

@@ -54,7 +54,7 @@ test('a request that the function of a transaction sends is warned of once', asy
   for (let round = 0; round < 2; round += 1) await client.transaction(async () => (await fetch(url)).text())
   await (await fetch(url)).text()
   const since = told('VERDICT_REQUEST').slice(before.length)
-  expect(since).toEqual([expect.stringMatching(/^The function of a transaction sends an HTTP request/)])
+  expect(since).toEqual([expect.stringMatching(/^The transaction callback sends an HTTP request/)])
 })
 
 test('a transaction inside the function of another one is warned of, one after it is not', async () => {

@@ -83,7 +83,7 @@ test('R9: a service that comes back alone on another store is refused, until an 
   expect(refusal).toMatch(/the group main remembers: it used .*\/right on .*, and now .*\/wrong on /)
   const [, ...moved] = documentedCommands('store moved')[0] ?? []
   expect(refusal).toContain(
-    'say so and start it again: verdict store moved payments --group main --by NAME --because TEXT --yes',
+    'run this command and start the service again: verdict store moved payments --group main --by NAME --because TEXT --yes',
   )
 
   expect(await verdict(...moved.slice(0, -1))).toMatchObject({

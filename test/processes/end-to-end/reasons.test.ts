@@ -230,6 +230,6 @@ test('a transaction that waits for itself is final at once, also where its servi
   )
   const { reason, message } = await failureOf(twice)
   expect(reason).toMatchObject({ code: 'lock-timeout', retryable: false, participant: 'payments', operation: 'charge' })
-  expect(message).toContain('waits for itself')
+  expect(message).toContain('waiting for its own lock')
   expect(runs).toBe(1)
 })

@@ -111,13 +111,13 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
     }
     return {
       start: serving(stock('held')),
-      says: new RegExp(`in use by process ${other.pid} .*stop that one first`),
+      says: new RegExp(`in use by process ${other.pid} .*Stop that process first`),
       mend,
     }
   },
   async 'a service whose LMDB store this very process has'() {
     const before = await serving(stock('reloaded'))()
-    const says = /in use by this very process.*Serve with takeOver: true/
+    const says = /already in use by this process.*Pass takeOver: true to serve/
     return { start: serving(stock('reloaded')), says, mend: async () => before[Symbol.asyncDispose]() }
   },
   async 'a service whose LMDB store cannot have its folder'() {
@@ -125,7 +125,7 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
     writeFileSync(inTheWay, '')
     return {
       start: serving(stock('file/store')),
-      says: /cannot be opened: ENOTDIR.*See that this process may write to the folder/,
+      says: /cannot be opened: ENOTDIR.*Check that this process may write to the directory/,
       mend: async () => rmSync(inTheWay),
     }
   },

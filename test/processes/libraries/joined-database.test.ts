@@ -238,7 +238,7 @@ test('an operation cannot use the joined database of another participant', async
   const careless = [() => Promise.allSettled([save('a')]), async () => void save('a')]
   for (const work of careless) {
     const crossing = client.transaction((tx) => tx.local(reports, async () => void (await work())))
-    await expect(crossing).rejects.toMatchObject(aborted(/used another database than that of reports/))
+    await expect(crossing).rejects.toMatchObject(aborted(/used a database other than that of reports/))
   }
   expect(await notes()).toBe('')
 })
@@ -249,7 +249,7 @@ test('the function of a transaction cannot use a joined database that the proces
   const insert = (): Promise<unknown> => pool.query("insert into note values ('a')")
   for (const work of [() => Promise.allSettled([insert()]), async () => void insert()]) {
     const alone = client.transaction(async () => void (await work()))
-    await expect(alone).rejects.toMatchObject(aborted(/this process serves no participant on it/))
+    await expect(alone).rejects.toMatchObject(aborted(/for which this process serves no participant/))
   }
   expect(await notes(urlOf('reports'))).toBe('')
 })
@@ -265,8 +265,8 @@ test('a write that an operation has left behind is refused, and the transaction 
     hasReturned.resolve()
     await left.promise
   })
-  await expect(careless).rejects.toMatchObject(aborted(/The operation returned, and «START TRANSACTION» had no answer/))
-  expect(await left.promise).toMatchObject({ message: expect.stringContaining('was asked for afterwards') })
+  await expect(careless).rejects.toMatchObject(aborted(/The operation returned, but «START TRANSACTION» was still running/))
+  expect(await left.promise).toMatchObject({ message: expect.stringContaining('was requested afterwards') })
   expect(await notes()).toBe('')
 })
 
@@ -429,7 +429,7 @@ test('a save that the function did not await does not end the process', async ()
   const program = join(import.meta.dirname, 'programs/forgotten-save.ts')
   const run = promisify(execFile)(process.execPath, ['--conditions=@verdict/source', program, urlOf('reports')])
   const { stdout, stderr } = await run
-  expect(stdout).toMatch(/The function of the transaction returned, and «INSERT INTO "item".*The process goes on/s)
+  expect(stdout).toMatch(/The transaction callback returned, but «INSERT INTO "item".*The process goes on/s)
   expect(stderr).toContain('VERDICT_LOST_CALL')
 })
 

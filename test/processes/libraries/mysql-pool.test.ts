@@ -153,7 +153,7 @@ describe.each([
         void pool.query(add, ['b'])
       }),
     )
-    await expect(careless).rejects.toMatchObject(aborted(/The operation returned, and «insert into note/))
+    await expect(careless).rejects.toMatchObject(aborted(/The operation returned, but «insert into note/))
     expect(await notes()).toBe('')
   })
 

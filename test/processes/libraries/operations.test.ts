@@ -115,7 +115,7 @@ test.each(['drizzle', 'prisma', 'postgres-js'] as const)(
     await expect(failing).rejects.toThrow('no')
     await end()
     expect(await testDb.cents(`${name} function`)).toBe(1)
-    expect(warnings).toEqual([expect.stringMatching(/^The function of the transaction sends «insert .*follow\(/i)])
+    expect(warnings).toEqual([expect.stringMatching(/^The transaction callback sends «insert .*follow\(/i)])
   },
 )
 
@@ -197,7 +197,7 @@ test('code far below an operation finds its session', async () => {
   const call = async (name: 'take' | 'confuse' | 'leave') =>
     (await client.transaction((tx) => tx.on<typeof till>('till')[name]('a1'))).value
   expect(await call('take')).toEqual([{ id: 'a1', cents: 99 }])
-  await expect(call('confuse')).rejects.toThrow(/another resource than the one that till\.confuse works on/)
+  await expect(call('confuse')).rejects.toThrow(/a resource that till\.confuse does not use/)
   await call('leave')
   await expect(late).rejects.toThrow(/after till\.leave had returned/)
   await expect(deep('a1')).rejects.toMatchObject({ code: 'no-session', message: /outside of any operation/ })

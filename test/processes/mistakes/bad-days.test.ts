@@ -130,7 +130,7 @@ test('the disk of a service is full', async ({ skip }) => {
     for (let n = 0; ; n += 1) writeFileSync(join(disk.folder, `${n}`), Buffer.alloc(4_096))
   }).toThrow('no space left')
   expect(await firstMessageOf(() => work(undefined, ['archive', 'shop']))).toMatchObject({
-    message: expect.stringMatching(/the disk is full.*Make room on its disk/),
+    message: expect.stringMatching(/the disk is full.*Free some space on its disk/),
     code: 'resource-refused',
     retryable: true,
   })

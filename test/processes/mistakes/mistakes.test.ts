@@ -218,13 +218,13 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   // definitions
   'an operation has no schema': {
     make: () => defining({ operations: { pay: { run: () => 1 } } }),
-    cause: 'other.pay cannot be used: its input is no Standard Schema',
-    cure: 'such as one of zod',
+    cause: 'other.pay cannot be used: its input is not a Standard Schema',
+    cure: 'such as a zod schema',
     code: 'bad-definition',
   },
   'an operation is the schema of its input': {
     make: () => defining({ operations: { pay: bankOperations.pay.input } }),
-    cause: 'other.pay cannot be used: it is a schema alone',
+    cause: 'other.pay cannot be used: it is only a schema',
     cure: 'expected { input, run }',
     code: 'bad-definition',
   },
@@ -242,14 +242,14 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'an operation is called `then`': {
     make: () => defining({ operations: Object.fromEntries([['then', bankOperations.pay]]) }),
-    cause: 'other.then cannot be used: JavaScript itself asks objects for this name',
-    cure: 'choose another one',
+    cause: 'other.then cannot be used: JavaScript gives this property name a special meaning',
+    cure: 'choose another name',
     code: 'bad-definition',
   },
   'the resource is a connection string': {
     make: () => serving(defining({ resource: server.url })),
     cause: 'The resource of other is a string',
-    cure: 'expected what postgres({ … })',
+    cure: 'expected the result of postgres({ … })',
     code: 'bad-definition',
   },
   'a definition is served twice': {
@@ -259,20 +259,20 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await definition.serve({ world })
     },
     cause: 'other is served already',
-    cure: 'define it again, with a resource of its own',
+    cure: 'define the participant again with a separate resource',
     code: 'already-serving',
   },
   'two services have one name': {
     make: () => serving(defineBank()),
-    cause: 'bank stands on another store already',
-    cure: 'give this service a name of its own',
+    cause: 'bank already uses another store',
+    cure: 'give this service a unique name',
     code: 'other-store',
   },
 
   // operations
   'an operation forgets an `await`': {
     make: () => bank('forgetsAwait'),
-    cause: 'The operation returned, and an add had no answer',
+    cause: 'The operation returned, but an add was still running',
     cure: 'Await every query',
     code: 'operation-failed',
     retryable: false,
@@ -285,7 +285,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'an operation awaits inside `forEach`': {
     make: () => bank('usesForEach'),
-    cause: 'async functions in forEach are not awaited',
+    cause: 'forEach does not await async callbacks',
     cure: 'use for … of, or Promise.all with map',
     code: 'operation-failed',
   },
@@ -388,7 +388,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       const aborted = client.transaction((tx) => {
         item = (async () => void (await tx.on<Bank>('bank').pay(loosely({}))))()
       })
-      await expect(aborted).rejects.toThrow('does not fit')
+      await expect(aborted).rejects.toThrow('is invalid')
       await item // without an `await`, this ends the Node process
     },
     cause: "The transaction's function did not await this call",
@@ -536,7 +536,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await client.transaction((tx) => tx.on<Bank>('other').pay({ from: 'anna', cents: 1 })).catch(() => 'aborted')
     },
     cause: 'The onEvent of other failed: Error: no disk',
-    cure: 'Correct it',
+    cure: 'Fix the callback',
     code: 'VERDICT_EVENT_HANDLER',
   },
   'LMDB gets a folder by another name': {

@@ -20,18 +20,18 @@ export function currentSession<Session extends object>(resource: Resource<Sessio
   const run = currentContext().operation
   if (!(run instanceof OperationRun)) {
     throw new NoSessionError(
-      'currentSession was called outside of any operation. Call it in code that an operation awaits; elsewhere use a connection of your own.',
+      'currentSession was called outside of any operation. Call it only in code that an operation awaits. In other code, use a regular database connection.',
     )
   }
   const what = `${run.participant}.${run.operation}`
   if (run.hasReturned) {
     throw new NoSessionError(
-      `currentSession was called after ${what} had returned. Await everything that the operation begins before it returns.`,
+      `currentSession was called after ${what} had returned. Await everything that the operation starts before it returns.`,
     )
   }
   if (run.target === undefined || identityOf(run.target.resource) !== identityOf(resource)) {
     throw new NoSessionError(
-      `currentSession was asked for another resource than the one that ${what} works on. Give it the resource of the participant ${run.participant}.`,
+      `currentSession was called with a resource that ${what} does not use. Pass the resource of the participant ${run.participant}.`,
     )
   }
   return run.target.session as Session

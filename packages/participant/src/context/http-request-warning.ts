@@ -22,7 +22,7 @@ function noteRequest(): void {
   const what = runningCode()
   if (what === undefined) return
   warnOnce(
-    `${what} sends an HTTP request while it runs. The request is not undone if the transaction aborts, and is sent again if it runs again. Send it after the commit, in an operation that is called by tx.after.`,
+    `${what} sends an HTTP request while it runs. The request is not undone if the transaction aborts, and is sent again if the transaction is retried. Send it after the commit instead, in an operation that you call with tx.after.`,
     { code: 'VERDICT_REQUEST', about: what },
   )
 }
@@ -33,5 +33,5 @@ function runningCode(): string | undefined {
   if (run?.isDeferred) return undefined // it runs after the commit that it waited for
   if (run !== undefined) return `${run.participant}.${run.operation}`
   const { kind, phase } = currentContext()
-  return kind === 'callback' && phase === 'running' ? 'The function of a transaction' : undefined
+  return kind === 'callback' && phase === 'running' ? 'The transaction callback' : undefined
 }

@@ -47,7 +47,7 @@ export class SessionWork {
     if (run !== undefined) this.#hasServed = true
     else if (this.#hasServed && this.#id !== undefined && !isRunning(this.#id)) {
       piece.hasFailed = true // the transaction is unknown, so the branch is refused
-      const message = `${what} was asked for while no operation of its transaction was running, and it was not run. A session is for the operation that it was given to: elsewhere use a connection of your own.`
+      const message = `${what} was not run, because no operation of its transaction was running. Use a session only inside the operation that received it. In other code, use a regular database connection.`
       return unheard(Promise.reject(new NoSessionError(message)))
     }
     run?.left.add(piece)
@@ -82,8 +82,8 @@ export class SessionWork {
 
 /** Rejects a request to the session of another transaction. Otherwise it would be committed or rolled back with that one. */
 function strayed(work: SurroundingWork, what: string): Promise<never> {
-  const given = work.operation ? 'what this call of the operation was given' : "the service's own database object"
-  const message = `${work.what} asked for ${what} through the session of another transaction, and it was not run. Use ${given}, and keep no session in a variable that others share. Where a queue runs the code of several operations, give it AsyncResource.bind(code).`
+  const given = work.operation ? 'the session that this call of the operation received' : "the service's own database object"
+  const message = `${work.what} requested ${what} through the session of another transaction, so it was not run. Use ${given}, and do not store a session in a shared variable. If a queue runs callbacks of several operations, wrap each in AsyncResource.bind(callback).`
   work.refuse(message)
   return unheard(Promise.reject(new NoSessionError(message)))
 }

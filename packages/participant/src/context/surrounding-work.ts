@@ -47,7 +47,7 @@ export function surroundingWork(): SurroundingWork | undefined {
   }
   if (transaction === undefined) return undefined
   return {
-    what: 'The function of the transaction',
+    what: 'The transaction callback',
     id: transaction.transactionId,
     transaction,
     resource: undefined,

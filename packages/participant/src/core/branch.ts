@@ -506,14 +506,14 @@ function outOfOrder({ calls }: Branch, n: number): Reason {
 
 const tooManyCalls: Reason = {
   code: reasonCodes.overloaded,
-  message: `The branch has run ${maxCallsPerBranch} calls, which is the limit (fixed). Let one operation do the work of several calls.`,
+  message: `The branch has reached the fixed limit of ${maxCallsPerBranch} calls. Combine the work of several calls in one operation.`,
   retryable: false,
 }
 
 export function tooManyWaiting({ maxWaitingCalls }: Pick<BranchLimits, 'maxWaitingCalls'>): Reason {
   return {
     code: reasonCodes.overloaded,
-    message: `${maxWaitingCalls} calls of the branch are waiting, which is the limit (settings.maxWaitingCalls of serve). Wait for replies before you send more.`,
+    message: `The branch has reached the limit of ${maxWaitingCalls} waiting calls (settings.maxWaitingCalls of serve). Wait for replies before you send more calls.`,
     retryable: false,
   }
 }
@@ -846,7 +846,7 @@ function settle({ digest }: SealedList, { asker }: OnePhaseRequest, reason: Reas
 
 const uncertain: Reason = {
   code: reasonCodes.resourceRefused,
-  message: 'The commit failed at the resource, without effect. Run the transaction again.',
+  message: 'The commit failed in the database and had no effect. Run the transaction again.',
   retryable: true,
 }
 
@@ -940,7 +940,7 @@ function spent({ stage, running, finishing, started, calls }: Branch): Reason {
         : 'before the branch was asked to prepare'
   return {
     code: reasonCodes.budgetSpent,
-    message: `The transaction's budget (budgetMs) was spent ${meanwhile}.`,
+    message: `The transaction's time limit (budgetMs) expired ${meanwhile}.`,
     retryable: true,
     ...(name === undefined ? {} : { operation: name }),
   }
@@ -949,7 +949,7 @@ function spent({ stage, running, finishing, started, calls }: Branch): Reason {
 function idle({ idleMs }: BranchLimits): Reason {
   return {
     code: reasonCodes.budgetSpent,
-    message: `The branch got no call for ${idleMs} ms, which is the limit (settings.idleMs of serve).`,
+    message: `The branch was rolled back because it received no call for ${idleMs} ms (settings.idleMs of serve).`,
     retryable: true,
   }
 }

@@ -220,7 +220,7 @@ function ended(
 }
 
 function silent({ called }: Destination): Reason {
-  const message = `No instance of ${called} has replied for 10 minutes. Check that its service runs, under this name and in the same namespace.`
+  const message = `No instance of ${called} has replied for 10 minutes. Check that the service is running under this name and in the same namespace.`
   return { code: reasonCodes.unreachable, message, retryable: true }
 }
 

@@ -99,16 +99,16 @@ export function readClient(to: Addressee, arrived: BusMessage, place: 'any' | 'a
   const asker = askerOf(to, arrived, owner, request)
   const refuse = (why: string): Inbound => withAsker(rejected('malformed-message', why), asker)
   if (message.type !== 'call' && message.type !== 'release' && message.type !== 'finish' && message.type !== 'alone')
-    return refuse(`a client does not send ${message.type} here`)
+    return refuse(`clients may not send ${message.type} on this subject`)
   if (parseId(message.id).owner !== owner) return refuse('the transaction belongs to another owner')
   if (message.type === 'release')
-    return place === 'all' ? refuse('release is not sent to all instances') : { kind: 'release', message }
+    return place === 'all' ? refuse('release must not be sent to all instances') : { kind: 'release', message }
   if (message.type === 'finish') {
-    if (place !== 'own') return refuse('finish goes to the instance that holds the branch')
+    if (place !== 'own') return refuse('finish must be sent to the instance that holds the branch')
     return asker === undefined ? noInbox : { kind: 'finish', message, asker }
   }
   if (message.type === 'alone') return readAlone(to, message, asker, place)
-  if (message.n > 1 && place !== 'own') return refuse('a later call goes to the instance that answered the first one')
+  if (message.n > 1 && place !== 'own') return refuse('a later call must be sent to the instance that answered the first call')
   return asker === undefined ? noInbox : { kind: place === 'all' ? 'taken-call' : 'call', message, asker }
 }
 
@@ -127,13 +127,13 @@ function readAlone(
 }
 
 // The list names the instance that has the branch.
-const notForAll = rejected('malformed-message', 'all instances are asked about one-shots only')
+const notForAll = rejected('malformed-message', 'only one-shot transactions may be sent to all instances')
 
 /** Reads a group's request to all instances (rule R15). */
 export function readGroupToAll(to: Addressee, arrived: BusMessage): Inbound {
   const inbound = readGroup(to, arrived)
   if (inbound.kind === 'rejected') return inbound
-  if (inbound.kind !== 'prepare') return rejected('malformed-message', `${inbound.kind} is not sent to all instances`)
+  if (inbound.kind !== 'prepare') return rejected('malformed-message', `${inbound.kind} must not be sent to all instances`)
   const { group, message, listed } = inbound
   return listed.kind === 'oneShot' ? { kind: 'taken-prepare', group, message, listed } : notForAll
 }
@@ -162,7 +162,7 @@ export function readGroup(to: Addressee, arrived: BusMessage): Inbound {
     case 'endCall':
       return message.participant === to.participant ? { kind: 'end-call', from: group, message } : notAddressed
     default:
-      return rejected('malformed-message', `a group does not send ${message.type}`)
+      return rejected('malformed-message', `groups may not send ${message.type}`)
   }
 }
 

@@ -2,7 +2,7 @@ import { type OwnerName, type Reason, reasonCodes } from '@verdict/protocol'
 
 export const draining: Reason = {
   code: reasonCodes.draining,
-  message: 'This instance of the participant is stopping. Try again: another one takes the call.',
+  message: 'This instance of the participant is stopping. Try again, so that another instance takes the call.',
   retryable: true,
 }
 
@@ -11,10 +11,10 @@ export const draining: Reason = {
  * @param taken used slots, `mine` of them by the owner of the transaction
  */
 export function overloaded(capacity: number, taken: number, owner: OwnerName, mine: number): Reason {
-  const left = taken < capacity ? '. It keeps the free ones for other services' : ''
+  const left = taken < capacity ? '. The remaining capacity is reserved for other services' : ''
   return {
     code: reasonCodes.overloaded,
-    message: `This instance may have ${capacity} open or prepared branches (capacity of the resource), and has ${taken}, ${mine} of them of ${owner}${left}. Try again later, or run more instances.`,
+    message: `This instance allows ${capacity} open or prepared branches (capacity of the resource). It has ${taken}, including ${mine} from ${owner}${left}. Try again later, or run more instances.`,
     retryable: true,
   }
 }
@@ -22,26 +22,26 @@ export function overloaded(capacity: number, taken: number, owner: OwnerName, mi
 export const expired: Reason = {
   code: reasonCodes.expired,
   message:
-    'The transaction is too old: its group may have deleted the record of its outcome, so this participant runs no branch of it. If its commit was never requested, run it again under a new id.',
+    'The transaction is too old: its coordinator group may have deleted the record of its outcome, so this participant refuses to run it. If its commit was never requested, run it again with a new id.',
   retryable: true,
 }
 
 export const notOpened: Reason = {
   code: reasonCodes.resourceRefused,
-  message: 'The resource could not open a branch: the log of the service says why. Try again later.',
+  message: 'The resource could not open a branch. See the log of the service for the cause, and try again later.',
   retryable: true,
 }
 
 export const notEnded: Reason = {
   code: reasonCodes.resourceRefused,
-  message: 'The resource could not end a branch that has only read: the log of the service says why. Try again later.',
+  message: 'The resource could not finish a read-only branch. See the log of the service for the cause, and try again later.',
   retryable: true,
 }
 
 /** Handling the branch threw: an internal error that concerns this transaction only. */
 export const poisoned: Reason = {
   code: reasonCodes.operationFailed,
-  message: 'An internal error of the participant ended this branch.',
+  message: 'The branch was rolled back because of an internal error in the participant.',
   retryable: false,
 }
 

@@ -21,7 +21,7 @@ export function refusedVote(reason: Reason): UnsignedVote {
 
 export const unknownBranch: Reason = {
   code: reasonCodes.unknownBranch,
-  message: 'The branch that the list names does not exist: it ended, or ran other calls. Run the transaction again.',
+  message: 'The branch that the commit request names does not exist. It has already ended, or it ran different calls. Run the transaction again.',
   retryable: true,
 }
 
@@ -34,13 +34,13 @@ export const lostBranch: Reason = {
 
 const otherList: Reason = {
   code: reasonCodes.conflict,
-  message: 'A branch of this transaction is prepared under another branch list. Look at the transaction.',
+  message: 'A branch of this transaction is already prepared with a different branch list. Inspect the transaction with `verdict txn show`.',
   retryable: false,
 }
 
 const alreadyAborted: Reason = {
   code: reasonCodes.unknownBranch,
-  message: 'This transaction was aborted here already.',
+  message: 'This transaction has already been aborted at this participant.',
   retryable: true,
 }
 

@@ -312,7 +312,7 @@ function mayNotPassOn(participant: ParticipantName, { message }: Error): Reason 
   const owner = participant.slice(0, maxOwnerNameLength)
   return cutReason({
     code: reasonCodes.mayNotPassOn,
-    message: `${participant} cannot keep calls for other participants, since it may not begin transactions: give its NATS user what \`verdict group permissions --participants ${participant} --clients ${owner}\` prints. ${message}`,
+    message: `${participant} cannot store deferred calls for other participants, because it is not permitted to begin transactions. Give its NATS user the permissions that \`verdict group permissions --participants ${participant} --clients ${owner}\` prints. ${message}`,
     retryable: true,
   })
 }

@@ -60,7 +60,7 @@ export class Deferral {
       const called = participantName(participant)
       if (called !== own && callsForOthers === undefined)
         throw new TypeError(
-          `The database of ${own} keeps no calls for others, as to ${called}. Let the caller of the operation defer it, by tx.after('${called}').`,
+          `The database of ${own} cannot store deferred calls for other participants, such as ${called}. Defer the call in the caller of the operation instead, with tx.after('${called}').`,
         )
       const fault = faultInAfter(options, this.#context.world.clock.wallMs())
       if (fault !== undefined) throw new TypeError(fault)
@@ -100,13 +100,13 @@ export class Deferral {
     const what = `${participant}.${operation}`
     if (this.#hasReturned)
       throw new TypeError(
-        `${what} was deferred after the operation had returned, and will not be called. Await everything that the operation begins.`,
+        `${what} was deferred after the operation had returned, and will not be called. Await everything that the operation starts.`,
       )
     const args = encodePayload(input, `The arguments of ${what}`)
     const call = { operation, input: args, ...terms }
     const bytes = bytesOfCall(call)
     if (bytes > maxDeferredInputBytes)
-      throw tooLarge(`The input of ${what}${call.undo ? ', with its undo,' : ''} takes ${bytes}`, {
+      throw tooLarge(`The input of ${what}${call.undo ? ', including its compensation,' : ''} takes ${bytes}`, {
         maxDeferredInputBytes,
       })
     this.#callbacks.defer({ participant, call })
@@ -126,7 +126,7 @@ export class Deferral {
 function checkSize(calls: readonly Pick<NewCall, 'input' | 'undo'>[]): void {
   if (calls.length > maxDeferredPerBranch)
     throw new RangeError(
-      `The branch defers ${calls.length} calls, and at most ${maxDeferredPerBranch} are allowed (fixed). Defer one that defers the others.`,
+      `The branch defers ${calls.length} calls, but the fixed limit is ${maxDeferredPerBranch}. Defer one call to an operation that defers the other calls.`,
     )
   const bytes = calls.reduce((sum, call) => sum + bytesOfCall(call), 0)
   if (bytes > maxDeferredBytesPerBranch)
@@ -137,7 +137,7 @@ function tooLarge(found: string, limit: Readonly<Record<string, number>>): Proto
   const [[name, bytes] = ['', 0]] = Object.entries(limit)
   return new ProtocolError(
     'payload-too-large',
-    `${found} bytes, and at most ${bytes} can wait for a commit (fixed). Keep large data in the database, and pass its key.`,
+    `${found} bytes, but the fixed limit for deferred calls is ${bytes}. Store large data in the database, and pass its key.`,
     name === undefined ? {} : { limit: name },
   )
 }
@@ -148,7 +148,7 @@ function tooLarge(found: string, limit: Readonly<Record<string, number>>): Proto
  */
 export function callStore({ participant, facts }: Context): DeferredCallStore {
   if (facts.calls !== undefined) return facts.calls
-  const message = `${participant} keeps no deferred calls, since its resource cannot, or lacks the table for them: \`verdict postgres schema\` or \`verdict mysql schema\` prints it.`
+  const message = `${participant} cannot store deferred calls, because its resource does not support them or lacks their table. \`verdict postgres schema\` or \`verdict mysql schema\` prints the SQL for the table.`
   throw new Refusal(reasonCodes.keepsNoCalls, message)
 }
 
@@ -169,7 +169,7 @@ export async function newCalls(
     ({ called, operation }) => called !== undefined && (operation.length === 0 || operation.length > maxLabelLength),
   )
   if (unnamed !== undefined) {
-    const message = `${unnamed.called} has no such operation: a name has 1 to ${maxLabelLength} characters (fixed).`
+    const message = `${unnamed.called} has no such operation. The name of an operation must have 1 to ${maxLabelLength} characters.`
     throw new Refusal(reasonCodes.unknownOperation, message)
   }
   const refusal = await passingRefusal(context, group, all)
@@ -177,7 +177,7 @@ export async function newCalls(
   for (const { operation, input, called } of all) {
     if (called !== undefined) continue
     if (operation === localName)
-      throw new Refusal(reasonCodes.unknownOperation, `Code of a process cannot wait for a commit at ${participant}.`)
+      throw new Refusal(reasonCodes.unknownOperation, `A tx.local callback cannot be deferred at ${participant}. Defer an operation instead.`)
     await findOperation(context, `${participant}.${operation}`, { name: operation, args: input })
   }
   return calls.map((call) => ({ ...leaseOf(context, call), ...call }))

@@ -214,7 +214,7 @@ export class DeferredCalls {
       // Before a try is counted: without a slot a call waits for the next look.
       found = (await this.#admitted(slot)) && !this.#schedule.isStopped && (await this.#try(wanted))
     } catch (error) {
-      this.#context.emit({ kind: 'failed', what: 'making a deferred call', error })
+      this.#context.emit({ kind: 'failed', what: 'running a deferred call', error })
     }
     this.#admission.release(slot)
     this.#apply({ kind: 'ended', wanted, found })
@@ -282,9 +282,9 @@ export class DeferredCalls {
       // Without the message of the reason: it is meant for callers, and may have their data.
       const { participant } = this.#context
       const error = new Error(
-        `${JSON.stringify(after.reason.code)}. \`verdict call list ${participant}\` has the reason, \`verdict call retry ${participant} ${of.key}\` has it tried again.`,
+        `${JSON.stringify(after.reason.code)}. Run \`verdict call list ${participant}\` to see the reason, and \`verdict call retry ${participant} ${of.key}\` to retry the call.`,
       )
-      this.#context.emit({ kind: 'failed', id: transactionOfCall(of.key), what: 'a deferred call, for good', error })
+      this.#context.emit({ kind: 'failed', id: transactionOfCall(of.key), what: 'a deferred call, permanently', error })
     }
     return true
   }
@@ -300,7 +300,7 @@ export class DeferredCalls {
       if (ended.kind === 'refused') {
         const { code } = ended.reason
         const error = new Error(
-          `${JSON.stringify(code)}. \`verdict call show ${participant} ${of.key}\` has the reason.`,
+          `${JSON.stringify(code)}. Run \`verdict call show ${participant} ${of.key}\` to see the reason.`,
         )
         emit({ kind: 'failed', id: transactionOfCall(of.key), what: 'undoing a deferred call', error })
         return { kind: 'failed', reason: ended.reason }
@@ -343,7 +343,7 @@ export class DeferredCalls {
     const over = Promise.withResolvers<void>()
     call.signal.addEventListener('abort', () => over.resolve())
     const timer = world.clock.after(leftMs, () =>
-      call.abort(new DOMException('The time of the call is over.', 'TimeoutError')),
+      call.abort(new DOMException('The call timed out.', 'TimeoutError')),
     )
     this.#running.add(call)
     if (this.#isAbandoned) call.abort(stopping())
@@ -397,7 +397,7 @@ export class DeferredCalls {
       this.#kept(group, deferred)
       // A callback that never ends must not keep the instance from stopping.
       await Promise.race([
-        branch.callbacks.run((error) => emit({ kind: 'failed', id, what: 'what afterCommit was given', error })),
+        branch.callbacks.run((error) => emit({ kind: 'failed', id, what: 'an afterCommit callback', error })),
         over.promise,
       ])
       return { kind: 'done' }
@@ -422,11 +422,11 @@ export class DeferredCalls {
   }
 }
 
-const stopping = (): DOMException => new DOMException('The instance stops.', 'AbortError')
+const stopping = (): DOMException => new DOMException('The instance is stopping.', 'AbortError')
 
 const outOfTime = {
   code: 'budget-spent',
-  message: 'The operation did not return within the time of one try (settings.callBudgetMs of serve).',
+  message: 'The operation did not return within the time limit for one attempt (settings.callBudgetMs of serve).',
   retryable: true,
 } as const
 
@@ -434,7 +434,7 @@ const spent: TryResult = {
   kind: 'failed',
   reason: {
     code: 'budget-spent',
-    message: 'The last try began and has no end: the call may have ended its process each time.',
+    message: 'The last attempt started but never finished. The call may have crashed its process on every attempt.',
     retryable: false,
   },
 }

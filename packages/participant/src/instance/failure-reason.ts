@@ -55,13 +55,13 @@ function whyFailed(error: unknown, failing: Failing): Reason {
   if (outOfTime) {
     return {
       code: reasonCodes.budgetSpent,
-      message: `${participant}.${operation} did not return within the ${leftMs} ms that were left of the transaction's budget (budgetMs).`,
+      message: `${participant}.${operation} did not return within the remaining ${leftMs} ms of the transaction's time limit (budgetMs).`,
       retryable: true,
     }
   }
   const message = `${participant}.${operation} failed: ${describeError(error)}`
   const advice =
-    'Name its class in the refusals of defineParticipant, so that callers get its text and its HTTP status.'
+    'Add its class to the refusals of defineParticipant, so that callers receive its message and its HTTP status.'
   return {
     code: reasonCodes.operationFailed,
     message: refusingStatus(error) === undefined ? message : withSentence(message, advice),
@@ -85,10 +85,10 @@ function explain(error: unknown, failing: Pick<Failing, 'explain'>): Reason | un
 function withLockAdvice(reason: Reason, { id, lockTimeoutMs }: Pick<Failing, 'id' | 'lockTimeoutMs'>): Reason {
   if (reason.heldBy?.some(({ transaction }) => transaction === id) !== true) {
     if (reason.code !== reasonCodes.lockTimeout) return reason
-    const most = `The longest wait is ${lockTimeoutMs} ms (settings.lockTimeoutMs of serve).`
+    const most = `The lock timeout is at most ${lockTimeoutMs} ms (settings.lockTimeoutMs of serve).`
     return { ...reason, message: `${reason.message} ${most}` }
   }
-  const message = `The transaction waits for itself: two of its participants use one store, and change the same data. Let one of them make both changes. ${reason.message}`
+  const message = `The transaction is waiting for its own lock: two of its participants use the same database and change the same data. Make both changes in one participant. ${reason.message}`
   return { ...reason, message, retryable: false }
 }
 

@@ -23,7 +23,7 @@ export async function findOperation(
   const checked = await definition.input['~standard'].validate(readInput(what, operation.args))
   if (checked.issues !== undefined) {
     const found = checked.issues.map(describe).join('; ')
-    throw new Refusal(reasonCodes.invalidInput, `The input of ${what} does not fit: ${found}.`, false, 400)
+    throw new Refusal(reasonCodes.invalidInput, `The input of ${what} is invalid: ${found}.`, false, 400)
   }
   return { definition, input: checked.value }
 }
@@ -32,7 +32,7 @@ export async function findOperation(
 export function unknownOperation(what: string, name: string, known: readonly string[]): string {
   const near = nearName(name, known)
   const hint = near === undefined ? '' : ` Did you mean ${near}?`
-  return `There is no operation ${what} at this instance, which knows: ${known.join(', ')}.${hint} If the operation is new, an instance of a newer version may have it.`
+  return `There is no operation ${what} at this instance. Its operations are: ${known.join(', ')}.${hint} If the operation is new, an instance of a newer version may have it.`
 }
 
 function readInput(what: string, args: Payload): unknown {

@@ -99,7 +99,7 @@ export class InDoubtBranches {
   #reportOverdue(): void {
     const { world, settings, stuckBranches } = this.#context
     for (const { id, ageMs } of overdue(this.#recovery, world.clock.nowMs(), settings.alarmAfterMs)) {
-      stuckBranches.begin(id, 'overdue', 'Prepared, and its group has not sent the outcome.', ageMs)
+      stuckBranches.begin(id, 'overdue', 'The branch is prepared, but its group has not sent the outcome.', ageMs)
     }
   }
 

@@ -47,14 +47,14 @@ export class InstanceReporter {
       .then(fitting)
       .catch((error: unknown) => {
         emit({ kind: 'failed', what: 'examining the store', error })
-        return unexamined('The store could not be examined.', 'The log of the service says why.')
+        return unexamined('The store could not be examined.', 'See the log of the service for the cause.')
       })
       .finally(() => {
         this.#examining = undefined
       })
     const { promise: late, resolve } = Promise.withResolvers<StoreCondition>()
     const timer = world.clock.after(examineMs, () => {
-      resolve(unexamined('The store has not answered within a second.', 'See that it runs, and what keeps it busy.'))
+      resolve(unexamined('The store has not answered within a second.', 'Check that it is running, and whether it is overloaded.'))
     })
     const condition = await Promise.race([this.#examining, late])
     timer.cancel()

@@ -441,5 +441,5 @@ export class Instance {
 }
 
 function noSchedules(participant: ParticipantName): string {
-  return `${participant} has schedules, but its resource cannot keep them, or lacks the table for them: \`verdict postgres schema\` or \`verdict mysql schema\` prints it.`
+  return `${participant} has schedules, but its resource does not support them or lacks their table. \`verdict postgres schema\` or \`verdict mysql schema\` prints the SQL for the table.`
 }

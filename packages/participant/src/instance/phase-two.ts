@@ -239,7 +239,7 @@ export class PhaseTwo {
       id,
       answer.digest,
       hazard,
-      `Told ${answer.kind} for digest ${answer.digest}${token}; found: ${found}.`,
+      `Received ${answer.kind} for digest ${answer.digest}${token}; found: ${found}.`,
     )
     this.#doubt(id, row)
   }

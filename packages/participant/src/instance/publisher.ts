@@ -204,5 +204,5 @@ const otherList: Failure = {
   type: 'failure',
   code: reasonCodes.conflict,
   message:
-    'The transaction is committed here under another branch list. Ask with the complete doubt that came with this id.',
+    'The transaction was committed here with a different branch list. Pass the complete doubt that was returned with this id.',
 }

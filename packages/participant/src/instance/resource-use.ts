@@ -52,7 +52,6 @@ export async function stopResource(resource: Resource<object>): Promise<void> {
 function shared(participant: ParticipantName, other: ParticipantName): ParticipantError {
   return new ParticipantError(
     'already-serving',
-    `${participant} was given the resource that this process serves ${other} with. Prepared branches are named after one participant: after a crash the ` +
-      `other would roll committed ones back. Give ${participant} a resource of its own; where both use one database, call postgres({ … }) once for each.`,
+    `${participant} was given the resource that ${other} already uses in this process. A resource can belong to only one participant, because after a crash the other participant would roll back its committed branches. Give ${participant} a separate resource. If both use the same database, call postgres({ … }) once for each.`,
   )
 }

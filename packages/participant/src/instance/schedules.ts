@@ -58,7 +58,7 @@ export class Schedules {
     try {
       if (facts.schedules !== undefined && group !== undefined) pause = await this.#move(facts.schedules, group)
     } catch (error) {
-      if (!this.#isStopped) emit({ kind: 'failed', what: 'looking at the schedules', error })
+      if (!this.#isStopped) emit({ kind: 'failed', what: 'checking the schedules', error })
     }
     if (!this.#isStopped) this.#timer = world.clock.after(pause ?? settings.callLookMs, () => void this.#look())
   }

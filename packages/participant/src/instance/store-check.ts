@@ -25,7 +25,7 @@ export const answerMs = 1_000
 const newlyMs = 10_000
 
 const lossOfTables =
-  'Dropped tables take with them the deferred calls that were waiting, and the record of which transactions committed: docs/guides/libraries.md#schema-tools.'
+  'Dropping the tables deletes the waiting deferred calls and the record of which transactions committed: docs/guides/libraries.md#schema-tools.'
 
 export interface StoreCheckPorts {
   readonly participant: ParticipantName
@@ -199,22 +199,18 @@ export class StoreCheck {
     if (place !== cutText(mine.place) && store === cutText(mine.text))
       return new ParticipantError(
         'other-store',
-        `${participant} stands on another store already: its instance ${instance} started on ${store} before that was replaced, or before ` +
-          `Verdict's tables in it were dropped. ${lossOfTables} Stop all instances, then start them again. If they use different stores with the same address, correct the address.`,
+        `${participant} already uses another store: its instance ${instance} started on ${store} before that store was replaced, or before Verdict's tables in it were dropped. ${lossOfTables} Stop all instances, then start them again. If they use different stores with the same address, correct the address.`,
       )
     if (place !== cutText(mine.place))
       return new ParticipantError(
         'other-store',
-        `${participant} stands on another store already: its instance ${instance} uses ${store}, this one ${mine.text}. All instances of a ` +
-          'participant share one store. Correct the address of the store, or give this service a name of its own; to move to another store, stop all instances first.',
+        `${participant} already uses another store: its instance ${instance} uses ${store}, but this instance uses ${mine.text}. All instances of a participant must share one store. Correct the address of the store, or give this service a unique name. To move to another store, stop all instances first.`,
       )
     // An instance of an earlier version does not send its role.
     if (owner === undefined || mine.owner === undefined || owner === cutText(mine.owner)) return undefined
     return new ParticipantError(
       'other-role',
-      `${participant} works as ${owner} already, at its instance ${instance}, and this instance as ${mine.owner}. Neither may end what the other has ` +
-        'prepared: were one gone, half of a committed transaction would stay locked. Let both act as one role that they are members of: ' +
-        'ALTER ROLE … SET role = … for each login, or ?options=-c%20role%3D… in connectionString.',
+      `${participant} already uses the role ${owner} at its instance ${instance}, but this instance uses ${mine.owner}. Neither role may finish what the other has prepared, so if one instance stopped, part of a committed transaction would stay locked. Make both logins act as one role that they are members of: run ALTER ROLE … SET role = … for each login, or add ?options=-c%20role%3D… to connectionString.`,
     )
   }
 
@@ -240,12 +236,11 @@ function movedError(participant: string, group: GroupId, other: KnownStore, { te
   const { name } = parseGroupId(group)
   const found =
     other.text === text
-      ? `${text} is not the store that it was: it was replaced by another one, or Verdict's tables in it were dropped. ${lossOfTables} If it is the wrong store, correct its address. If you accept the loss`
-      : `it used ${other.text}, and now ${text}. Correct the address of the store. If ${participant} has moved for good`
+      ? `${text} is no longer the same store: it was replaced, or Verdict's tables in it were dropped. ${lossOfTables} If it is the wrong store, correct its address. If you accept the loss`
+      : `it used ${other.text}, and now uses ${text}. Correct the address of the store. If ${participant} has moved permanently`
   return new ParticipantError(
     'other-store',
-    `${participant} stood on another store before, as the group ${name} remembers: ${found}, ` +
-      `say so and start it again: verdict store moved ${participant} --group ${name} --by NAME --because TEXT --yes`,
+    `${participant} previously used another store, according to the group ${name}: ${found}, run this command and start the service again: verdict store moved ${participant} --group ${name} --by NAME --because TEXT --yes`,
   )
 }
 

@@ -48,7 +48,7 @@ export async function passingRefusal(
     return { code: reasonCodes.resourceRefused, message, retryable: false }
   }
   if (callsForOthers !== undefined) return await callsForOthers.refusal(group)
-  const message = `The database of ${participant} keeps no calls for others, as to ${other.called}.`
+  const message = `The database of ${participant} cannot store deferred calls for other participants, such as ${other.called}.`
   return { code: reasonCodes.keepsNoCalls, message, retryable: false }
 }
 

@@ -26,7 +26,7 @@ export class UnknownCalls {
       this.#reported.add(operation)
       const what = `${participant}.${operation}`
       const error = new Error(
-        `${unknownOperation(what, operation, Object.keys(operations))} Until then the call waits.`,
+        `${unknownOperation(what, operation, Object.keys(operations))} The call waits until such an instance is running.`,
       )
       emit({ kind: 'failed', id: transactionOfCall(key), call: key, what: `a deferred call of ${what}`, error })
     }

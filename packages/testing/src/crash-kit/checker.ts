@@ -39,7 +39,7 @@ export function checkRuns(
   }
   if (called?.kind !== 'stuck') return undefined
   const { waitsFor } = called
-  const what = waitsFor === undefined ? 'something else than its statements' : `a statement (${waitsFor})`
+  const what = waitsFor === undefined ? 'something other than its statements' : `a statement (${waitsFor})`
   return faults.slow(subject, budgetMs, what)
 }
 

@@ -99,7 +99,7 @@ export function pointsOf(statements: readonly string[]): readonly CrashPoint[] {
   ]
 }
 
-const madeAgain = 'When it is made again after a crash'
+const madeAgain = 'When it is retried after a crash'
 
 /** Returns every crash point of a deferred call that runs these statements. */
 export function deferredPointsOf(statements: readonly string[]): readonly CrashPoint[] {
@@ -116,7 +116,7 @@ export function deferredPointsOf(statements: readonly string[]): readonly CrashP
     ...tried.map(
       (text, index): CrashPoint => ({
         kind: 'deferred',
-        title: `statement ${index + 1} fails (${text}), and the call is made again`,
+        title: `statement ${index + 1} fails (${text}), and the call is retried`,
         when: `When statement ${index + 1} fails`,
         fail: index + 1,
       }),
@@ -128,7 +128,7 @@ export function deferredPointsOf(statements: readonly string[]): readonly CrashP
 export function passedPoints(): readonly CrashPoint[] {
   const point = (title: string, hold: CrashMoment): CrashPoint => ({
     ...{ kind: 'deferred', isPassed: true, when: madeAgain, hold },
-    title: `passed on by another service, ${title}`,
+    title: `forwarded by another service, ${title}`,
   })
   return [
     point('crash before the outcome', 'durable'),
@@ -192,7 +192,7 @@ function outcomePoints(): readonly CrashPoint[] {
         when: 'After a crash at the end',
         gone: { after: 'acknowledgement', how: 'crash' },
       },
-      { ...called, title: title('every message twice'), when: 'When every message comes twice', doubled: true },
+      { ...called, title: title('every message twice'), when: 'When every message arrives twice', doubled: true },
     ]
   })
 }
@@ -216,7 +216,7 @@ function oneShotPoints(statements: readonly string[]): readonly CrashPoint[] {
     { ...oneShot, title: 'one-shot, crash after the operation; run again', when: again, hold: 'returned' },
     { ...oneShot, title: 'one-shot, crash before it is durable; run again', when: again, hold: 'preparing' },
     { ...oneShot, title: 'one-shot, crash once it is durable', when: inPrepare, hold: 'durable' },
-    { ...oneShot, title: 'one-shot, every message twice', when: 'When every message comes twice', doubled: true },
+    { ...oneShot, title: 'one-shot, every message twice', when: 'When every message arrives twice', doubled: true },
     {
       ...oneShot,
       title: 'one-shot, refused by another participant',
@@ -245,7 +245,7 @@ function lonePoints(statements: readonly string[]): readonly CrashPoint[] {
     { ...called, title: 'alone, crash in the commit, before it is durable', when: inCommit, hold: 'committing' },
     { ...called, title: 'alone, crash in the commit, once it is durable', when: inCommit, hold: 'committed' },
     { ...called, title: 'alone, crash after the commit', when: 'After a crash at the end', gone: 'decision' },
-    { ...called, title: 'alone, every message twice', when: 'When every message comes twice', doubled: true },
+    { ...called, title: 'alone, every message twice', when: 'When every message arrives twice', doubled: true },
     { ...finishing, title: 'asked to end if it has only read, no crash', when: 'As the only writer' },
     {
       ...finishing,
@@ -280,7 +280,7 @@ function lonePoints(statements: readonly string[]): readonly CrashPoint[] {
     {
       ...oneShot,
       title: 'alone as a one-shot, every message twice',
-      when: 'When every message comes twice',
+      when: 'When every message arrives twice',
       doubled: true,
     },
   ]
@@ -301,12 +301,12 @@ function otherPoints(statements: readonly string[]): readonly CrashPoint[] {
       title: 'refused by another participant',
       when: 'When another participant refuses',
     },
-    { kind: 'released', title: 'given up by the client, then run again', when: 'When the client gives up' },
-    { kind: 'late', title: 'call and prepare again after the abort', when: 'When messages come late' },
+    { kind: 'released', title: 'abandoned by the client, then run again', when: 'When the client gives up' },
+    { kind: 'late', title: 'call and prepare again after the abort', when: 'When messages arrive late' },
     { kind: 'overtaken', title: 'the abort overtakes the call', when: 'When the abort overtakes the call' },
     ...(statements.length === 0
       ? []
-      : [{ kind: 'out-of-time', title: 'out of time in the operation', when: 'When its time is over' } as const]),
+      : [{ kind: 'out-of-time', title: 'timeout in the operation', when: 'When it times out' } as const]),
     ...statements.map(fails),
     { kind: 'at-once', title: 'two at the same time', when: 'When two run at the same time' },
   ]

@@ -14,99 +14,99 @@ export interface Subject {
 export const faults = {
   left: ({ operation, session }: Subject, when: string, seen: string): Fault => ({
     ...outside(session, 3, seen),
-    sentence: `${when}, '${operation}' left its effect behind: it writes outside the branch's transaction.`,
+    sentence: `${when}, the effect of '${operation}' was not rolled back, because it writes outside the branch's transaction.`,
   }),
 
   notOnce: ({ operation, session }: Subject, when: string, seen: string): Fault => ({
     ...outside(session, 2, seen),
-    sentence: `${when}, '${operation}' did not have its effect exactly once: it writes outside the branch's transaction.`,
+    sentence: `${when}, '${operation}' did not take effect exactly once, because it writes outside the branch's transaction.`,
   }),
 
   early: ({ operation, session }: Subject, seen: string): Fault => ({
     ...outside(session, 1, seen),
-    sentence: `Before the commit, others could see an effect of '${operation}': it writes outside the branch's transaction.`,
+    sentence: `Other connections could see an effect of '${operation}' before the commit, because it writes outside the branch's transaction.`,
   }),
 
   ended: ({ operation }: Subject): Fault => ({
     ...fault('ended'),
-    sentence: `'${operation}' ends the branch's transaction by itself: a part of it would stay though the others abort.`,
+    sentence: `'${operation}' ends the branch's transaction itself, so some of its writes would remain even if the transaction aborts.`,
     remedy:
-      'Take COMMIT, ROLLBACK and their like out of the operation. Throw to refuse, and use SAVEPOINT to take back a part.',
+      'Remove COMMIT, ROLLBACK and similar statements from the operation. Throw an error to refuse the call, and use SAVEPOINT to roll back a part of the work.',
   }),
 
   race: ({ operation, session }: Subject, seen: string): Fault => ({
     ...fault('race', seen),
-    sentence: `When two run at the same time, '${operation}' loses an effect: it reads what it changes without a lock, or on another connection.`,
-    remedy: `Read through ${session} of the operation's context and under a lock (SELECT … FOR UPDATE), or let one statement read and write.`,
+    sentence: `When two calls run at the same time, '${operation}' loses an update, because it reads the data that it changes without a lock, or on another connection.`,
+    remedy: `Read through ${session} of the operation's context and take a lock (SELECT … FOR UPDATE), or read and write in a single statement.`,
   }),
 
   unawaited: ({ operation }: Subject, statement: string): Fault => ({
     ...fault('unawaited'),
-    sentence: `'${operation}' returns without waiting for a statement (${statement}): it could fail unseen, or miss the commit.`,
+    sentence: `'${operation}' returns without awaiting a statement (${statement}). The statement could fail unnoticed, or miss the commit.`,
     remedy: 'Await every promise before the operation returns.',
   }),
 
   swallowed: ({ operation }: Subject, when: string, statement: string, seen: string): Fault => ({
     ...fault('swallowed', seen),
-    sentence: `${when} (${statement}), '${operation}' goes on as if nothing had happened: half of its work would be committed.`,
-    remedy: 'Let errors of the session through: a branch whose statement failed can only be refused.',
+    sentence: `${when} (${statement}), '${operation}' ignores the error and continues, so only part of its work would be committed.`,
+    remedy: 'Do not catch errors of the session. A branch with a failed statement must be refused.',
   }),
 
   memory: ({ operation }: Subject, seen: string): Fault => ({
     ...fault('memory', seen),
-    sentence: `After a run that came to nothing, '${operation}' does something else on the same data: it keeps something that outlives the run, such as a variable in memory.`,
+    sentence: `After a run that was rolled back, '${operation}' behaves differently on the same data. It keeps state that outlives the run, such as a variable in memory.`,
     remedy:
-      "Keep it in the database, through the operation's context. Accept `memory` where it is meant to differ, as a number from a sequence does.",
+      "Store that state in the database, through the operation's context. If the difference is intended, as with a number from a sequence, add `memory` to `accept`.",
   }),
 
   varies: ({ operation }: Subject, seen: string): Fault => ({
     ...fault('varies', seen),
-    sentence: `'${operation}' does not do the same twice on the same data: it depends on something outside of it, such as a variable in memory, the clock or chance.`,
+    sentence: `'${operation}' behaves differently in two runs on the same data. It depends on something else, such as a variable in memory, the clock or random numbers.`,
     remedy:
-      'Keep it in the database, or let the caller pass it as an argument. Accept `varies` where the result is meant to differ, as an id from a sequence (serial, identity) does.',
+      'Store that value in the database, or pass it as an argument. If the difference is intended, as with an id from a sequence (serial, identity), add `varies` to `accept`.',
   }),
 
   locked: ({ operation }: Subject, when: string): Fault => ({
     ...fault('locked'),
-    sentence: `${when}, a lock that '${operation}' needs was still held when all was over: it leaves work open outside of its branch.`,
-    remedy: "Open no transaction of your own in the operation; work through the operation's context.",
+    sentence: `${when}, a lock that '${operation}' needs was still held at the end, because it leaves work open outside its branch.`,
+    remedy: "Do not open a separate transaction in the operation. Use the session in the operation's context.",
   }),
 
   unplain: ({ operation }: Subject, seen: string): Fault => ({
     ...fault('unplain', seen),
-    sentence: `What '${operation}' returns is no plain data: it cannot travel, or arrives as something else.`,
-    remedy: 'Return what JSON knows, or undefined, dates, bytes and bigints of 64 bits.',
+    sentence: `The result of '${operation}' is not plain data. It cannot be serialized, or the caller would receive a different value.`,
+    remedy: 'Return only JSON values, undefined, dates, bytes and 64-bit bigints.',
   }),
 
   slow: ({ operation }: Subject, budgetMs: number, waitsFor: string): Fault => ({
     ...fault('slow'),
-    sentence: `'${operation}' did not return within ${budgetMs} ms: it waits for ${waitsFor}.`,
+    sentence: `'${operation}' did not return within ${budgetMs} ms, because it is waiting for ${waitsFor}.`,
     remedy:
-      'Locks are held as long as it runs. Wait in the operation for nothing but its own statements; a lock that its branch holds is never given to another connection.',
+      'The operation holds its locks for as long as it runs, so it should wait only for its own statements. Another connection can never acquire a lock that the branch holds.',
   }),
 
   network: ({ operation }: Subject, what: string): Fault => ({
     ...fault('network'),
-    sentence: `'${operation}' begins ${what} while it runs: no abort takes back what it does there, and every further run does it again.`,
-    remedy: 'Do it before the transaction, and pass what came of it as an argument; or after the commit.',
+    sentence: `'${operation}' starts ${what} while it runs. An abort does not undo its effects, and every retry repeats them.`,
+    remedy: 'Do this before the transaction and pass the result as an argument, or do it after the commit.',
   }),
 
   refused: ({ operation }: Subject, why: string): Fault => ({
     ...fault('refused'),
-    sentence: `The example call of '${operation}' was refused, so no crash could be tried: ${why}`,
-    remedy: 'Give a call that succeeds on the data that `reset` leaves.',
+    sentence: `The example call of '${operation}' was refused, so no crash could be tested: ${why}`,
+    remedy: 'Use a call that succeeds on the data that `reset` creates.',
   }),
 
   unseen: ({ operation }: Subject): Fault => ({
     ...fault('unseen'),
     sentence: `The example call of '${operation}' changed nothing that \`state\` shows, so nothing could be checked.`,
-    remedy: 'Let `state` show what the call changes, or give a call that changes something.',
+    remedy: 'Make `state` return the data that the call changes, or use a call that changes something.',
   }),
 
   unsteady: ({ operation }: Subject, seen: string): Fault => ({
     ...fault('unsteady', seen),
-    sentence: `\`state\` showed something else after the second \`reset\` than after the first, before '${operation}' had run.`,
-    remedy: 'Let `reset` bring back exactly the same data, and leave times and generated names out of `state`.',
+    sentence: `\`state\` returned different data after the second \`reset\` than after the first, before '${operation}' had run.`,
+    remedy: 'Make `reset` restore exactly the same data, and leave timestamps and generated names out of `state`.',
   }),
 }
 

@@ -1,19 +1,19 @@
 /** All faults that the kit finds, by their causes. */
 export const faultKinds = {
-  outside: "It writes outside the branch's transaction.",
-  ended: "It ends the branch's transaction by itself.",
-  race: 'Two at the same time lose an effect.',
-  unawaited: 'It does not wait for a statement.',
-  swallowed: 'It goes on after a statement failed, and commits the rest.',
-  memory: 'Something of a run that came to nothing shows in the next one.',
-  varies: 'On the same data it does not do the same.',
-  locked: 'It leaves a lock behind.',
-  unplain: 'What it returns cannot travel, or arrives as something else.',
-  slow: 'It does not return in time.',
-  network: 'It begins a network connection or a request.',
-  refused: 'The example is refused.',
-  unseen: 'The example changes nothing that `state` shows.',
-  unsteady: '`reset` does not bring back the same data.',
+  outside: "The operation writes outside the branch's transaction.",
+  ended: "The operation commits or rolls back the branch's transaction itself.",
+  race: 'An update is lost when two calls run at the same time.',
+  unawaited: 'The operation does not await a statement.',
+  swallowed: 'The operation continues after a failed statement, and commits the rest of its work.',
+  memory: 'State from a run that was rolled back affects the next run.',
+  varies: 'The operation behaves differently in two runs on the same data.',
+  locked: 'The operation leaves a lock behind.',
+  unplain: 'The result cannot be serialized, or the caller would receive a different value.',
+  slow: 'The operation does not return in time.',
+  network: 'The operation opens a network connection or sends a request.',
+  refused: 'The example call is refused.',
+  unseen: 'The example call changes nothing that `state` returns.',
+  unsteady: '`reset` does not restore the same data each time.',
 } as const
 
 /** The kinds of faults that `crashTest` can find: docs/guides/testing.md#the-crash-kit. */

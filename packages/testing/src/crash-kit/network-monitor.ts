@@ -5,7 +5,7 @@ import type { OperationRun } from './operation-run.ts'
 const running = new AsyncLocalStorage<OperationRun>()
 
 // Node publishes these events for new connections and requests. The asynchronous context says which run began them.
-subscribe('net.client.socket', () => running.getStore()?.network.add('a connection of its own'))
+subscribe('net.client.socket', () => running.getStore()?.network.add('a separate connection'))
 subscribe('http.client.request.start', (message) => note(hostOf(message)))
 subscribe('undici:request:create', (message) => note(hostOf(message)))
 
@@ -22,7 +22,7 @@ export function withoutMonitor<T>(work: () => T): T {
 function note(host: string): void {
   const run = running.getStore()
   if (run === undefined) return
-  run.network.delete('a connection of its own')
+  run.network.delete('a separate connection')
   run.network.add(`a request to ${host}`)
 }
 

@@ -336,7 +336,7 @@ function isOutcome(decided: LoneDecided): decided is LoneDecided & { readonly an
 
 function silent(what: string): Error {
   return new Error(
-    `The participant gave no ${what} within ${patienceMs} ms, so its crash test cannot go on. Is its store there?`,
+    `The crash test cannot continue, because the participant sent no ${what} within ${patienceMs} ms. Check that its database is running.`,
   )
 }
 

@@ -61,7 +61,7 @@ function use(text: string, execute: () => unknown, run: OperationRun, probe: Pro
   run.statements.push(statement)
   const n = run.statements.length
   const fails = probe.plan.fail === n && probe.runs[0] === run
-  const result = fails ? Promise.reject(new InjectedError(`The crash kit let statement ${n} fail.`)) : execute()
+  const result = fails ? Promise.reject(new InjectedError(`The crash kit made statement ${n} fail.`)) : execute()
   if (!isThenable(result)) {
     statement.hasEnded = true
     return result

@@ -58,7 +58,7 @@ export class TestEnvironment implements AsyncDisposable {
     await Promise.all(this.#processes.map((service) => service.stop()))
     this.#processes = []
     const done = await within(patienceMs, async () => this.#test.reset())
-    if (!done) throw new Error(`The crash test's reset did not end within ${patienceMs} ms.`)
+    if (!done) throw new Error(`The crash test's reset did not finish within ${patienceMs} ms.`)
     await this.#start(plan)
   }
 
@@ -128,7 +128,7 @@ export class TestEnvironment implements AsyncDisposable {
     const quiet = await within(patienceMs, async () => {
       while (!this.service.isQuiet) await sleep(lookAgainMs)
     })
-    if (!quiet) throw new Error(`A branch of the crash test did not end within ${patienceMs} ms.`)
+    if (!quiet) throw new Error(`A branch of the crash test did not finish within ${patienceMs} ms.`)
   }
 
   #waitsFor(): string | undefined {

@@ -89,10 +89,10 @@ export class Backend {
       this.#checkWritable()
       await this.#lock(transaction, dataKey(key), 'exclusive')
       const before = this.#valueOf(transaction, key) ?? 0
-      if (typeof before !== 'number') throw new TypeError(`${key} holds a text: only numbers can be added to`)
+      if (typeof before !== 'number') throw new TypeError(`Cannot add to ${key}, because its value is a string and not a number`)
       const sum = before + delta
       if (sum < min)
-        throw new SimulatedSqlError(sqlStates.checkViolation, `${key} would be ${sum}, at least ${min} is allowed`)
+        throw new SimulatedSqlError(sqlStates.checkViolation, `${key} would be ${sum}, but the minimum is ${min}`)
       transaction.writes.set(key, sum)
       return sum
     })

@@ -58,7 +58,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
     onEnd: () => void,
   ) {
     const check = (): void => {
-      if (!this.#isOpen) throw new Error('The branch has ended: nothing can be asked of its table any more.')
+      if (!this.#isOpen) throw new Error('The branch has ended, so its table can no longer be used.')
     }
     this.#work = new SessionWork(id)
     const onWrite = (): void => {
@@ -77,7 +77,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
   }
 
   async endReadOnly(): Promise<ReadOnlyResult> {
-    if (!this.#isOpen) throw new Error('The branch has ended: it cannot end again.')
+    if (!this.#isOpen) throw new Error('The branch has ended, so it cannot end again.')
     const { left } = this.#work
     if (left !== undefined) return await this.#refuse(left)
     try {
@@ -95,7 +95,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
   }
 
   async prepare(note: BranchNote): Promise<PrepareResult> {
-    if (!this.#isOpen) throw new Error('The branch has ended: it cannot be prepared.')
+    if (!this.#isOpen) throw new Error('The branch has ended, so it cannot be prepared.')
     this.#isOpen = false
     const { left } = this.#work
     try {
@@ -117,7 +117,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
   }
 
   async commit(note: CommitNote): Promise<CommitResult> {
-    if (!this.#isOpen) throw new Error('The branch has ended: it cannot be committed.')
+    if (!this.#isOpen) throw new Error('The branch has ended, so it cannot be committed.')
     this.#isOpen = false
     const { left } = this.#work
     try {
@@ -178,7 +178,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
 
   /** Commits the work of a deferred call. It needs no row in the journal, since it has deleted that of the call. */
   async commitCall(origin: CallOrigin, deferred?: readonly NewCall[]): ReturnType<OpenCall['commit']> {
-    if (!this.#isOpen) throw new Error('The branch has ended: it cannot be committed.')
+    if (!this.#isOpen) throw new Error('The branch has ended, so it cannot be committed.')
     this.#isOpen = false
     const { left } = this.#work
     try {
@@ -280,7 +280,7 @@ const refusedAfterFailure = {
   kind: 'refused' as const,
   reason: {
     code: 'resource-refused',
-    message: 'A statement of the branch had failed, so that the database rolled it back instead.',
+    message: 'A statement of the branch had failed, so the database rolled the branch back.',
     retryable: true,
   },
 }

@@ -85,7 +85,7 @@ class SimulatedResource implements Resource<SimulatedSession> {
     const prepared = await this.#ask((connection) => connection.request((backend) => backend.listPrepared(participant)))
     const owner = this.#role
     const other = prepared.find((one) => owner !== undefined && one.owner !== owner)
-    if (other) throw new ResourceUnfitError(`${owner} may not end what ${other.owner ?? 'a superuser'} has prepared.`)
+    if (other) throw new ResourceUnfitError(`${owner} may not finish branches that ${other.owner ?? 'a superuser'} has prepared.`)
     this.#participant = participant
     const { identity } = this.#database
     const store = identity && { ...identity, ...(owner !== undefined && { owner }) }
@@ -238,7 +238,7 @@ class SimulatedResource implements Resource<SimulatedSession> {
   }
 
   #name(): ParticipantName {
-    if (!this.#participant) throw new Error('The resource was not started: await start() before anything else.')
+    if (!this.#participant) throw new Error('The resource was not started. Await start() first.')
     return this.#participant
   }
 }
@@ -270,7 +270,7 @@ function endedRow(row: JournalRow | undefined): Row {
 function noRoom(capacity: number): Reason {
   return {
     code: 'overloaded',
-    message: `All ${capacity} branches that this instance may hold are in use. Try again.`,
+    message: `All ${capacity} branches that this instance allows (capacity) are in use. Try again.`,
     retryable: true,
   }
 }

@@ -40,7 +40,7 @@ export class ConnectionLostError extends Error {
   readonly code = 'connection-lost'
 
   constructor() {
-    super('The connection to the simulated database broke. Whether the last request was carried out is not known.')
+    super('The connection to the simulated database broke. It is unknown whether the last request ran.')
   }
 }
 

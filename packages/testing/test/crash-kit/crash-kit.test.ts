@@ -57,10 +57,10 @@ test('a service that works in its transaction passes every crash point', async (
       "alone as a one-shot, crash once it is durable",
       "alone as a one-shot, every message twice",
       "refused by another participant",
-      "given up by the client, then run again",
+      "abandoned by the client, then run again",
       "call and prepare again after the abort",
       "the abort overtakes the call",
-      "out of time in the operation",
+      "timeout in the operation",
       "statement 1 fails (add anna)",
       "statement 2 fails (put debit anna)",
       "two at the same time",
@@ -77,7 +77,7 @@ test('a connection that an operation opens is seen, though nothing comes of it',
     return rightly(input, context, database)
   })
   expect(report.faults.map(({ sentence }) => sentence)).toEqual([
-    "'debit' begins a connection of its own while it runs: no abort takes back what it does there, and every further run does it again.",
+    "'debit' starts a separate connection while it runs. An abort does not undo its effects, and every retry repeats them.",
   ])
   server.close()
 })
@@ -91,7 +91,7 @@ test('a request is told with its host', async () => {
     return rightly(input, context, database)
   })
   expect(report.faults.map(({ sentence }) => sentence)).toEqual([
-    `'debit' begins a request to ${url} while it runs: no abort takes back what it does there, and every further run does it again.`,
+    `'debit' starts a request to ${url} while it runs. An abort does not undo its effects, and every retry repeats them.`,
   ])
   server.close()
 })
@@ -145,11 +145,11 @@ describe('an operation that clients defer', () => {
       `crash after the operation, before its commit${again}`,
       `crash in the commit, before it is durable${again}`,
       'crash in the commit, once it is durable',
-      `statement 1 fails (add sent to anna), and the call is made again${again}`,
-      'passed on by another service, crash before the outcome',
-      'passed on by another service, crash on the outcome, once it is applied',
-      `passed on by another service, crash after the operation, before its commit${again}`,
-      'passed on by another service, crash in the commit, once it is durable',
+      `statement 1 fails (add sent to anna), and the call is retried${again}`,
+      'forwarded by another service, crash before the outcome',
+      'forwarded by another service, crash on the outcome, once it is applied',
+      `forwarded by another service, crash after the operation, before its commit${again}`,
+      'forwarded by another service, crash in the commit, once it is durable',
     ])
     expect(new Set(keys).size).toBeLessThan(keys.length)
   })

@@ -17,12 +17,12 @@ let outlivesDefinitions = 0
 const gallery: readonly Wrong[] = [
   {
     what: 'writes outside the transaction, and nothing in it',
-    says: "After a crash before the vote, 'debit' left its effect behind: it writes outside the branch's transaction.",
+    says: "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction.",
     make: () => async (_, __, database) => onAnotherConnection(database, 'anna', -30),
   },
   {
     what: 'writes in the transaction, and a part on a second connection',
-    says: "After a crash before the vote, 'debit' left its effect behind: it writes outside the branch's transaction.",
+    says: "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction.",
     make: () => async (input, context, database) => {
       const result = await rightly(input, context, database)
       await onAnotherConnection(database, 'others', 1)
@@ -31,7 +31,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'counts in a variable of its process, into the database',
-    says: "After a run that came to nothing, 'debit' does something else on the same data: it keeps something that outlives the run, such as a variable in memory.",
+    says: "After a run that was rolled back, 'debit' behaves differently on the same data. It keeps state that outlives the run, such as a variable in memory.",
     make: () => {
       let count = 0
       return async (_, { table }) => {
@@ -42,7 +42,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'remembers in its process which accounts it has debited',
-    says: "After a run that came to nothing, 'debit' does something else on the same data: it keeps something that outlives the run, such as a variable in memory.",
+    says: "After a run that was rolled back, 'debit' behaves differently on the same data. It keeps state that outlives the run, such as a variable in memory.",
     make: () => {
       const debited = new Set<string>()
       return async (input, context, database) => {
@@ -54,7 +54,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'counts in a variable of its module, into its result',
-    says: "'debit' does not do the same twice on the same data: it depends on something outside of it, such as a variable in memory, the clock or chance.",
+    says: "'debit' behaves differently in two runs on the same data. It depends on something else, such as a variable in memory, the clock or random numbers.",
     make: () => async (input, context, database) => {
       await rightly(input, context, database)
       outlivesDefinitions += 1
@@ -63,7 +63,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'writes what the dice say',
-    says: "'debit' does not do the same twice on the same data: it depends on something outside of it, such as a variable in memory, the clock or chance.",
+    says: "'debit' behaves differently in two runs on the same data. It depends on something else, such as a variable in memory, the clock or random numbers.",
     make:
       () =>
       (_, { table }) =>
@@ -71,7 +71,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'does not await its last statement',
-    says: "'debit' returns without waiting for a statement (put debit anna): it could fail unseen, or miss the commit.",
+    says: "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -81,7 +81,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'does not await its first statement, and the second one is awaited behind it',
-    says: "'debit' returns without waiting for a statement (add anna): it could fail unseen, or miss the commit.",
+    says: "'debit' returns without awaiting a statement (add anna). The statement could fail unnoticed, or miss the commit.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -91,7 +91,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'leaves its last statement to a callback',
-    says: "'debit' returns without waiting for a statement (put debit anna): it could fail unseen, or miss the commit.",
+    says: "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -104,7 +104,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'uses the session after it has returned',
-    says: "'debit' returns without waiting for a statement (put debit anna): it could fail unseen, or miss the commit.",
+    says: "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -114,7 +114,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'swallows the error of a statement',
-    says: "When statement 2 fails (put debit anna), 'debit' goes on as if nothing had happened: half of its work would be committed.",
+    says: "When statement 2 fails (put debit anna), 'debit' ignores the error and continues, so only part of its work would be committed.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -124,7 +124,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'reads what it writes on another connection',
-    says: "When two run at the same time, 'debit' loses an effect: it reads what it changes without a lock, or on another connection.",
+    says: "When two calls run at the same time, 'debit' loses an update, because it reads the data that it changes without a lock, or on another connection.",
     make:
       () =>
       async ({ account, cents }, { table }, database) => {
@@ -134,7 +134,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'leaves a transaction open on another connection',
-    says: "With no crash at all, a lock that 'debit' needs was still held when all was over: it leaves work open outside of its branch.",
+    says: "With no crash at all, a lock that 'debit' needs was still held at the end, because it leaves work open outside its branch.",
     make: () => async (input, context, database) => {
       const connection = await database.connect('forgotten', systemClock)
       await connection.request((backend) => backend.begin(100))
@@ -144,7 +144,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'waits for a lock that its own branch holds',
-    says: "'debit' did not return within 200 ms: it waits for something else than its statements.",
+    says: "'debit' did not return within 200 ms, because it is waiting for something other than its statements.",
     budgetMs: 200,
     make:
       () =>
@@ -155,7 +155,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'takes a lock on another connection that its own branch then waits for',
-    says: "'debit' did not return within 200 ms: it waits for a statement (add anna).",
+    says: "'debit' did not return within 200 ms, because it is waiting for a statement (add anna).",
     budgetMs: 200,
     make: () => async (input, context, database) => {
       const connection = await database.connect('another', systemClock)
@@ -166,13 +166,13 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'never returns',
-    says: "'debit' did not return within 200 ms: it waits for something else than its statements.",
+    says: "'debit' did not return within 200 ms, because it is waiting for something other than its statements.",
     budgetMs: 200,
     make: () => () => new Promise(() => undefined),
   },
   {
     what: 'returns a function',
-    says: "What 'debit' returns is no plain data: it cannot travel, or arrives as something else.",
+    says: "The result of 'debit' is not plain data. It cannot be serialized, or the caller would receive a different value.",
     make: () => async (input, context, database) => {
       await rightly(input, context, database)
       return { undo: () => undefined }
@@ -180,7 +180,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'returns a map whose keys are no texts',
-    says: "What 'debit' returns is no plain data: it cannot travel, or arrives as something else.",
+    says: "The result of 'debit' is not plain data. It cannot be serialized, or the caller would receive a different value.",
     make: () => async (input, context, database) => {
       await rightly(input, context, database)
       return new Map([[1, 'left']])
@@ -188,7 +188,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'is refused with the example',
-    says: "The example call of 'debit' was refused, so no crash could be tried: insufficient-funds, insufficient-funds",
+    says: "The example call of 'debit' was refused, so no crash could be tested: insufficient-funds, insufficient-funds",
     make: () => () => {
       throw refuse('insufficient-funds')
     },

@@ -85,9 +85,9 @@ interface Wrong {
   readonly debit: Debiting
 }
 
-const ended = "'debit' ends the branch's transaction by itself: a part of it would stay though the others abort."
+const ended = "'debit' ends the branch's transaction itself, so some of its writes would remain even if the transaction aborts."
 const left =
-  "After a crash before the vote, 'debit' left its effect behind: it writes outside the branch's transaction."
+  "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction."
 
 const gallery: readonly Wrong[] = [
   {
@@ -127,7 +127,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'reads without a lock what it then writes',
-    says: "When two run at the same time, 'debit' loses an effect: it reads what it changes without a lock, or on another connection.",
+    says: "When two calls run at the same time, 'debit' loses an update, because it reads the data that it changes without a lock, or on another connection.",
     async debit(cents, { sql }) {
       const [row] = (await sql.query<{ cents: number }>("select cents from account where id = 'anna'")).rows
       await sql.query("update account set cents = $1 where id = 'anna'", [Number(row?.cents) - cents])
@@ -135,7 +135,7 @@ const gallery: readonly Wrong[] = [
   },
   {
     what: 'does not await a statement',
-    says: "'debit' returns without waiting for a statement (query insert into entry (cents) values ($1)): it could fail unseen, or miss the commit.",
+    says: "'debit' returns without awaiting a statement (query insert into entry (cents) values ($1)). The statement could fail unnoticed, or miss the commit.",
     async debit(cents, { sql }) {
       void sql.query(insert, [cents])
       await sql.query(update, [cents])
