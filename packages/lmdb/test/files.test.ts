@@ -26,7 +26,7 @@ test.for<[string, (file: string) => void]>([
   const whole = readFileSync(file)
   spoil(file)
   await expect(testStore.start()).rejects.toThrow(
-    /cannot be opened: .*data\.mdb is damaged, cut short, or of another version of LMDB\. Put a backup/,
+    /cannot be opened: .*data\.mdb is damaged, cut short, or of another version of LMDB\. Restore the directory from a backup/,
   )
   writeFileSync(file, whole)
   expect((await testStore.start()).read('a')).toHaveLength(10_000)

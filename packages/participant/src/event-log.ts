@@ -157,7 +157,7 @@ class EventLog {
     const count = this.#complaints.count(sender, timers.nowMs())
     if (count === undefined) return
     const from = sender === undefined ? '' : ` from ${sender}`
-    this.#log.warn({ sender, subject, why, count }, `dropped an invalid message${from}: ${why}`)
+    this.#log.warn({ sender, subject, why, count }, `dropped an unusable message${from}: ${why}`)
   }
 
   /** Logs a refusal only if the store may be down or full. Others are normal. */

@@ -88,8 +88,8 @@ test('a flood of failures and of unusable messages writes few lines, each kind o
   write({ kind: 'failed', what: 'payments.refund', error: new TypeError('no such account') })
   expect(lines.filter(({ message }) => message.includes('charge'))).toHaveLength(9)
   expect(lines.filter(({ message }) => message.startsWith('dropped')).map(({ message }) => message)).toEqual([
-    'dropped an invalid message from checkout: damaged',
-    'dropped an invalid message from billing: damaged',
+    'dropped an unusable message from checkout: damaged',
+    'dropped an unusable message from billing: damaged',
   ])
   expect(lines.at(-1)).toMatchObject({ level: 'error', message: 'failed: payments.refund' })
 })

@@ -72,7 +72,7 @@ describe('an owner that begins more transactions than there are slots', () => {
       kind: 'refused',
       reason: { code: 'overloaded', message: expect.stringContaining('may have 8 open or prepared branches') },
     })
-    expect(JSON.stringify(env.results.at(-1))).toContain('has 8, 8 of them of checkout')
+    expect(JSON.stringify(env.results.at(-1))).toContain('has 8, including 8 from checkout')
   })
 })
 

@@ -81,7 +81,7 @@ describe('R9: all instances of a participant use one store', () => {
     await fleet.pass()
     expect(fleet.serving.toSorted()).toEqual(['first', 'fourth', 'second'])
     expect(fleet.told).toEqual([
-      expect.stringMatching(/^third: other-role: .*works as the role old already, .* as the role new.*ALTER ROLE/),
+      expect.stringMatching(/^third: other-role: .*already runs as the role old .* runs as the role new.*ALTER ROLE/),
     ])
   })
 

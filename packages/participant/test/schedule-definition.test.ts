@@ -87,7 +87,7 @@ describe('schedules', () => {
     ['60/5 * * * *', 'Invalid value for minute: 60'],
     ['0 3 * * * Europe/Berlin', "Put the time zone in a separate option: zone: 'Europe/Berlin'"],
     ['CRON_TZ=Europe/Berlin 0 3 * * *', "zone: 'Europe/Berlin'"],
-    ['0 25 * * *', '"0 25 * * * UTC" cannot be read (Invalid value for hour: 25): expected minute, hour,'],
+    ['0 25 * * *', '"0 25 * * * UTC" cannot be parsed (Invalid value for hour: 25): expected minute, hour,'],
     ['0 3 30 2 *', 'specifies a date that never occurs'],
     ['2027-01-01T00:00:00Z', 'has a colon'],
     ['0 3:00 * * *', '"0 3:00 * * *" has a colon: expected minute, hour,'],

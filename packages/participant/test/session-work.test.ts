@@ -43,7 +43,7 @@ test('an operation that returns while a request has no reply is refused, and so 
   const work = new SessionWork(id)
   const { promise, reject } = Promise.withResolvers<void>()
   expect(await run(() => void work.ask('update account', () => promise))).toMatch(
-    /update account had no answer\. Await every query/,
+    /update account was still running\. Await every query/,
   )
   reject(new Error('the connection was ended'))
   await turn()
@@ -59,7 +59,7 @@ test('an unseen failure refuses, a caught one does not', async () => {
     void careless.ask('a put', fail)
     await turn()
   }
-  expect(await run(forget)).toMatch(/a put had failed unseen/)
+  expect(await run(forget)).toMatch(/a put had failed without being awaited/)
   expect(careless.left).toBeDefined()
   const catching = async (): Promise<string> => {
     const first = careful.ask('a put', fail)
@@ -102,7 +102,7 @@ test('a query that an operation left behind rejects: the mutex that it held is f
       void work.ask('a read', () => promise).then(undefined, (error) => became.push(error))
     return 'the price of yesterday'
   }
-  expect(await run(hurry)).toMatch(/a read had no answer/)
+  expect(await run(hurry)).toMatch(/a read was still running/)
   answers[0]?.resolve('the price of today')
   answers[1]?.reject(new Error('the connection was ended'))
   await turn()
@@ -110,7 +110,7 @@ test('a query that an operation left behind rejects: the mutex that it held is f
     expect.objectContaining({ code: 'unawaited-work' }),
     expect.objectContaining({ message: 'the connection was ended' }),
   ])
-  expect(work.left?.message).toMatch(/a read had no answer/)
+  expect(work.left?.message).toMatch(/a read was still running/)
 })
 
 test('code that retries without end after its operation returned lets other code run', async () => {
@@ -131,7 +131,7 @@ test('work that an operation left behind does not end the process; a failure of 
   const start = (others: string) =>
     spawnSync(process.execPath, ['--conditions=@verdict/source', program, others], { encoding: 'utf8' })
   const alone = start('alone')
-  expect(alone.stdout).toMatch(/a put of a had no answer.*a ends.*b ends.*c ends.*The process goes on/s)
+  expect(alone.stdout).toMatch(/a put of a was still running.*a ends.*b ends.*c ends.*The process goes on/s)
   expect(alone.status).toBe(0)
   const together = start('with another failure')
   expect(together.stderr).toContain('This one is not of the operation.')
@@ -183,7 +183,7 @@ test('a request without a running operation of the transaction is not run, and t
   const put = (): Promise<string> => work.ask('a put', async () => 'done')
   expect(await run(put)).toBe('done')
   await expect(put()).rejects.toMatchObject({ code: 'no-session', message: expect.stringContaining('no operation') })
-  expect(work.left?.message).toMatch(/a put had failed unseen/)
+  expect(work.left?.message).toMatch(/a put had failed without being awaited/)
 })
 
 test('a callback that has lost its asynchronous context still works for its operation', async () => {

@@ -387,13 +387,13 @@ describe('who asks for the database gets', () => {
         expect(await failureOf(left)).toMatchObject({ code: 'unawaited-work', message })
       }),
     )
-    expect(reason.message).toMatch(/an add had no answer/)
+    expect(reason.message).toMatch(/an add was still running/)
   })
 
   test('an error that names tx.local where a branch cannot be waited for', async () => {
     const askNow = async () => ambientSessionNow(coins.resource)
     const { reason } = await abortedBy(run(() => failureOf(askNow())))
-    expect(reason.message).toMatch(/write tx\.local\(kiosk, /)
+    expect(reason.message).toMatch(/Wrap the code in tx\.local\(kiosk, /)
   })
 
   test('an error where a transaction would begin inside of another one', async () => {
@@ -415,7 +415,7 @@ describe('who asks for the database gets', () => {
 
   test('an error in an operation on another database', async () => {
     const { reason } = await abortedBy(run((tx) => tx.on('kiosk').elsewhere()))
-    expect(reason.message).toMatch(/kiosk\.elsewhere used another database.*outside\(/)
+    expect(reason.message).toMatch(/kiosk\.elsewhere used a database other than.*outside\(/)
   })
 
   test('the database itself anywhere else, and outside', async () => {

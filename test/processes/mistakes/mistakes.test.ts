@@ -209,7 +209,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'an argument is a text instead of a number': {
     make: () => bank('pay', { from: 'anna', cents: '5' }),
-    cause: 'The input of bank.pay does not fit: cents',
+    cause: 'The input of bank.pay is invalid: cents',
     cure: 'expected number, received string',
     code: 'invalid-input',
     retryable: false,
@@ -258,7 +258,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await using _serving = await definition.serve({ world })
       await definition.serve({ world })
     },
-    cause: 'other is served already',
+    cause: 'other is already being served',
     cure: 'define the participant again with a separate resource',
     code: 'already-serving',
   },
@@ -279,7 +279,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'an operation forgets the `await` of an SQL query': {
     make: () => shop('forgetsAwait'),
-    cause: '«update account set cents = …» had no answer',
+    cause: '«update account set cents = …» was still running',
     cure: 'Await every query',
     code: 'operation-failed',
   },
@@ -535,7 +535,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await using _serving = await defineBank('other').serve({ world, onEvent, settings: { drainMs: 10 } })
       await client.transaction((tx) => tx.on<Bank>('other').pay({ from: 'anna', cents: 1 })).catch(() => 'aborted')
     },
-    cause: 'The onEvent of other failed: Error: no disk',
+    cause: 'The onEvent callback of other failed: Error: no disk',
     cure: 'Fix the callback',
     code: 'VERDICT_EVENT_HANDLER',
   },

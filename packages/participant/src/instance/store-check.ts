@@ -210,7 +210,7 @@ export class StoreCheck {
     if (owner === undefined || mine.owner === undefined || owner === cutText(mine.owner)) return undefined
     return new ParticipantError(
       'other-role',
-      `${participant} already uses the role ${owner} at its instance ${instance}, but this instance uses ${mine.owner}. Neither role may finish what the other has prepared, so if one instance stopped, part of a committed transaction would stay locked. Make both logins act as one role that they are members of: run ALTER ROLE … SET role = … for each login, or add ?options=-c%20role%3D… to connectionString.`,
+      `${participant} already runs as ${owner} at its instance ${instance}, but this instance runs as ${mine.owner}. Neither role may finish what the other has prepared, so if one instance stopped, part of a committed transaction would stay locked. Make both logins act as one role that they are members of: run ALTER ROLE … SET role = … for each login, or add ?options=-c%20role%3D… to connectionString.`,
     )
   }
 
