@@ -297,7 +297,9 @@ class Lmdb implements LmdbResource {
 
   #store(): Opened {
     if (!this.#opened)
-      throw new Error(`The LMDB store ${this.#path} is not open. Use it only after start() has resolved and before stop().`)
+      throw new Error(
+        `The LMDB store ${this.#path} is not open. Use it only after start() has resolved and before stop().`,
+      )
     return this.#opened
   }
 }

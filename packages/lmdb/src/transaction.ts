@@ -128,7 +128,8 @@ export class Transaction implements LmdbStore, LockOwner {
   }
 
   async list({ prefix = '', after, limit = maxListed }: LmdbListOptions = {}): Promise<readonly LmdbEntry[]> {
-    if (limit > maxListed) throw new LmdbLimitError(`list returns at most ${maxListed} entries. Use \`after\` to fetch the next page.`)
+    if (limit > maxListed)
+      throw new LmdbLimitError(`list returns at most ${maxListed} entries. Use \`after\` to fetch the next page.`)
     checkText(prefix)
     checkText(after ?? '')
     await this.#lock(allKeys, 'shared')

@@ -85,7 +85,7 @@ test('of two readers that both want to write the second fails at once, and the f
   expect(() => locks.checkUpgrade(c, 'k', 'exclusive')).not.toThrow() // it waits, and no other waits for it
   expect(() => locks.checkUpgrade(b, 'k', 'exclusive')).toThrow(LockDeadlockError)
   expect(() => locks.checkUpgrade(b, 'k', 'exclusive')).toThrow(
-    /^The lock of "k" is held by several .* another branch \(shared\)/,
+    /^The lock on "k" is shared by several .* another branch \(shared\)/,
   )
   locks.release(b)
   await settled()

@@ -41,5 +41,7 @@ test('a branch is refused when a write has failed unseen', async () => {
     void store.put('a', 'never')
     await store.get('b')
   }, true)
-  expect(told).toEqual([0, 1].map(() => expect.stringMatching(/a put had failed without being awaited\. Await every query/)))
+  expect(told).toEqual(
+    [0, 1].map(() => expect.stringMatching(/a put had failed without being awaited\. Await every query/)),
+  )
 })

@@ -133,7 +133,10 @@ class EventLog {
         return
       case 'ignored':
         this.#sometimes('ignored', (count) =>
-          this.#log.warn({ transaction: event.id, told: event.told, count }, 'ignored a message that does not match the prepared branch'),
+          this.#log.warn(
+            { transaction: event.id, told: event.told, count },
+            'ignored a message that does not match the prepared branch',
+          ),
         )
         return
       case 'rejected':

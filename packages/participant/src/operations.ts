@@ -126,7 +126,8 @@ function isClass(value: unknown): value is ErrorClass {
 }
 
 function faultInName(name: string): string | undefined {
-  if (reservedOperations.has(name)) return 'JavaScript gives this property name a special meaning, so choose another name'
+  if (reservedOperations.has(name))
+    return 'JavaScript gives this property name a special meaning, so choose another name'
   if (name.length === 0 || name.length > maxLabelLength) return `its name must have 1 to ${maxLabelLength} characters`
   return undefined
 }

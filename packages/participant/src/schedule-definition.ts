@@ -83,7 +83,10 @@ function faultInOperation(name: string, operations: Readonly<Record<string, AnyO
   }
   const checked = operation.input['~standard'].validate(undefined)
   if (!(checked instanceof Promise))
-    return checked.issues && 'its operation needs input, but a schedule passes none. Schedule an operation that needs no input'
+    return (
+      checked.issues &&
+      'its operation needs input, but a schedule passes none. Schedule an operation that needs no input'
+    )
   checked.catch(() => undefined) // the operation finds the same when it is called
   return undefined
 }

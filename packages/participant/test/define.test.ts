@@ -77,7 +77,9 @@ describe('a definition', () => {
     })
     process.start()
     await simulation.runUntil(() => outcomes.length > 0, { withinMs: 1_000 })
-    expect(outcomes).toMatchObject([{ code: 'already-serving', message: expect.stringContaining('define the participant again') }])
+    expect(outcomes).toMatchObject([
+      { code: 'already-serving', message: expect.stringContaining('define the participant again') },
+    ])
   })
 })
 

@@ -70,7 +70,7 @@ describe('an owner that begins more transactions than there are slots', () => {
     await env.settle()
     expect(env.results.at(-1)).toMatchObject({
       kind: 'refused',
-      reason: { code: 'overloaded', message: expect.stringContaining('may have 8 open or prepared branches') },
+      reason: { code: 'overloaded', message: expect.stringContaining('allows 8 open or prepared branches') },
     })
     expect(JSON.stringify(env.results.at(-1))).toContain('has 8, including 8 from checkout')
   })

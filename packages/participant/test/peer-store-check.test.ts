@@ -59,7 +59,7 @@ describe('R9: all instances of a participant use one store', () => {
     await fleet.pass()
     expect(fleet.serving.toSorted()).toEqual(['first', 'second'])
     expect(fleet.told).toEqual([
-      expect.stringMatching(/^third: other-store: .*the store at east, this one the store at west/),
+      expect.stringMatching(/^third: other-store: .*the store at east, but this instance uses the store at west/),
     ])
   })
 

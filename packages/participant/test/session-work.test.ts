@@ -173,7 +173,9 @@ test('an operation gets nothing from the session of another transaction, and fai
   const stray = async (): Promise<void> => {
     await work.ask('a put', async () => (isDone = true)).catch(() => undefined)
   }
-  expect(await run(stray, idOf(2))).toMatch(/payments\.debit asked for a put which belongs to another transaction/)
+  expect(await run(stray, idOf(2))).toMatch(
+    /payments\.debit requested a put through a session which belongs to another transaction/,
+  )
   expect(isDone).toBe(false)
   expect(work.left).toBeUndefined()
 })

@@ -265,7 +265,9 @@ test('a write that an operation has left behind is refused, and the transaction 
     hasReturned.resolve()
     await left.promise
   })
-  await expect(careless).rejects.toMatchObject(aborted(/The operation returned, but «START TRANSACTION» was still running/))
+  await expect(careless).rejects.toMatchObject(
+    aborted(/The operation returned, but «START TRANSACTION» was still running/),
+  )
   expect(await left.promise).toMatchObject({ message: expect.stringContaining('was requested afterwards') })
   expect(await notes()).toBe('')
 })

@@ -82,8 +82,10 @@ export class SessionWork {
 
 /** Rejects a request to the session of another transaction. Otherwise it would be committed or rolled back with that one. */
 function strayed(work: SurroundingWork, what: string): Promise<never> {
-  const given = work.operation ? 'the session that this call of the operation received' : "the service's own database object"
-  const message = `${work.what} requested ${what} through the session of another transaction, so it was not run. Use ${given}, and do not store a session in a shared variable. If a queue runs callbacks of several operations, wrap each in AsyncResource.bind(callback).`
+  const given = work.operation
+    ? 'the session that this call of the operation received'
+    : "the service's own database object"
+  const message = `${work.what} requested ${what} through a session which belongs to another transaction, so the request was not run. Use ${given}, and do not store a session in a shared variable. If a queue runs callbacks of several operations, wrap each in AsyncResource.bind(callback).`
   work.refuse(message)
   return unheard(Promise.reject(new NoSessionError(message)))
 }

@@ -108,7 +108,8 @@ export function readClient(to: Addressee, arrived: BusMessage, place: 'any' | 'a
     return asker === undefined ? noInbox : { kind: 'finish', message, asker }
   }
   if (message.type === 'alone') return readAlone(to, message, asker, place)
-  if (message.n > 1 && place !== 'own') return refuse('a later call must be sent to the instance that answered the first call')
+  if (message.n > 1 && place !== 'own')
+    return refuse('a later call must be sent to the instance that answered the first call')
   return asker === undefined ? noInbox : { kind: place === 'all' ? 'taken-call' : 'call', message, asker }
 }
 
@@ -133,7 +134,8 @@ const notForAll = rejected('malformed-message', 'only one-shot transactions may 
 export function readGroupToAll(to: Addressee, arrived: BusMessage): Inbound {
   const inbound = readGroup(to, arrived)
   if (inbound.kind === 'rejected') return inbound
-  if (inbound.kind !== 'prepare') return rejected('malformed-message', `${inbound.kind} must not be sent to all instances`)
+  if (inbound.kind !== 'prepare')
+    return rejected('malformed-message', `${inbound.kind} must not be sent to all instances`)
   const { group, message, listed } = inbound
   return listed.kind === 'oneShot' ? { kind: 'taken-prepare', group, message, listed } : notForAll
 }

@@ -34,7 +34,8 @@ export const notOpened: Reason = {
 
 export const notEnded: Reason = {
   code: reasonCodes.resourceRefused,
-  message: 'The resource could not finish a read-only branch. See the log of the service for the cause, and try again later.',
+  message:
+    'The resource could not finish a read-only branch. See the log of the service for the cause, and try again later.',
   retryable: true,
 }
 

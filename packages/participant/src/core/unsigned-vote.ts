@@ -21,7 +21,8 @@ export function refusedVote(reason: Reason): UnsignedVote {
 
 export const unknownBranch: Reason = {
   code: reasonCodes.unknownBranch,
-  message: 'The branch that the commit request names does not exist. It has already ended, or it ran different calls. Run the transaction again.',
+  message:
+    'The branch that the commit request names does not exist. It has already ended, or it ran different calls. Run the transaction again.',
   retryable: true,
 }
 
@@ -34,7 +35,8 @@ export const lostBranch: Reason = {
 
 const otherList: Reason = {
   code: reasonCodes.conflict,
-  message: 'A branch of this transaction is already prepared with a different branch list. Inspect the transaction with `verdict txn show`.',
+  message:
+    'A branch of this transaction is already prepared with a different branch list. Inspect the transaction with `verdict txn show`.',
   retryable: false,
 }
 

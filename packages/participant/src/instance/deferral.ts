@@ -177,7 +177,10 @@ export async function newCalls(
   for (const { operation, input, called } of all) {
     if (called !== undefined) continue
     if (operation === localName)
-      throw new Refusal(reasonCodes.unknownOperation, `A tx.local callback cannot be deferred at ${participant}. Defer an operation instead.`)
+      throw new Refusal(
+        reasonCodes.unknownOperation,
+        `A tx.local callback cannot be deferred at ${participant}. Defer an operation instead.`,
+      )
     await findOperation(context, `${participant}.${operation}`, { name: operation, args: input })
   }
   return calls.map((call) => ({ ...leaseOf(context, call), ...call }))

@@ -342,9 +342,7 @@ export class DeferredCalls {
     const call = new AbortController()
     const over = Promise.withResolvers<void>()
     call.signal.addEventListener('abort', () => over.resolve())
-    const timer = world.clock.after(leftMs, () =>
-      call.abort(new DOMException('The call timed out.', 'TimeoutError')),
-    )
+    const timer = world.clock.after(leftMs, () => call.abort(new DOMException('The call timed out.', 'TimeoutError')))
     this.#running.add(call)
     if (this.#isAbandoned) call.abort(stopping())
     const ended = Promise.withResolvers<void>()

@@ -54,7 +54,12 @@ export class InstanceReporter {
       })
     const { promise: late, resolve } = Promise.withResolvers<StoreCondition>()
     const timer = world.clock.after(examineMs, () => {
-      resolve(unexamined('The store has not answered within a second.', 'Check that it is running, and whether it is overloaded.'))
+      resolve(
+        unexamined(
+          'The store has not answered within a second.',
+          'Check that it is running, and whether it is overloaded.',
+        ),
+      )
     })
     const condition = await Promise.race([this.#examining, late])
     timer.cancel()

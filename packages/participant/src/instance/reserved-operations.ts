@@ -51,7 +51,10 @@ export const reservedOperations: Readonly<Record<string, (context: Context, call
       callStore(context)
       const calls = decodeDeferredCalls(args).map(({ n, ...call }) => ({ ...call, key: callKey(id, n) }))
       if (calls.some(({ undo }) => decodeUndoNote(undo).refusal !== undefined))
-        throw new ProtocolError('bad-payload', 'A transaction tried to defer a compensation as if the original call had been refused.')
+        throw new ProtocolError(
+          'bad-payload',
+          'A transaction tried to defer a compensation as if the original call had been refused.',
+        )
       deferred.push(...(await newCalls(context, groupOf(id), calls)))
     },
     // The calls are committed, so it is too late to refuse one. An operation that this release does not have waits for one that has it.

@@ -89,7 +89,8 @@ export class Backend {
       this.#checkWritable()
       await this.#lock(transaction, dataKey(key), 'exclusive')
       const before = this.#valueOf(transaction, key) ?? 0
-      if (typeof before !== 'number') throw new TypeError(`Cannot add to ${key}, because its value is a string and not a number`)
+      if (typeof before !== 'number')
+        throw new TypeError(`Cannot add to ${key}, because its value is a string and not a number`)
       const sum = before + delta
       if (sum < min)
         throw new SimulatedSqlError(sqlStates.checkViolation, `${key} would be ${sum}, but the minimum is ${min}`)

@@ -162,7 +162,8 @@ export class SimulatedDatabase {
    * the records that it lacks.
    */
   switchAway(loss: Loss): readonly LogRecord[] {
-    if (this.#replaced !== undefined) throw new Error('The database has already been replaced by another one. Call switchBack() first.')
+    if (this.#replaced !== undefined)
+      throw new Error('The database has already been replaced by another one. Call switchBack() first.')
     this.crash()
     this.#replaced = { records: [...this.#log.records], history: this.#history }
     const lost = this.#log.cut(this.#lengthAfter(loss))

@@ -85,7 +85,10 @@ class SimulatedResource implements Resource<SimulatedSession> {
     const prepared = await this.#ask((connection) => connection.request((backend) => backend.listPrepared(participant)))
     const owner = this.#role
     const other = prepared.find((one) => owner !== undefined && one.owner !== owner)
-    if (other) throw new ResourceUnfitError(`${owner} may not finish branches that ${other.owner ?? 'a superuser'} has prepared.`)
+    if (other)
+      throw new ResourceUnfitError(
+        `${owner} may not finish branches that ${other.owner ?? 'a superuser'} has prepared.`,
+      )
     this.#participant = participant
     const { identity } = this.#database
     const store = identity && { ...identity, ...(owner !== undefined && { owner }) }

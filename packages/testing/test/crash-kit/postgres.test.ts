@@ -85,7 +85,8 @@ interface Wrong {
   readonly debit: Debiting
 }
 
-const ended = "'debit' ends the branch's transaction itself, so some of its writes would remain even if the transaction aborts."
+const ended =
+  "'debit' ends the branch's transaction itself, so some of its writes would remain even if the transaction aborts."
 const left =
   "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction."
 
