@@ -51,7 +51,7 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
   ],
   And: [
     { run: 'build', what: '`dist/` of each package of packages/, as before there was one package' },
-    { run: 'coordinator', what: 'one replica, from source: docs/operate/configuration.md#a-replica-as-a-process' },
+    { run: 'coordinator', what: 'one replica, from source: docs/operate/configuration.md#running-a-replica' },
     { run: 'pictures', what: 'the pictures of docs/guides/tracing.md anew, by the Chromium on PATH or in CHROMIUM' },
   ],
 }
