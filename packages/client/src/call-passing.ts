@@ -83,7 +83,7 @@ async function findInstance(
 
 /** An instance that has no free slot does not reply, and a message may be lost: that says nothing of the service. */
 function busy(participant: ParticipantName): Reason {
-  const message = `No instance of ${participant} has said within ${replyMs / 1_000} s that it has room for a branch.`
+  const message = `No instance of ${participant} reported within ${replyMs / 1_000} s that it has room for a branch.`
   return { code: reasonCodes.overloaded, message, retryable: true }
 }
 

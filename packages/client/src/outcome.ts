@@ -52,8 +52,8 @@ export async function findOutcome(
   }
   throw new InDoubt(
     id,
-    'its group has recorded nothing of it so far, and knows nothing of a transaction that one participant decides: that one is asked when ' +
-      'the doubt is given whole',
+    'its group has no record of it so far, and does not record one-phase commits. Pass the complete error.doubt, so that the participant ' +
+'can be asked',
   )
 }
 
@@ -65,7 +65,7 @@ function listOf(doubt: Doubt, decides: 'lone' | 'logged'): BranchList | undefine
   if (list !== undefined) return list
   throw new ClientError(
     'bad-option',
-    `The doubt of ${id} names a branch of another transaction: expected the doubt of one InDoubt, kept whole and unchanged.`,
+    `The doubt of ${id} names a branch of another transaction: expected the doubt of one InDoubt, complete and unchanged.`,
   )
 }
 

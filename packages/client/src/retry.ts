@@ -63,7 +63,7 @@ export async function runWithRetries<T>(
       if (waitMs === undefined) {
         const { code, retryable } = error.reason
         if (attempts.policy === 'never' && !attempts.kept && retryable && contention.has(code))
-          appendToMessage(error, "The option retry: 'contention' runs such a transaction again.")
+          appendToMessage(error, "Set the option retry: 'contention' to retry such transactions automatically.")
         throw error
       }
       await pause(clock, waitMs, attempts.signal)

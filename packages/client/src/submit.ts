@@ -158,7 +158,7 @@ async function submitPlanned<const C extends readonly PlannedCall[]>(
 /** Warns of an id that was committed with other calls. They did not run now, and the caller may believe that they did. */
 function warnOfOthers(id: TransactionId): void {
   const message =
-    'It was committed before with other calls, and those of now did not run. Make a new id for other work.'
+    'This id was already committed with different calls, so the new calls did not run. Use a new id for new work.'
   process.emitWarning(`${id}: ${message}`, { code: 'VERDICT_REUSED_ID' })
 }
 
@@ -185,7 +185,7 @@ function planBranches(
     if (branch.operations.length >= maxOperationsPerBranch) {
       throw new ClientError(
         'too-many-calls',
-        `${participant} runs at most ${maxOperationsPerBranch} operations in one submit (fixed). Let one do what several did, or call them inside a transaction.`,
+        `${participant} runs at most ${maxOperationsPerBranch} operations in one submit (not configurable). Combine several operations into one, or use transaction() instead.`,
         'maxOperationsPerBranch',
       )
     }
@@ -201,7 +201,7 @@ function planBranches(
   if (bytes > maxOperationsBytes) {
     throw new ProtocolError(
       'payload-too-large',
-      `The arguments of all operations take ${bytes} bytes, at most ${maxOperationsBytes} travel in one submit (fixed). Call them inside a transaction.`,
+      `The arguments of all operations take ${bytes} bytes, but the limit for one submit is ${maxOperationsBytes} (not configurable). Use transaction() instead.`,
       { limit: 'maxOperationsBytes' },
     )
   }

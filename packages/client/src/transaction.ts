@@ -178,7 +178,7 @@ async function findOtherRun(
     const found = await findEarlierRun(context, { id, wait, deadlineMs, signal, before })
     if (found.replayed) return found
     if (!busy) throw failure
-    if (looks === busyLooks) throw new InDoubt(id, 'another run of it is under way', { cause: failure })
+    if (looks === busyLooks) throw new InDoubt(id, 'another attempt with this id is in progress', { cause: failure })
     await pause(clock, busyPauseMs * looks, signal)
   }
 }

@@ -163,7 +163,7 @@ class RunningCoordinator implements Coordinator {
     const { format = firstFormat } = manifest
     if (format > machineVersion.newestFormat) {
       throw new ManifestError(
-        `The group was made with format ${format}, this program reads formats up to ${machineVersion.newestFormat}. Start the newer release here.`,
+        `The group was created with format ${format}, but this program reads formats up to ${machineVersion.newestFormat}. Start the newer release here.`,
       )
     }
     this.#options = options

@@ -89,7 +89,7 @@ function refuseLaterVersion(value: unknown): void {
   const version: unknown = typeof value === 'object' && value !== null && 'version' in value ? value.version : undefined
   if (typeof version !== 'number' || version <= manifestVersion) return
   throw new ManifestError(
-    `The group's manifest is of version ${version}, this program reads version ${manifestVersion}. Start the newer release here.`,
+    `The group's manifest is of version ${version}, but this program reads version ${manifestVersion}. Start the newer release here.`,
   )
 }
 
@@ -97,7 +97,7 @@ function checkManifest(value: unknown): Manifest {
   const parsed = manifestSchema.safeParse(value)
   if (!parsed.success) {
     throw new ManifestError(
-      `The group's manifest is not one of this version: ${z.prettifyError(parsed.error)}. Restore the file that \`verdict group init\` wrote.`,
+      `The group's manifest is not valid: ${z.prettifyError(parsed.error)}. Restore the file that \`verdict group init\` wrote.`,
     )
   }
   const { name, incarnation, replicas, keptEpochs, format } = parsed.data
@@ -108,12 +108,12 @@ function checkManifest(value: unknown): Manifest {
     throw new ManifestError(`The group names a replica twice: ${replicas.join(', ')}. Give each its own id.`)
   if (replicas.length > maxReplicas || replicas.length % 2 === 0) {
     throw new ManifestError(
-      `A group has 1, 3, 5 or 7 replicas, not ${replicas.length}: an even one costs a replica more and survives no loss more.`,
+      `A group has 1, 3, 5 or 7 replicas, not ${replicas.length}. An even number needs one more replica without tolerating more failures.`,
     )
   }
   if (keptEpochs < minKeptEpochs || keptEpochs > maxKeptEpochs) {
     throw new ManifestError(
-      `A group keeps what is settled for ${minKeptEpochs} to ${maxKeptEpochs} epochs of ten seconds, not ${keptEpochs}: a transaction may take a third of that time.`,
+      `A group retains settled transactions for ${minKeptEpochs} to ${maxKeptEpochs} epochs of ten seconds, not ${keptEpochs}: a transaction may take a third of that time.`,
     )
   }
   return {

@@ -129,8 +129,8 @@ function surelyKeptEpochs(keptEpochs: number): number {
 function wrongClock(wallMs: number, knownMs: number): Error {
   const [now, known] = [wallMs, knownMs].map((ms) => new Date(ms).toISOString())
   return new Error(
-    `This machine's clock says ${now}, and it was ${known} before the group was lost. Set the clock, and restore again: the ids of all later ` +
-      'transactions rest on it.',
+    `This machine's clock says ${now}, but it was already ${known} before the group was lost. Correct the clock and restore again, because the ids of all later ` +
+      'transactions depend on it.',
   )
 }
 

@@ -50,11 +50,11 @@ export function faultInAfter(options: AfterOptions, wallMs: number): string | un
 }
 
 function faultInTime({ at, delayMs }: AfterOptions, wallMs: number): string | undefined {
-  if (at !== undefined && delayMs !== undefined) return 'Both at and delayMs are given: leave one of them out.'
+  if (at !== undefined && delayMs !== undefined) return 'The options at and delayMs cannot be used together. Remove one of them.'
   if (delayMs !== undefined && !(Number.isInteger(delayMs) && delayMs >= 0 && delayMs <= maxDelayMs))
     return `delayMs is ${String(delayMs)}: expected whole milliseconds from 0 to ${maxDelayMs}, a year.`
   if (at === undefined) return undefined
-  if (!(at instanceof Date) || Number.isNaN(at.getTime())) return `at is ${kindOf(at)}: expected a Date that is valid.`
+  if (!(at instanceof Date) || Number.isNaN(at.getTime())) return `at is ${kindOf(at)}: expected a valid Date.`
   return at.getTime() > wallMs + maxDelayMs
     ? `at is ${at.toISOString()}: expected a time within a year. A Date counts milliseconds.`
     : undefined
@@ -74,7 +74,7 @@ export function termsOf({ at, delayMs, otherwise }: AfterOptions): Pick<Deferred
 
 /** Why a transaction aborts in which a savepoint was rolled back after this call was deferred. */
 export function deferredInSavepoint({ participant, call }: DeferredTo): string {
-  return `${participant}.${call.operation} was deferred while a nested transaction (a savepoint) was open, which was rolled back then. The call may belong to what was undone. Defer it before the nested transaction begins, or after its end.`
+  return `${participant}.${call.operation} was deferred while a nested transaction (a savepoint) was open, and that savepoint was rolled back. The call may belong to the work that was undone. Defer it before the nested transaction begins or after it ends.`
 }
 
 /**
@@ -88,7 +88,7 @@ export function checkOneArgument(what: string, input: unknown, others: readonly 
   if (others.length === 0 || (others.length === 2 && Array.isArray(list) && list[Number(index)] === input)) return
   throw new ProtocolError(
     'bad-payload',
-    `${what} was given ${others.length + 1} arguments, and takes one: put them into one object or list.`,
+    `${what} was given ${others.length + 1} arguments, but takes only one. Put them into one object or array.`,
   )
 }
 

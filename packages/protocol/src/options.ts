@@ -29,13 +29,13 @@ function unknownOption(what: string, options: object, known: object, beside: obj
   )
   for (const [name] of unknown) {
     const near = names.find((one) => begins(one, name) || begins(name, one))
-    if (near !== undefined) return `${what} has no option ${name}, and goes on without it: did you mean ${near}?`
+    if (near !== undefined) return `${what} has no option ${name}, so it is ignored. Did you mean ${near}?`
   }
   // An object that also holds functions or objects is more than a list of options: what `startInProcess` returns, for example.
   const isMore = unknown.some(([, value]) => value !== null && ['object', 'function'].includes(typeof value))
   const [first] = unknown
   if (first === undefined || isMore) return undefined
-  return `${what} has no option ${first[0]}, and goes on without it: expected ${names.join(', ')}.`
+  return `${what} has no option ${first[0]}, so it is ignored. The valid options are ${names.join(', ')}.`
 }
 
 function begins(text: string, beginning: string): boolean {

@@ -48,7 +48,7 @@ export class PayloadTooLargeError extends Error {
   readonly code = 'payload-too-large'
   constructor(subject: string, sizeBytes: number, maxBytes: number) {
     super(
-      `A message for ${subject} has ${sizeBytes} bytes, the bus carries at most ${maxBytes}. ` +
+      `A message for ${subject} has ${sizeBytes} bytes, but the bus carries at most ${maxBytes}. ` +
         'Send less in one message, or raise max_payload of the NATS servers.',
     )
   }
@@ -139,7 +139,7 @@ export function matches(filter: readonly string[], subject: readonly string[]): 
 function assertSubject(subject: string): void {
   if (!isSubject(subject)) {
     throw new TypeError(
-      `${JSON.stringify(subject)} is no subject: expected tokens without white space, "*" or ">", with dots between.`,
+      `${JSON.stringify(subject)} is not a valid subject: expected tokens without white space, "*" or ">", with dots between.`,
     )
   }
 }

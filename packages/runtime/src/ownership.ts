@@ -12,7 +12,7 @@ export class OwnedElsewhereError extends Error {
   /** The owner, for people: `process 4711 on host, since 2026-01-31T12:00:00.000Z`, or `another process`. */
   readonly holder: string
   constructor(file: string, holder: string, options?: { readonly cause?: unknown }) {
-    super(`${file} is held by ${holder}. Stop that one first.`, options)
+    super(`${file} is held by ${holder}. Stop that process first.`, options)
     this.holder = holder
   }
 }

@@ -54,7 +54,7 @@ export function readContent(name: string, value: string, content: Content): stri
 export function whyUnread(error: unknown, path: string): string {
   if (!(error instanceof Error)) return 'unreadable'
   if (!('code' in error)) return error.message
-  return error.code === 'ENOENT' ? `ENOENT: ${folderOf(path)} has nothing of that name` : String(error.code)
+  return error.code === 'ENOENT' ? `ENOENT: ${folderOf(path)} has no file with that name` : String(error.code)
 }
 
 /** Returns the last existing folder on the path of a file. */

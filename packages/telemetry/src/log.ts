@@ -80,7 +80,7 @@ function levelOf(given: string): string {
       .toLowerCase() || 'info'
   const known = [...Object.keys(pino.levels.values), 'silent']
   if (known.includes(level)) return level
-  throw new Error(`${JSON.stringify(given)} is no level of a log: expected one of ${known.join(', ')}.`)
+  throw new Error(`${JSON.stringify(given)} is not a log level: expected one of ${known.join(', ')}.`)
 }
 
 /** Returns the active span in the field names of OpenTelemetry for logs in other formats than OTLP. */

@@ -53,7 +53,7 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
   for (const { variable, found, expected } of unknownNames(env))
     options.log.warn(
       { variable, found, expected },
-      `${variable} names ${found}, which is left out: expected ${expected}`,
+      `${variable} names ${found}, which is ignored: expected ${expected}`,
     )
   Object.assign(env, normalisedEnv(env)) // where the SDK reads them
   const forwardMetrics = useBothLoopbacks(env, options.log)
@@ -76,7 +76,7 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
     options.log.warn('OpenTelemetry could not be set up (stderr says why); running without telemetry')
   } catch (err) {
     if (hasCode(err, /^(ERR_)?MODULE_NOT_FOUND$/))
-      options.log.warn(`OpenTelemetry is not installed; running without telemetry. To have it: npm install ${packages}`)
+      options.log.warn(`OpenTelemetry is not installed; running without telemetry. To install it, run: npm install ${packages}`)
     else if (hasCode(err, /^VERDICT_UNSUPPORTED_VERSION$/))
       options.log.warn(
         `${err.message}. Or start the SDK yourself: Verdict uses any registered SDK. Until then it exports no telemetry`,
@@ -101,7 +101,7 @@ function report(bad: readonly BadValue[], log: Log): void {
 async function stopWithin(boundMs: number, shutdown: Promise<void>, log: Log): Promise<boolean> {
   const { promise: bound, resolve } = Promise.withResolvers<false>()
   const timer = setTimeout(() => {
-    log.warn({ boundMs }, 'the last telemetry was not taken in time, and is lost')
+    log.warn({ boundMs }, 'the last telemetry was not exported in time, and is lost')
     resolve(false)
   }, boundMs)
   const done = shutdown.then(

@@ -136,7 +136,7 @@ export async function claim(
     } while (!ended.signal.aborted && !late.signal.aborted)
     for (const one of given) one.throwIfAborted()
     if (behind !== undefined) throw new LeaseUnavailable(...namesOf(place), waitMs, behind)
-    const message = `The group did not reply, so it is not known whether the ${namesOf(place).join(' ')} is free. Nothing is held: try again.`
+    const message = `The group did not reply, so it is not known whether the ${namesOf(place).join(' ')} is free. It was not acquired. Try again.`
     throw new ClientError('unanswered', message)
   } finally {
     for (const timer of timers) timer.cancel()

@@ -13,7 +13,7 @@ export class Codec<V> {
     if (schema !== undefined && typeof Object(schema)['~standard']?.validate !== 'function') {
       throw new ClientError(
         'bad-option',
-        `The second argument of ${what} is no schema: expected one of a library that follows Standard Schema, as z.object({ … }) of Zod, or none.`,
+        `The second argument of ${what} is not a schema. Pass a Standard Schema, such as Zod's z.object({ … }), or omit the argument.`,
       )
     }
     this.#what = what
@@ -35,11 +35,11 @@ export class Codec<V> {
   async #encodeChecked(given: unknown, checked: V): Promise<Payload> {
     const payload = encodePayload(checked, `The value of ${this.#what}`)
     // A schema that transforms values is given its own result when the value is read, so it has to accept that.
-    if (checked !== given) await this.#check(checked, 'would have, as its schema changes it,')
+    if (checked !== given) await this.#check(checked, 'would have, after the transformations of its schema,')
     if (payload.length <= maxSettingBytes) return payload
     throw new ProtocolError(
       'payload-too-large',
-      `The value of ${this.#what} has ${payload.length} bytes, at most ${maxSettingBytes} are allowed (fixed). Keep the data elsewhere, and here where it is.`,
+      `The value of ${this.#what} has ${payload.length} bytes, but the limit is ${maxSettingBytes} (not configurable). Store the data elsewhere and put a reference to it in the value.`,
       { limit: 'maxSettingBytes' },
     )
   }
@@ -74,7 +74,7 @@ export class Codec<V> {
     const where = path ? ` (at ${path})` : ''
     throw new ClientError(
       'bad-value',
-      `${this.#what[0]?.toUpperCase()}${this.#what.slice(1)} ${verb} a value that its schema refuses${where}: ${issue?.message}`,
+      `${this.#what[0]?.toUpperCase()}${this.#what.slice(1)} ${verb} a value that does not match its schema${where}: ${issue?.message}`,
     )
   }
 }

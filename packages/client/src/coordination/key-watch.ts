@@ -122,7 +122,7 @@ export class KeyWatch<T> implements Watch<T> {
       if (next.key !== this.#view.key) this.#show(next)
     } catch (error) {
       const why = messageOf(error)
-      process.emitWarning(`${why} What was there before is shown on.`, { code: 'VERDICT_UNREADABLE_VALUE' })
+      process.emitWarning(`${why} The watch keeps the previous value.`, { code: 'VERDICT_UNREADABLE_VALUE' })
     }
   }
 

@@ -69,7 +69,7 @@ export class GroupService<V> implements Service<V> {
       } catch (error) {
         // A value that another version has written must not hide the other instances.
         const why = messageOf(error)
-        process.emitWarning(`${why} The instance is left out.`, { code: 'VERDICT_UNREADABLE_VALUE' })
+        process.emitWarning(`${why} The instance is omitted from the list.`, { code: 'VERDICT_UNREADABLE_VALUE' })
       }
     }
     return { value: instances, key: String(version) }
@@ -99,7 +99,7 @@ class ServiceRegistration<V> implements Registration<V> {
     if (this.#end.signal.aborted)
       throw new ClientError(
         'closed',
-        `This instance is off the list of ${namesOf(this.#place).join(' ')}: register it again.`,
+        `This instance is no longer registered with the ${namesOf(this.#place).join(' ')}. Register it again.`,
       )
     this.#value = await this.#codec.encode(value)
     // If the instance is being registered again just now, that uses the new value.

@@ -98,7 +98,7 @@ export class Session {
       session.#arm()
       // After a slow reply the session may have expired already.
       if (session.#ageMs < ttlMs / keepAlivesPerTtl) return session
-      session.end('it was made too long ago').catch(() => undefined)
+      session.end('its session is too old').catch(() => undefined)
     }
   }
 
@@ -114,7 +114,7 @@ export class Session {
   isOver(): boolean {
     if (!this.#over.signal.aborted && this.#ageMs >= trustedShare * this.#ttlMs) {
       this.#markEnded(
-        `the group did not reply for ${Math.round(this.#ageMs)} ms, and may give it to others after ${this.#ttlMs} ms (leaseTtlMs)`,
+        `the group did not reply for ${Math.round(this.#ageMs)} ms, and may give it to another process after ${this.#ttlMs} ms (leaseTtlMs)`,
       )
       this.#requestEnd().catch(() => undefined)
     }
@@ -212,7 +212,7 @@ export class Session {
       try {
         const done = await this.#send(taken.map(({ deed }) => deed))
         if (done === undefined)
-          this.#markEnded('the group has ended the session of this client, which sent no keep-alive in time')
+          this.#markEnded('the group ended the session of this client because no keep-alive arrived in time')
         for (const [position, due] of taken.entries()) due.done(done?.[position] ?? 'unknown')
       } catch (error) {
         // Another leader may have run a request that this one refuses, so its number cannot be used again.
@@ -286,7 +286,7 @@ export class Session {
     })
     if (stayed.kind === 'answered') {
       if (stayed.value.isOver)
-        this.#markEnded('the group has ended the session of this client, which sent no keep-alive in time')
+        this.#markEnded('the group ended the session of this client because no keep-alive arrived in time')
       else this.#confirm(sent)
       this.#dropEndedClaims(known, stayed.value)
     }
@@ -303,7 +303,7 @@ export class Session {
       const claimed = this.#claimed.get(token)
       if (claimed === undefined || there.has(token)) continue
       this.#claimed.delete(token)
-      claimed.lost('the group has ended it: an operator wanted that, or this process was not connected')
+      claimed.lost('the group revoked it, either because an operator requested that or because this process was disconnected')
     }
   }
 

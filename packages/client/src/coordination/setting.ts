@@ -99,7 +99,7 @@ export class GroupSetting<V> implements Setting<V> {
     if (value !== undefined) return await this.codec.encode(value)
     throw new ClientError(
       'bad-value',
-      `The setting ${this.name} was given no value: delete() takes the one away that it has.`,
+      `The setting ${this.name} was given no value. To remove its value, call delete().`,
     )
   }
 
@@ -200,7 +200,7 @@ export function groupSetting<V>(setting: Setting<V>): GroupSetting<V> {
   const found = describeValue(setting)
   throw new ClientError(
     'bad-option',
-    `${found} is no setting: expected what verdict.setting('orders/routing') returns.`,
+    `${found} is not a setting: expected what verdict.setting('orders/routing') returns.`,
   )
 }
 

@@ -36,7 +36,7 @@ export type LocalOutcome =
 /** Why a transaction rolls back after a call with the result `busy`. */
 export const otherRun: Reason = {
   code: reasonCodes.conflict,
-  message: 'Another run of this transaction is under way.',
+  message: 'Another attempt of this transaction is in progress.',
   retryable: true,
 }
 
@@ -66,7 +66,7 @@ export type TransactionResult =
 /** Why a commit with the result `conflict` has no effect. */
 export const otherList: Reason = {
   code: 'conflict',
-  message: 'It was decided under another list of branches, so that this one never will be.',
+  message: 'This id was already decided with a different list of branches, so this attempt cannot commit.',
   retryable: true,
 }
 
@@ -174,7 +174,7 @@ export function readFound(found: Found): RerunDecision {
 
 const unknownReason: Reason = {
   code: 'aborted',
-  message: 'It was aborted before, for a reason that was not recorded.',
+  message: 'The transaction was aborted earlier, for a reason that was not recorded.',
   retryable: true,
 }
 

@@ -33,14 +33,14 @@ export function numberCalls(calls: readonly DeferredTo[]): readonly KeptCall[] {
   if (calls.length > maxDeferredCalls) {
     throw new ClientError(
       'too-many-calls',
-      `The transaction defers ${calls.length} calls, and at most ${maxDeferredCalls} are allowed (fixed). Defer one that does what several did.`,
+      `The transaction defers ${calls.length} calls, but the limit is ${maxDeferredCalls} (not configurable). Combine several calls into one operation.`,
       'maxDeferredCalls',
     )
   }
   const largest = calls.find(({ call }) => bytesOfCall(call) > maxDeferredInputBytes)
   if (largest !== undefined) {
     const { participant, call } = largest
-    const what = `The input of ${participant}.${call.operation}${call.undo ? ', with its undo,' : ''}`
+    const what = `The input of ${participant}.${call.operation}${call.undo ? ', including its compensation,' : ''}`
     throw tooLarge(what, bytesOfCall(call), 'maxDeferredInputBytes')
   }
   const bytes = calls.reduce((sum, { call }) => sum + bytesOfCall(call), 0)
@@ -61,7 +61,7 @@ const limits = { maxDeferredBytes, maxDeferredInputBytes }
 function tooLarge(what: string, bytes: number, limit: keyof typeof limits): ProtocolError {
   return new ProtocolError(
     'payload-too-large',
-    `${what} takes ${bytes} bytes, and at most ${limits[limit]} can wait for a commit (fixed). Keep large data in a store of its own and pass its key.`,
+    `${what} takes ${bytes} bytes, but the limit for deferred calls is ${limits[limit]} (not configurable). Store large data elsewhere and pass its key.`,
     { limit },
   )
 }

@@ -65,7 +65,7 @@ export function beginCall(
   if (branches.sealed) {
     throw new ClientError(
       'transaction-over',
-      `${participant} was called after the transaction's function had returned: the transaction goes on without this call. Await every call inside the function.`,
+      `${participant} was called after the transaction callback had returned, so the transaction continues without this call. Await every call inside the callback.`,
     )
   }
   const known = branches.byParticipant.get(participant)
@@ -74,13 +74,13 @@ export function beginCall(
   if (here !== undefined && branch.here !== here) {
     throw new ClientError(
       'bad-option',
-      `${participant} was called by tx.on before tx.local, and may be at work in another process: begin with tx.local.`,
+      `${participant} was called with tx.on before tx.local, so its branch may be running in another process. Call tx.local first.`,
     )
   }
   if (branch.sent >= maxCallsPerBranch) {
     throw new ClientError(
       'too-many-calls',
-      `${participant} takes at most ${maxCallsPerBranch} calls in a transaction (fixed). Let one operation do what several calls did.`,
+      `${participant} takes at most ${maxCallsPerBranch} calls in a transaction (not configurable). Combine several calls into one operation.`,
       'maxCallsPerBranch',
     )
   }

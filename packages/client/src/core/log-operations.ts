@@ -71,14 +71,14 @@ export class LogOperations {
     if (bytes > maxStepsBytes) {
       throw new ProtocolError(
         'payload-too-large',
-        `The settings of one transaction have at most ${maxStepsBytes} bytes in all (fixed). Keep the data elsewhere, and in settings where it is.`,
+        `The settings of one transaction have at most ${maxStepsBytes} bytes in total (not configurable). Store the data elsewhere and put references to it in the settings.`,
         { limit: 'maxStepsBytes' },
       )
     }
     if (list.length <= maxSteps) return
     throw new ClientError(
       'too-many-calls',
-      `A transaction has at most ${maxSteps} leases, settings that it reads, and settings that it changes (fixed). Keep in one setting what changes together.`,
+      `A transaction has at most ${maxSteps} leases, setting reads and setting changes in total (not configurable). Put values that change together into one setting.`,
       'maxSteps',
     )
   }

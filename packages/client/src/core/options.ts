@@ -37,7 +37,7 @@ export function budgetAndGrace(budgetMs: number): string {
 /** Reason of a transaction that the caller cancelled before its commit was requested. */
 export const cancelled: Reason = {
   code: reasonCodes.clientAborted,
-  message: "The caller's signal was aborted before the commit was asked for.",
+  message: "The caller's signal was aborted before the commit was requested.",
   retryable: true,
 }
 
@@ -164,7 +164,7 @@ const known: Readonly<Record<Method, object>> = {
 }
 
 const isolationOfDatabase =
-  'transaction has no option isolation, and goes on without it: each branch has the isolation of its database. Set default_transaction_isolation for the role of each service, or lock what is read.'
+  'transaction has no option isolation, so it is ignored. Each branch uses the isolation level of its database. Set default_transaction_isolation for the role of each service, or lock the rows that you read.'
 
 /** @throws ClientError `bad-option` */
 export function checkOptions(method: Method, options: TransactionOptions & SubmitOptions, mostMs: number): Checked {
@@ -190,7 +190,7 @@ export function checkOptions(method: Method, options: TransactionOptions & Submi
   if (!Array.isArray(after) || !after.every((call) => Object(call).participant && Object(call).operation))
     throw bad('after', after, "planned calls in a list, as in [verdict.call('mailer').send({ … })]")
   if (about !== undefined && (typeof about !== 'string' || about.length === 0 || about.length > maxLabelLength))
-    throw bad('about', about, `a text of 1 to ${maxLabelLength} characters`)
+    throw bad('about', about, `a string of 1 to ${maxLabelLength} characters`)
   const holds = readHolds(under)
   const wanted = wait ?? (holds.length > 0 ? 'applied' : undefined)
   return {
@@ -215,7 +215,7 @@ function readHolds(under: TransactionOptions['under']): readonly LogOperation[] 
     if ((kind !== 'lock' && kind !== 'election') || !Number.isSafeInteger(token) || token <= 0) {
       throw new ClientError(
         'bad-option',
-        `under is ${describeValue(held)}: expected a lease, or { name, token } of one, with kind: 'election' for an office.`,
+        `under is ${describeValue(held)}: expected a lease, or { name, token } of one, with kind: 'election' for a leadership.`,
       )
     }
     return { kind: 'hold', place: makeKey(kind, name), token: token as Revision }

@@ -30,7 +30,7 @@ export function whyLogged(
   if (always !== undefined) return always
   const writers = [...byParticipant.values()].filter(({ written }) => written !== false)
   if (writers.length > 1) return severalWriters(writers, !writers.some(({ written }) => written === undefined))
-  return hasReadId && byParticipant.size > 1 ? 'its function has read tx.id' : undefined
+  return hasReadId && byParticipant.size > 1 ? 'its callback read tx.id' : undefined
 }
 
 /** Why the log decides a transaction in words, even if it has one branch (rules R17, R20). Undefined if one branch may decide. */

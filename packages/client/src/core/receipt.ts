@@ -73,11 +73,11 @@ export function receiptOf(found: Extract<Found, { kind: 'recorded' }>): Receipt 
  * Describes a receipt in words: the path that was taken, messages, flushes, and where the time went.
  *
  * ```
- * lone at payments: 8 messages (4 in series after commit was asked for), 1 flush, no log entry, 3.2 ms
+ * lone at payments: 8 messages (4 in series after the commit request), 1 flush, no log entry, 3.2 ms
  *   calls        1.4 ms
  *   commit       0.9 ms
  *   on the way   0.9 ms
- * payments has decided it, since orders had only read.
+ * payments decided it, because orders had only read.
  * ```
  */
 export function explain({ path, participants, why, cost }: Receipt): string {
@@ -86,7 +86,7 @@ export function explain({ path, participants, why, cost }: Receipt): string {
   if (cost === undefined) return `${where}: committed by an earlier run, whose cost is not known`
   const { messages, hops, flushes, logEntries, totalMs, steps } = cost
   const counts = [
-    `${many(messages, 'message')} (${hops} in series after commit was asked for)`,
+    `${many(messages, 'message')} (${hops} in series after the commit request)`,
     many(flushes, 'flush', 'flushes'),
     many(logEntries, 'log entry', 'log entries'),
     milliseconds(totalMs),
@@ -94,7 +94,7 @@ export function explain({ path, participants, why, cost }: Receipt): string {
   const width = Math.max(...steps.map(({ name }) => name.length))
   const lines = steps.map(({ name, ms }) => `  ${name.padEnd(width)}  ${milliseconds(ms)}`)
   const reason =
-    why === undefined ? [] : [`${path === 'lone' ? deciding.join() : 'The log'} has decided it, since ${why}.`]
+    why === undefined ? [] : [`${path === 'lone' ? deciding.join() : 'The log'} decided it, because ${why}.`]
   return [`${where}: ${counts.join(', ')}`, ...lines, ...reason].join('\n')
 }
 

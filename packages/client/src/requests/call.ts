@@ -227,7 +227,7 @@ function misspelt({ knownParticipants }: ClientContext, { branch }: CallRequest)
 }
 
 const keptElsewhere =
-  ' It was needed only to keep a deferred call. If the caller works on a database of its own in the transaction, as by tx.local, that one keeps the call.'
+  ' It was needed only to store a deferred call. If the caller uses its own database in the transaction, for example with tx.local, the call is stored there instead.'
 
 function unanswered(
   { branch, operation, begunAtMs, endsAtMs }: CallRequest,
@@ -264,7 +264,7 @@ function unanswered(
   }
   const message =
     why === 'cancelled'
-      ? `The call of ${what} was given up.`
+      ? `The call of ${what} was cancelled.`
       : `${budgetOf(endsAtMs - begunAtMs)} was spent before ${what} answered.`
   const code = why === 'cancelled' ? reasonCodes.clientAborted : reasonCodes.budgetSpent
   return { code, message, retryable: true, ...whose }

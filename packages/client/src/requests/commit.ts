@@ -168,7 +168,7 @@ export async function commit(context: ClientContext, group: Group, sealed: Seale
     case 'unusable': {
       // A group with format 1, as 0.1.0 made it, keeps no record of a transaction without participants.
       if (list.length === 0) return { replayed: false, receipt: emptyReceipt(id, costs), results: undefined }
-      const why = `the commit was not taken (${conclusion.reason.message})`
+      const why = `the commit request was not accepted (${conclusion.reason.message})`
       throw new InDoubt(id, why, { list })
     }
     case 'conflict':
@@ -176,7 +176,7 @@ export async function commit(context: ClientContext, group: Group, sealed: Seale
       if (branch !== undefined)
         throw new InDoubt(
           id,
-          `${branch.participant} has committed it, under another list than the one that was asked with`,
+          `${branch.participant} committed it with a different branch list than the one in this request`,
         )
       if (parseId(id).mark !== 'kept') throw new TransactionAborted(id, otherList, true)
       return await readConflict(context, { id, wait: sealed.wait, deadlineMs: sealed.endsAtMs + graceMs, signal })
@@ -190,7 +190,7 @@ async function readConflict(context: ClientContext, request: EarlierRunRequest):
     throw cause instanceof ClientError ? new InDoubt(request.id, cause.message, { cause }) : cause
   })
   if (found.replayed) return found
-  throw new InDoubt(request.id, 'it was decided under another list, and the record of that is not there')
+  throw new InDoubt(request.id, 'it was decided with a different branch list, and that record is missing')
 }
 
 export interface EarlierRunRequest extends RecordRequest {
@@ -275,7 +275,7 @@ function expired(
 ): TransactionAborted | InDoubt {
   const isCertain = before?.inEpoch !== undefined && keptSince !== undefined && keptSince <= before.inEpoch
   if (isCertain) return new TransactionAborted(id, keptTooLong, true)
-  return new InDoubt(id, 'records of its epoch are deleted', { expired: true })
+  return new InDoubt(id, 'the records from that period have been deleted', { expired: true })
 }
 
 function commitAtGroup(
@@ -421,6 +421,6 @@ function withKnown(known: TransactionResult | undefined, told: TransactionResult
 const keptTooLong: Reason = {
   code: reasonCodes.expired,
   message:
-    'The id was kept for so long that it expired before anything was decided. Run the transaction again under a new id.',
+    'The id expired before anything was decided. Run the transaction again with a new id.',
   retryable: true,
 }

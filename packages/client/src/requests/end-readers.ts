@@ -140,7 +140,7 @@ function whyUnanswered({ why, garbled }: NoReply, participant: ParticipantName, 
     case 'no-answer':
       return {
         code: reasonCodes.budgetSpent,
-        message: `${budgetOf(budgetMs)} was spent before ${participant} had ended its branch, which had only read.`,
+        message: `${budgetOf(budgetMs)} was spent before ${participant} had finished its read-only branch.`,
         retryable: true,
       }
   }

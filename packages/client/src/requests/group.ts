@@ -164,7 +164,7 @@ export class Group {
    */
   ownId(text: string): TransactionId {
     const id = this.ofOwner(text)
-    if (parseId(id).mark !== 'kept') throw foreign(id, 'it was made for one run only')
+    if (parseId(id).mark !== 'kept') throw foreign(id, 'it was created for a single attempt, not by newId()')
     return id
   }
 
@@ -173,7 +173,7 @@ export class Group {
     const id = transactionId(text)
     const { group, incarnation, owner } = parseId(id)
     if (`${group}_${incarnation}` !== this.id)
-      throw foreign(id, `it is of group ${group}_${incarnation}, not of ${this.id}`)
+      throw foreign(id, `it belongs to group ${group}_${incarnation}, not to ${this.id}`)
     if (owner !== this.#context.owner) throw foreign(id, `it belongs to ${owner}, not to ${this.#context.owner}`)
     return id
   }
@@ -216,7 +216,7 @@ export class Group {
   #warnOfNamesake(by: Answerer): false {
     if (by.kind !== 'replica' || by.group === this.#namesake) return false
     this.#namesake = by.group
-    const message = `The group ${by.group} answers, and this process began with ${this.id}: a group was made anew under its name, or there are two. Start this process again to use the one that answers.`
+    const message = `The group ${by.group} replied, but this process first connected to ${this.id}. Either the group was recreated, or two groups have the same name. Restart this process to use the group that replied.`
     process.emitWarning(message, { code: 'VERDICT_OTHER_GROUP' })
     return false
   }
@@ -247,7 +247,7 @@ async function requestWelcome(
 function foreign(id: TransactionId, found: string): ClientError {
   return new ClientError(
     'foreign-id',
-    `${id} is not this client's to ask about: ${found}. Ask with the owner and the group that made it: it may be committed there, and its work ` +
-      'done under another id would be done twice.',
+    `${id} cannot be used by this client: ${found}. Check it with the owner and group that created it. It may have committed there, and repeating ` +
+'its work with a new id would then apply the work twice.',
   )
 }

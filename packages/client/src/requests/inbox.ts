@@ -101,7 +101,7 @@ export class Inbox {
     if (this.#waiting.size >= maxOpenRequests) {
       throw new ClientError(
         'overloaded',
-        `${maxOpenRequests} requests of this client wait for answers already, and no more may (fixed). Begin fewer transactions at a time.`,
+        `This client already has ${maxOpenRequests} requests waiting for replies, which is the limit (not configurable). Run fewer transactions at a time.`,
         'maxOpenRequests',
       )
     }
@@ -168,7 +168,7 @@ export class Inbox {
       const { request, message } = decodePacket(payload)
       if (isAnswer(message)) return { request, message }
       this.counters.foreign += 1
-      this.#complain(subject, `it is a ${message.type}, which is no answer`)
+      this.#complain(subject, `it is a ${message.type}, which is not a reply`)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
       this.#misread(subject, error)
@@ -193,7 +193,7 @@ export class Inbox {
     const count = this.#complaints.count(sender, this.#clock.nowMs())
     if (count === undefined) return
     const from = sender === undefined ? '' : ` of ${sender}`
-    process.emitWarning(`An answer${from} cannot be used: ${why}`, { code: 'VERDICT_UNUSABLE_ANSWER' })
+    process.emitWarning(`A reply${from} cannot be used: ${why}`, { code: 'VERDICT_UNUSABLE_ANSWER' })
   }
 }
 

@@ -158,9 +158,9 @@ function whyUnanswered({ why, garbled }: NoReply, participant: string, budgetMs:
   if (garbled !== undefined) return withoutPeriod(garbled.message)
   switch (why) {
     case 'no-answer':
-      return `${participant}, which decides it alone, did not answer ${budgetAndGrace(budgetMs)}`
+      return `${participant}, which decides this one-phase commit, did not answer ${budgetAndGrace(budgetMs)}`
     case 'unreachable':
-      return `${participant}, which decides it alone, could not be reached: see that its service runs, under this name and in the same namespace`
+      return `${participant}, which decides this one-phase commit, could not be reached. Check that its service runs, under this name and in the same namespace`
     case 'cancelled':
       return 'the caller stopped waiting for the answer'
   }

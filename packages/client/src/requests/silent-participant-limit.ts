@@ -86,7 +86,7 @@ export class SilentParticipantLimit {
 function tooMany(participant: ParticipantName, most: number, capacity: number): Reason {
   return {
     code: reasonCodes.overloaded,
-    message: `${participant} has not answered for ${silentAfterMs} ms, and ${most} transactions wait for it already that have a branch in the own database, a quarter of the ${capacity} that it takes (fixed). More of them would keep out what does not need ${participant}. Try again once it answers.`,
+    message: `${participant} has not answered for ${silentAfterMs} ms, and ${most} transactions that are waiting for it already hold a branch in this service's database. That is the limit, a quarter of the capacity of ${capacity} (not configurable), so that transactions that do not need ${participant} can still run. Try again once it answers.`,
     retryable: true,
   }
 }

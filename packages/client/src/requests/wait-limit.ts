@@ -45,7 +45,7 @@ export class WaitLimit {
     if (waiting.count >= most) {
       throw new ClientError(
         'overloaded',
-        `${waiting.count} transactions of this client wait for ${whom} already, and no more than ${most} may${isSilent ? ' while it does not answer' : ''} (fixed). Begin no more of them until it answers.`,
+        `${waiting.count} transactions of this client are already waiting for ${whom}, and the limit is ${most}${isSilent ? ' while it does not answer' : ''} (not configurable). Wait until it answers before you start more.`,
         limit,
       )
     }

@@ -48,7 +48,7 @@ export function resultOf(answered: Answered): SpanResult {
     case 'conflict':
       return { failure: otherList }
     case 'expired':
-      return { failure: { code: 'in-doubt', message: 'Records of its epoch are deleted.' } }
+      return { failure: { code: 'in-doubt', message: 'The records from that period have been deleted.' } }
   }
 }
 

@@ -270,13 +270,13 @@ export class Commits {
     if (spent !== undefined) {
       instrumentation.refused(spent)
       const what = `${this.#shares[spent].of(sender)} ${spent === 'maxUnderway' ? 'transactions' : 'bytes'}`
-      return `${sender} has ${what} under way, and the group takes no more of it now (${spent}: ${settings[spent]}, fixed): try again.`
+      return `${sender} has ${what} in progress, and the group accepts no more from it for now (${spent}: ${settings[spent]}, not configurable). Try again.`
     }
     for (const { participant } of list) {
       const owed = toBe === 'begun' ? this.#deliveries.tooManyOwedBy(participant, sender) : undefined
       if (owed !== undefined) {
         instrumentation.refused('maxUnacknowledged')
-        return `${participant} has not acknowledged ${owed} outcomes of ${sender} yet (maxUnacknowledged: ${settings.maxUnacknowledged}, fixed): no more of ${sender} are begun with it until it does.`
+        return `${participant} has not acknowledged ${owed} outcomes of ${sender} yet (maxUnacknowledged: ${settings.maxUnacknowledged}, not configurable). Until it does, new transactions of ${sender} that use it are refused.`
       }
       const refusal = this.#voteQuota.refusal(participant, sender)
       if (refusal === undefined) continue
@@ -585,7 +585,7 @@ class VoteQuota {
     const { transactions, bytes } = usage
     if (!transactions.isSpent(sender) && !bytes.isSpent(sender)) return undefined
     const { maxAwaitedVotes } = this.#settings
-    return `${participant} has not voted on ${transactions.of(sender)} transactions of ${sender}, of ${bytes.of(sender)} bytes, yet (maxAwaitedVotes: ${maxAwaitedVotes}, or ${this.#mostBytes} bytes, fixed): no more of ${sender} are begun with it until it does.`
+    return `${participant} has not voted on ${transactions.of(sender)} transactions of ${sender}, of ${bytes.of(sender)} bytes, yet (maxAwaitedVotes: ${maxAwaitedVotes}, or ${this.#mostBytes} bytes, not configurable). Until it does, new transactions of ${sender} that use it are refused.`
   }
 
   add(participant: ParticipantName, sender: string, bytes: number): void {

@@ -184,7 +184,7 @@ export class Coordination {
     propose({ kind: 'enter', ...who, clockUs: this.#clockUs }).then((applied) => {
       const session = applied.kind === 'entered' ? applied.session : undefined
       if (session === undefined) {
-        const message = `The group has ${maxSessions} clients with leases, or ${maxSessionsOfOwner} of ${owner}, as many as it may (fixed): connect once in a process, and close the client at its end.`
+        const message = `The group has ${maxSessions} clients with leases, or ${maxSessionsOfOwner} of ${owner}, which is the limit (not configurable). Connect once per process, and close the client when the process ends.`
         publisher.reply(asker, { type: 'failure', code: 'overloaded', message })
         return
       }

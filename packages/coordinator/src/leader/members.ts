@@ -84,11 +84,11 @@ function isUnderWay(error: unknown, { voters, learners }: Membership, change: Me
 function refusalOf({ manifest, replica }: LeaderContext, change: MemberChange, id: ReplicaId): Refusal | undefined {
   const { voters } = replica.membership()
   if (change === 'add' && manifest.replicas.includes(id)) {
-    const message = `${id} was a member from the beginning. An empty store under its id could vote a second time: choose another id.`
+    const message = `${id} was one of the initial members. An empty store with its id could vote a second time. Choose another id.`
     return { code: 'used-before', message, retryable: false }
   }
   if (change === 'promote' && voters.length >= maxReplicas && !voters.includes(id)) {
-    const message = `The group has ${maxReplicas} replicas that vote, as many as it may have. Remove one first.`
+    const message = `The group has ${maxReplicas} voting replicas, which is the limit. Remove one first.`
     return { code: 'too-many-voters', message, retryable: false }
   }
   return undefined

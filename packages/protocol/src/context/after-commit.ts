@@ -18,7 +18,7 @@ import { outside } from './transaction-scope.ts'
 export function afterCommit(work: () => unknown): void {
   if (typeof work !== 'function') {
     throw new TypeError(
-      `afterCommit was given ${kindOf(work)}: expected a function that does it later, as in afterCommit(() => mail.send(order)).`,
+      `afterCommit was given ${kindOf(work)}: expected a function to run after the commit, as in afterCommit(() => mail.send(order)).`,
     )
   }
   const callbacks = currentCallbacks()
@@ -63,5 +63,5 @@ function warnIfDetached(): void {
 export function warnOfFailure(error: unknown): void {
   const detail = error instanceof Error && error.stack
   const warning = { code: 'VERDICT_AFTER_COMMIT', ...(detail && { detail }) }
-  process.emitWarning(`What afterCommit was given failed: ${describeError(error)}`, warning)
+  process.emitWarning(`An afterCommit callback failed: ${describeError(error)}`, warning)
 }

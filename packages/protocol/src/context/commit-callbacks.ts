@@ -95,7 +95,7 @@ export class CommitCallbacks {
   #check(what: string): void {
     if (this.#without !== undefined)
       throw new TypeError(
-        `${what} was called by ${this.#without}: such a branch ends before the commit. Declare it no more, or let the caller do it.`,
+        `${what} was called by ${this.#without}, but a read-only branch finishes before the commit. Remove readOnly from the operation, or do this work in the caller.`,
       )
   }
 

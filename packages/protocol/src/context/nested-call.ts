@@ -13,8 +13,8 @@ export class NestedCallError extends Error {
 
   constructor(attempted: string, scope: OperationScope) {
     super(
-      `${attempted} was asked for inside the operation ${scope.participant}.${scope.operation}, which runs in a branch of a ` +
-        'transaction already. Operations work on their own resource only: let the client that began the transaction make the call.',
+      `${attempted} was requested inside the operation ${scope.participant}.${scope.operation}, which already runs in a ` +
+'transaction. An operation can only use its own resource. Make the call from the client that began the transaction.',
     )
   }
 }

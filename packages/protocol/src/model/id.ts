@@ -76,9 +76,9 @@ export function parseId(text: string): IdParts {
 /** @throws ProtocolError `bad-id` or `bad-name` */
 export function transactionId(text: string): TransactionId {
   const given: unknown = text
-  if (typeof given !== 'string') throw noId(kindOf(given), 'it is no text')
+  if (typeof given !== 'string') throw noId(kindOf(given), 'it is not a string')
   if (idPattern.test(text)) return text as TransactionId
-  if (/[A-Z\s]/.test(text)) throw noId(JSON.stringify(text.slice(0, 200)), 'it has capitals or blanks')
+  if (/[A-Z\s]/.test(text)) throw noId(JSON.stringify(text.slice(0, 200)), 'it contains capital letters or spaces')
   return refuseId(text)
 }
 
@@ -87,13 +87,13 @@ function refuseId(text: string): never {
   const [group, incarnation, epoch, owner, tail, ...rest] = text.split('_')
   const bad = (found: string): ProtocolError => noId(JSON.stringify(text.slice(0, 200)), found)
   if (!group || !incarnation || !epoch || !owner || !tail || rest.length > 0) throw bad('it does not have five parts')
-  if (!isBase32(incarnation, incarnationBits)) throw bad('its second part is no incarnation')
-  if (!isBase32(epoch, epochBits)) throw bad('its third part is no epoch')
+  if (!isBase32(incarnation, incarnationBits)) throw bad('its second part is not an incarnation')
+  if (!isBase32(epoch, epochBits)) throw bad('its third part is not an epoch')
   if (/^[ko]/.test(tail) && isBase32(tail.slice(1), randomBits)) {
     groupName(group)
     ownerName(owner)
   }
-  throw bad(tail.length < tailLength ? 'its end is missing' : 'its last part is none of an id')
+  throw bad(tail.length < tailLength ? 'its end is missing' : 'its last part is invalid')
 }
 
 function noId(shown: string, found: string): ProtocolError {

@@ -21,7 +21,7 @@ const namePattern = /^[\x21-\x7e]+$/
 export function makeKey(kind: KeyKind, name: string): Key {
   const given: unknown = name
   if (typeof given !== 'string')
-    throw new ProtocolError('bad-name', `The name of a ${kind} is ${kindOf(given)}: expected a text.`)
+    throw new ProtocolError('bad-name', `The name of a ${kind} is ${kindOf(given)}: expected a string.`)
   if (name.length <= maxPlaceLength && namePattern.test(name)) return `${kind}/${name}` as Key
   throw new ProtocolError(
     'bad-name',

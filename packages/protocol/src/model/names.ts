@@ -42,9 +42,9 @@ const namePattern = /^[a-z0-9-]+$/
 export const reservedOperations: ReadonlySet<string> = new Set(['then', 'toJSON'])
 
 function parseName(kind: string, text: unknown, maxLength: number): string {
-  if (text === undefined) throw new ProtocolError('bad-name', `The name of ${kind} is missing: expected a text.`)
+  if (text === undefined) throw new ProtocolError('bad-name', `The name of ${kind} is missing: expected a string.`)
   if (typeof text !== 'string')
-    throw new ProtocolError('bad-name', `The name of ${kind} is ${kindOf(text)}: expected a text.`)
+    throw new ProtocolError('bad-name', `The name of ${kind} is ${kindOf(text)}: expected a string.`)
   if (text.length > 0 && text.length <= maxLength && namePattern.test(text)) return text
   throw new ProtocolError(
     'bad-name',

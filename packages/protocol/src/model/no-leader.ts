@@ -15,7 +15,7 @@ export function noLeaderMessage({ group, namespace, waitedMs, address, trouble }
   const over = address === undefined ? '' : `, over NATS at ${address}`
   return (
     `No leader of the group ${group} replied within ${waitedMs / 1000} s in the namespace ${namespace}${over}. ` +
-    `${trouble === undefined ? '' : `${trouble} `}See with \`verdict status --manifest FILE\`, which asks the first replicas themselves, which of them run; ` +
-    'if all do, check the servers and the names of group and namespace.'
+    `${trouble === undefined ? '' : `${trouble} `}Run \`verdict status --manifest FILE\` to see which of the initial replicas are running. ` +
+'If all of them are, check the NATS address, the group name and the namespace.'
   )
 }

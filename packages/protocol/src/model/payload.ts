@@ -25,7 +25,7 @@ export function encodePayload(value: unknown, what: string): Payload {
   } catch (cause) {
     if (cause instanceof ValueTooLargeError) throw tooLarge(what, cause.message)
     const why = messageOf(cause)
-    throw new ProtocolError('bad-payload', `${what} cannot travel: ${why}.`, { cause })
+    throw new ProtocolError('bad-payload', `${what} cannot be sent: ${why}.`, { cause })
   }
   if (bytes.length > maxPayloadBytes) throw tooLarge(what, `it has ${bytes.length} bytes`)
   return bytes as Payload
@@ -34,7 +34,7 @@ export function encodePayload(value: unknown, what: string): Payload {
 function tooLarge(what: string, found: string): ProtocolError {
   return new ProtocolError(
     'payload-too-large',
-    `${what} cannot travel: ${found}, at most ${maxPayloadBytes} are allowed (fixed). Keep large data in a store of its own and pass its key.`,
+    `${what} cannot be sent: ${found}, but the limit is ${maxPayloadBytes} (not configurable). Store large data elsewhere and pass its key.`,
     { limit: 'maxPayloadBytes' },
   )
 }

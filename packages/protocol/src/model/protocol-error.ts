@@ -53,7 +53,7 @@ shareInstanceOf(ProtocolError, 'ProtocolError')
 /** The error for bytes on the bus that are no message of this protocol. */
 export function foreignMessage(): WireError {
   const message =
-    'It is no message of Verdict, or of another release. See what sends it, and run releases that speak the same version.'
+    'It is not a Verdict message, or it comes from another release. Find the sender, and run releases that use the same protocol version.'
   return new WireError('unsupported-version', message, 0)
 }
 

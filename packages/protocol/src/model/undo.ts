@@ -37,9 +37,9 @@ const undoNote: z.ZodType<UndoNote> = objectOf<UndoNote>()({
 /** What is wrong with the undo that a program gives. Undefined if nothing is. */
 export function faultInUndo(given: unknown): string | undefined {
   const calls: readonly unknown[] = Array.isArray(given) ? given : [given]
-  const expected = `expected calls that are planned and not made, as verdict.call('orders').cancel({ id })`
+  const expected = `expected planned calls, such as verdict.call('orders').cancel({ id })`
   if (calls.length === 0 || calls.length > maxUndoCalls)
-    return `otherwise has ${calls.length} calls: expected 1 to ${maxUndoCalls} (fixed).`
+    return `otherwise has ${calls.length} calls: expected 1 to ${maxUndoCalls} (not configurable).`
   const wrong = calls.findIndex((call) => !planned.safeParse(call).success)
   return wrong < 0 ? undefined : `otherwise is ${describeValue(calls[wrong])}: ${expected}.`
 }
@@ -48,7 +48,7 @@ export function faultInUndo(given: unknown): string | undefined {
 export function encodeUndo(given: PlannedOperation | readonly PlannedOperation[]): Payload {
   const calls = 'participant' in given ? [given] : given
   const copies = calls.map(({ participant, operation: { name, args } }) => ({ participant, operation: { name, args } }))
-  return encodePayload({ calls: copies }, 'The undo of a deferred call')
+  return encodePayload({ calls: copies }, 'The compensation of a deferred call')
 }
 
 /** @param by the participant that has refused. A name in the reason itself proves nothing. */
@@ -60,9 +60,9 @@ export function encodeRefusal({ code, message, retryable }: Reason, by: Particip
 /** @throws ProtocolError `bad-payload` for anything but an undo that this release knows */
 export function decodeUndoNote(bytes: Payload | undefined): UndoNote {
   if (bytes === undefined) return {}
-  const read = undoNote.safeParse(decodePayload(bytes, 'The undo of a deferred call'))
+  const read = undoNote.safeParse(decodePayload(bytes, 'The compensation of a deferred call'))
   if (read.success) return read.data
-  throw new ProtocolError('bad-payload', `The undo of a deferred call cannot be read: ${z.prettifyError(read.error)}`)
+  throw new ProtocolError('bad-payload', `The compensation of a deferred call cannot be read: ${z.prettifyError(read.error)}`)
 }
 
 /** Bytes of a call that count against the limits of its input. */

@@ -18,7 +18,7 @@ export function whyUnsendable(value: object): Unsendable | undefined {
   if (types.isBoxedPrimitive(value)) return { found: ofKind(value), advice: 'send its valueOf()' }
   const { then, pipe, on }: { readonly then?: unknown; readonly pipe?: unknown; readonly on?: unknown } = value
   // Query builders of libraries are thenables: a query that is returned instead of awaited was never executed.
-  if (typeof then === 'function') return { found: 'a query, or a promise, without its answer', advice: 'await it' }
+  if (typeof then === 'function') return { found: 'a query or a promise that was not awaited', advice: 'await it' }
   if (typeof pipe === 'function' && typeof on === 'function') return { found: 'a stream', advice: 'read it first' }
   return undefined
 }
@@ -44,7 +44,7 @@ export function isPlain(value: object): boolean {
 
 const asBytes = 'send its bytes as a Uint8Array'
 
-const asList = 'send a list, as in [...it]'
+const asList = 'send an array, as in [...it]'
 
 /**
  * A private field in the text of a class, or what compilers generate from one for older targets: a WeakMap that the constructor adds the object to,

@@ -89,7 +89,7 @@ class Writer {
     else if (types.isUint8Array(value)) this.#buffer(value)
     else {
       if (this.#around.includes(value))
-        throw this.#refusal('a reference back to what contains it', 'send a key instead')
+        throw this.#refusal('a circular reference', 'send a key instead')
       this.#around.push(value)
       this.#members(value, inInstance)
       this.#around.pop()
@@ -131,7 +131,7 @@ class Writer {
   #entries(entries: readonly (readonly [unknown, unknown])[], inInstance: boolean): void {
     this.#inside(() => {
       for (const [place, [key, value]] of entries.entries()) {
-        if (typeof key !== 'string') throw this.#refusal('a Map with keys that are no strings')
+        if (typeof key !== 'string') throw this.#refusal('a Map with keys that are not strings')
         // The path has the index of an entry: the keys of a Map are data, which errors do not contain.
         this.#entry(key, place, value, inInstance)
       }
@@ -141,7 +141,7 @@ class Writer {
   #entry(key: string, place: string | number, value: unknown, inInstance: boolean): void {
     this.#path.push(place)
     // Copying such an object field by field would change the prototype of the copy.
-    if (key === '__proto__') throw this.#refusal('a field that no object should have')
+    if (key === '__proto__') throw this.#refusal('a forbidden property name')
     this.#string(key)
     this.write(value, inInstance)
     this.#path.pop()

@@ -47,7 +47,7 @@ function endingQuietly(span: Span): Span {
 
 function warn(error: unknown): void {
   warnOnce(
-    `A sampler or span processor of this process failed for a span of Verdict: ${describeError(error)}. Correct it: such spans are lost.`,
+    `A sampler or span processor of this process failed for a span of Verdict: ${describeError(error)}. These spans are lost until you fix it.`,
     { code: 'VERDICT_SPAN_LOST', about: 'spans' },
   )
 }

@@ -50,13 +50,13 @@ export function decodePacket(bytes: Uint8Array): Packet {
   }
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (view.getUint32(checksumAt) !== checksumOf(bytes)) {
-    throw new WireError('malformed-message', 'A packet was damaged on its way: its checksum is wrong.', undefined)
+    throw new WireError('malformed-message', 'A packet was damaged in transit: its checksum is wrong.', undefined)
   }
   const request = view.getUint32(requestAt)
   if (bytes[0] !== version) {
     throw new WireError(
       'unsupported-version',
-      `A message of version ${bytes[0]} arrived, this program speaks version ${version}. Run releases that speak the same version.`,
+      `A message of version ${bytes[0]} arrived, but this program uses version ${version}. Run releases that use the same protocol version.`,
       request,
     )
   }

@@ -64,8 +64,8 @@ export class DuplicateDetector {
     if (message.round > this.#run || message.sentIndex !== this.#run) return this.#answerTo(message.round)
     throw new StoreError(
       'in-use',
-      `Another process runs as ${this.#id}, on a copy of its store, and began earlier. Together they could vote twice in a term: stop this one for good, ` +
-        'or that one first.',
+      `Another process runs as ${this.#id}, on a copy of its store, and started earlier. Together they could vote twice in a term. Stop this process permanently, ` +
+'or stop the other process first.',
     )
   }
 }

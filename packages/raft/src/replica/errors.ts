@@ -10,8 +10,8 @@ export class NotLeaderError extends Error {
   constructor(leader: ReplicaId | undefined) {
     super(
       leader === undefined
-        ? 'This replica does not lead, and knows of no leader now. Ask again in a moment, or ask another replica.'
-        : `This replica does not lead; ${leader} does. Ask there.`,
+        ? 'This replica is not the leader, and does not know of one. Try again in a moment, or try another replica.'
+        : `This replica is not the leader. Send the request to ${leader}.`,
     )
     this.leader = leader
   }
@@ -25,7 +25,7 @@ export class OverloadedError extends Error {
   constructor(what: string, limit?: string) {
     const met = limit === undefined ? '' : ` (${limit})`
     super(
-      `Too many ${what} wait at this replica${met}. This one was not taken; try again in a moment, with fewer at a time.`,
+      `Too many ${what} are waiting at this replica${met}. This one was not accepted. Try again in a moment, with fewer at a time.`,
     )
   }
 }
@@ -40,7 +40,7 @@ export class ProposalUncertainError extends Error {
   constructor(options?: { readonly cause?: unknown }) {
     super(
       'This replica lost its leadership before the command was committed here; the command may still be committed. ' +
-        'Ask the next leader what came of it before proposing it again.',
+        'Check the result with the next leader before proposing it again.',
       options,
     )
   }
@@ -52,7 +52,7 @@ export class CommandTooLargeError extends Error {
   readonly code = 'command-too-large'
   constructor(sizeBytes: number, maxBytes: number) {
     super(
-      `The command has ${sizeBytes} bytes, at most ${maxBytes} fit into one entry of the log. Propose a smaller one.`,
+      `The command has ${sizeBytes} bytes, but at most ${maxBytes} fit into one entry of the log. Propose a smaller one.`,
     )
   }
 }
@@ -67,30 +67,30 @@ const membershipRefusals: Readonly<Record<MembershipRefusal, { readonly text: st
       retryable: true,
     },
     notCaughtUp: {
-      text: 'the learner does not have enough of the log yet. It goes on catching up; try again later.',
+      text: 'the learner does not have enough of the log yet. It is still catching up. Try again later.',
       retryable: true,
     },
     silent: {
-      text: 'the learner does not answer. Start it, on the store that was made for it; or remove it.',
+      text: 'the learner does not answer. Start it on the store that was created for it, or remove it.',
       retryable: true,
     },
     tooFewAlive: {
-      text: 'too few of the voters that would remain answer now; it could not be committed, nor undone. Start them first.',
+      text: 'too few of the voters that would remain are responding, so the change could be neither committed nor undone. Start them first.',
       retryable: true,
     },
     fixedMembers: {
-      text: 'a group on Paxos keeps the members that it began with. Save the group, and restore it with others.',
+      text: 'a group on Paxos cannot change its members. Save the group, and restore it with different members.',
       retryable: false,
     },
     alreadyMember: { text: 'the replica is a member already.', retryable: false },
     alreadyVoter: { text: 'the replica is a voter already.', retryable: false },
     notLearner: { text: 'only a learner can become a voter. Add the replica first.', retryable: false },
-    notMember: { text: 'the replica is no member.', retryable: false },
+    notMember: { text: 'the replica is not a member.', retryable: false },
     lastVoter: {
       text: 'the last voter cannot be removed, since a group without voters decides nothing. Add another first.',
       retryable: false,
     },
-    tooMany: { text: 'the group has as many replicas as a group may have (16). Remove one first.', retryable: false },
+    tooMany: { text: 'the group already has the maximum number of replicas (16). Remove one first.', retryable: false },
   }
 
 /** The membership of the group was not changed. The message explains why and what to do. `retryable` is true if the same change may succeed later. */
@@ -111,7 +111,7 @@ export class MembershipError extends Error {
 type TransferFailure = Exclude<TransferOutcome, 'done' | 'notLeader'>
 
 const transferFailures: Readonly<Record<TransferFailure, string>> = {
-  underWay: 'another transfer is under way. Wait for its end.',
+  underWay: 'another transfer is in progress. Wait until it finishes.',
   noVoter: 'no other voter can take over. Name a voter, or add one.',
   unreachable: 'the replica that should take over does not answer. Start it, or name another.',
   timedOut: 'the replica that should take over did not do so in time. Try again, or name another.',

@@ -686,11 +686,11 @@ function mayApplyLater(effects: readonly Effect[], { role }: RaftState): boolean
 function idOf({ id, store }: Pick<ReplicaOptions<unknown>, 'id' | 'store'>): ReplicaId {
   const found = store.replica ?? id
   if (found === undefined)
-    throw new ConfigurationError('The store does not say whose it is. Give the id of its replica.')
+    throw new ConfigurationError('The store does not contain a replica id. Pass the option id.')
   if (id === undefined || id === found) return found
   throw new StoreError(
     'foreign',
-    `The store is that of replica ${found}, and was given to replica ${id}. Start ${found} on it, or leave the id out.`,
+    `The store belongs to replica ${found}, but was given to replica ${id}. Start ${found} on it, or omit the option id.`,
   )
 }
 

@@ -113,7 +113,7 @@ export class StoreAges {
 function outdated(id: ReplicaId, own: number, from: ReplicaId, heard: number): StoreError {
   return new StoreError(
     'outdated',
-    `The store of ${id} has the age ${own}; ${from} has heard of it at ${heard}: the store is older than its promises, as after a ` +
-      `restored backup, or on an emptied volume. Do not start it again: add an empty replica under a new id, and remove ${id}.`,
+    `The store of ${id} has the age ${own}, but ${from} has already seen it at age ${heard}. The store is older than its promises, for example because a ` +
+`backup was restored or the volume was emptied. Do not start it again: add an empty replica under a new id, and remove ${id}.`,
   )
 }

@@ -56,7 +56,7 @@ export function checkIdentity(found: Uint8Array | undefined, expected: StoreIden
   throw new StoreError(
     'foreign',
     `${path} holds the store of ${describe(identity)}; expected ${describe(expected)}. ` +
-      'Point to the right place, or correct the configuration.',
+      'Correct the path or the configuration.',
   )
 }
 
@@ -66,7 +66,7 @@ export function decodeIdentity(bytes: Uint8Array, path: string): StoreIdentity {
   if (typeof foundVersion !== 'number' || foundVersion < oldestVersion || foundVersion > paxosVersion) {
     throw new StoreError(
       'future-version',
-      `${path} holds a store of version ${String(foundVersion)}, this program reads versions ${oldestVersion} to ${paxosVersion}. ` +
+      `${path} holds a store of version ${String(foundVersion)}, but this program reads versions ${oldestVersion} to ${paxosVersion}. ` +
         'Start the newer program.',
     )
   }
@@ -85,8 +85,8 @@ export function algorithmOf({ consensus }: Pick<StoreIdentity, 'consensus'>): Co
 export function uninitialised({ group, replica }: StoreIdentity, path: string): StoreError {
   return new StoreError(
     'uninitialised',
-    `${path} holds no store; expected the one of replica ${replica} of group ${group}. Point to the right place, or ` +
-      'make the group if it is new. One that lost its store could vote twice under its id: let another replica take its place.',
+    `${path} holds no store; expected the one of replica ${replica} of group ${group}. Check the path, or ` +
+'create the group if it is new. A replica that lost its store could vote twice under its old id, so replace it with a new replica.',
   )
 }
 
@@ -95,7 +95,7 @@ export function refuseInitialised(found: Uint8Array | undefined, path: string): 
   if (found === undefined) return
   throw new StoreError(
     'initialised',
-    `${path} already holds the store of ${describe(decodeIdentity(found, path))}. Choose an empty place.`,
+    `${path} already holds the store of ${describe(decodeIdentity(found, path))}. Choose an empty folder.`,
   )
 }
 
@@ -105,7 +105,7 @@ export function foundingState({ members, replica, consensus }: StoreIdentity): S
     throw new ConfigurationError(`The consensus of a group is raft or paxos, not ${JSON.stringify(consensus)}.`)
   if (consensus === 'paxos' && members.length === 0) {
     throw new ConfigurationError(
-      `The store of ${replica} has no members, and a group on Paxos takes no new ones. Name all members, as at the others.`,
+      `The store of ${replica} has no members, and a group on Paxos cannot add members. List the same members as on the other replicas.`,
     )
   }
   return {
@@ -169,8 +169,8 @@ export function decodeRuns(bytes: Uint8Array | undefined, path: string): StoredR
 export function damaged(path: string, what: string, cause?: unknown): StoreError {
   return new StoreError(
     'damaged',
-    `${path} is damaged: ${what} cannot be read as it was written. The disk is not to be trusted: leave this replica out, the ` +
-      'group goes on while a majority is up. It can come back empty, under a new id.',
+    `${path} is damaged: ${what} cannot be read as it was written. The disk is unreliable, so leave this replica stopped. The ` +
+'group keeps working while a majority is up. The replica can rejoin with an empty store and a new id.',
     { cause },
   )
 }

@@ -102,7 +102,7 @@ export interface Access {
 /** For a service without the address of a server. On the first day mostly none runs yet. */
 export const howToNameServer: string =
   `set ${natsVariables.servers}, or servers, to an address such as nats://10.0.0.1:4222. ` +
-  'For development `npx verdict dev` runs one; a test begins with startInProcess(), before it imports what connects'
+  'For development, `npx verdict dev` starts one. In a test, call startInProcess() before you import code that connects'
 
 /**
  * Combines the options, the addresses and the environment. The login in an address takes precedence over that of the options, and both over
@@ -115,7 +115,7 @@ export function readAccess(given: NatsAccess, environment: Readonly<Record<strin
   )
   const servers = given.servers ?? around.servers
   if (servers === undefined) {
-    throw new NatsOptionsError(`no server is named: ${howToNameServer}`)
+    throw new NatsOptionsError(`no server is configured: ${howToNameServer}`)
   }
   const addresses = readAddresses(servers)
   const login =
@@ -203,7 +203,7 @@ function readAddresses(servers: string | readonly string[]): readonly ServerAddr
     // The text may be a part of a password, so no message contains it.
     throw new NatsOptionsError(
       `address ${index + 1} of ${texts.length} cannot be used: expected one such as nats://10.0.0.1:4222 or tls://nats.example.com, ` +
-        'with percent-encoding (%40 for @) where a password has characters of its own meaning',
+        'with percent-encoding (%40 for @) for special characters in a password',
     )
   })
 }

@@ -143,18 +143,18 @@ function warnings(): (status: NatsStatus) => void {
   let isLossTold = false
   return (status) => {
     if (status.kind === 'error') return warn(status.error.message)
-    if (status.kind === 'restored') return warn(`NATS lets us use ${status.subject} again.`)
+    if (status.kind === 'restored') return warn(`NATS allows this process to use ${status.subject} again.`)
     clearTimeout(loss)
     if (status.kind === 'disconnected') {
       loss = setTimeout(() => {
         isLossTold = true
         warn(
-          `The connection to NATS at ${status.server} is lost: see that a server runs there. It is tried again and again.`,
+          `The connection to NATS at ${status.server} is lost. Check that a server is running there. Verdict keeps trying to reconnect.`,
         )
       }, silentMs).unref()
     } else if (status.kind === 'reconnected' && isLossTold) {
       isLossTold = false
-      warn(`The connection to NATS is there again, at ${status.server}.`)
+      warn(`The connection to NATS is restored, at ${status.server}.`)
     }
   }
 }
@@ -242,12 +242,12 @@ class ConnectedBus implements NatsBus {
 
   trouble(sinceMs: number): string | undefined {
     if (!this.#connected) {
-      return this.#refusal ?? `The connection to NATS at ${this.address} is lost: see that a server runs there.`
+      return this.#refusal ?? `The connection to NATS at ${this.address} is lost. Check that a server is running there.`
     }
     const [refused] = this.#listeners.refused.values()
     if (refused !== undefined) return refused.message
     if (this.#denied !== undefined && this.#denied.atMs >= sinceMs) return this.#denied.error.message
-    return this.#regainedAtMs >= sinceMs ? `The connection to NATS at ${this.address} was lost meanwhile.` : undefined
+    return this.#regainedAtMs >= sinceMs ? `The connection to NATS at ${this.address} was lost in the meantime.` : undefined
   }
 
   async refusalOf(subjects: readonly string[]): Promise<Error | undefined> {
@@ -332,7 +332,7 @@ class ConnectedBus implements NatsBus {
       const attempt = (): void => {
         if (this.#closing !== undefined) {
           this.#flushes.delete(attempt)
-          reject(new Error('The bus is closed: nothing can be flushed any more.'))
+          reject(new Error('The bus is closed, so it cannot be flushed.'))
         } else if (this.#connected) {
           // Rejects when the connection breaks. The next attempt follows the next connection.
           this.#listeners.confirmed().then(

@@ -15,7 +15,7 @@ export class NatsConnectionError extends Error {
   constructor(servers: string | readonly string[], cause: unknown, who?: string) {
     const named = withoutLogins(servers)
     const place = cause instanceof NatsOptionsError ? '' : ` at ${named}`
-    const start = isRefusedHere(cause, named) ? ' For development `npx verdict dev` runs one.' : ''
+    const start = isRefusedHere(cause, named) ? ' For development, `npx verdict dev` starts one.' : ''
     super(`No connection to NATS${place}: ${explain(cause, who)}${start}`, { cause })
   }
 }
@@ -31,33 +31,33 @@ function explain(cause: unknown, who: string | undefined): string {
   if (cause instanceof NatsOptionsError) return `${reason}.`
   if (isRefusedLogin(cause)) {
     return who === undefined
-      ? `it wants a login, and none was given (${reason}). ${howToLogIn}`
-      : `it does not admit ${who} (${reason}). Check the secret, and that the server knows it. ${howToLogIn}`
+      ? `the server requires a login, but none was given (${reason}). ${howToLogIn}`
+      : `the server rejected ${who} (${reason}). Check the secret, and that the server knows it. ${howToLogIn}`
   }
   const code = codeOf(cause)
   if (isAlert(code)) {
     return (
-      `it does not take our certificate (${code}). Let tls.certFile and tls.keyFile, or ${cert} and ${key}, name one that is valid, and that was signed ` +
-      'by whom the server trusts.'
+      `the server rejected the client certificate (${code}). Set tls.certFile and tls.keyFile, or ${cert} and ${key}, to a valid certificate signed ` +
+'by an authority that the server trusts.'
     )
   }
   // A server that requires our certificate closes the connection without a message, and the client library waits on.
   if (/^timeout$|certificate required/i.test(reason)) {
     return (
-      `no answer (${reason}). Check the address; and if the server asks for certificates, let tls.certFile and tls.keyFile, or ` +
-      `${cert} and ${key}, name ours.`
+      `no answer (${reason}). Check the address. If the server requires a client certificate, set tls.certFile and tls.keyFile, or ` +
+      `${cert} and ${key}.`
     )
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
-    return `its certificate is for another name (${reason}). Use an address that the certificate names.`
+    return `the server's certificate is for another name (${reason}). Use an address that the certificate names.`
   }
   if (/CERT|SELF_SIGNED|ISSUER|VERIFY/.test(code)) {
-    return `its certificate is not trusted (${reason}). Let tls.caFile, or ${ca}, name the certificate of the authority that signed it.`
+    return `the server's certificate is not trusted (${reason}). Set tls.caFile, or ${ca}, to the certificate of the authority that signed it.`
   }
   if (/'tls'/.test(reason)) {
-    return `it has no TLS (${reason}). Switch TLS on at the server, or leave out tls, and use nats:// instead of tls://.`
+    return `the server does not offer TLS (${reason}). Enable TLS on the server, or remove the option tls and use nats:// instead of tls://.`
   }
-  return `${reason}. Check the address, and that a server runs there and admits us.`
+  return `${reason}. Check the address, and that a server runs there and accepts this login.`
 }
 
 /** Whether NATS refuses us, at first or later. */

@@ -65,7 +65,7 @@ export class NatsPermissionError extends Error {
     const cure =
       holder === undefined
         ? '. Give it this permission'
-        : `, as ${holder} has to. \`verdict group permissions\` prints what each user needs`
+        : `, which ${holder} needs to do. \`verdict group permissions\` prints what each user needs`
     super(`NATS does not let ${who} ${acts}${cure}.`, { cause })
     this.code = spoken ? 'may-not-publish' : 'may-not-listen'
   }

@@ -25,7 +25,7 @@ export class UnreadableStateError extends Error {
 
   constructor(found: string, newest: number) {
     super(
-      `The group's state has ${found}, this replica reads formats up to ${newest}. It applied nothing of that. Start the newer ` +
+      `The group's state has ${found}, but this replica reads formats up to ${newest}. It did not apply any of that state. Start the newer ` +
         'release here, on the same store.',
     )
   }

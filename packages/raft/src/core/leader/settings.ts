@@ -139,13 +139,13 @@ export function checkSettings(settings: RaftSettings): void {
   const { heartbeatMs, electionTimeoutMinMs, electionTimeoutMaxMs, maxAppendBytes } = settings
   if (electionTimeoutMinMs < minHeartbeatsPerElection * heartbeatMs) {
     throw new ConfigurationError(
-      `The shortest election time-out is ${electionTimeoutMinMs} ms with a heartbeat each ${heartbeatMs} ms; expected at least ` +
-        `${minHeartbeatsPerElection} heartbeats in it, better ten.`,
+      `The shortest election timeout is ${electionTimeoutMinMs} ms with a heartbeat each ${heartbeatMs} ms; expected at least ` +
+        `${minHeartbeatsPerElection} heartbeats in it, and ten are recommended.`,
     )
   }
   if (electionTimeoutMaxMs < electionTimeoutMinMs) {
     throw new ConfigurationError(
-      `The longest election time-out is ${electionTimeoutMaxMs} ms, the shortest ${electionTimeoutMinMs} ms; expected the longest to be ` +
+      `The longest election timeout is ${electionTimeoutMaxMs} ms, the shortest ${electionTimeoutMinMs} ms; expected the longest to be ` +
         'longer, so that not all replicas start an election at the same moment.',
     )
   }

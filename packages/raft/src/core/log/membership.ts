@@ -37,7 +37,7 @@ export function foundingMembership(members: readonly ReplicaId[], replica: Repli
   const voters = members.toSorted()
   if (members.length > 0 && !members.includes(replica)) {
     throw new ConfigurationError(
-      `${replica} is none of the group's members ${members.join(', ')}. Name one of them, or no members for a replica that joins later.`,
+      `${replica} is not one of the group's members ${members.join(', ')}. Name one of them, or no members for a replica that joins later.`,
     )
   }
   const twice = voters.find((id, index) => voters[index - 1] === id)
@@ -48,12 +48,12 @@ export function foundingMembership(members: readonly ReplicaId[], replica: Repli
   }
   if (members.length > 0 && members.length % 2 === 0) {
     throw new ConfigurationError(
-      `A group begins with an odd number of replicas, not ${members.length} (${members.join(', ')}): an even one costs a replica ` +
-        'more and survives no loss more. Add one or leave one out.',
+      `A group begins with an odd number of replicas, not ${members.length} (${members.join(', ')}). An even number needs one more replica ` +
+'without tolerating more failures. Add or remove one.',
     )
   }
   if (members.length > maxReplicas) {
-    throw new ConfigurationError(`A group has at most ${maxReplicas} replicas, not ${members.length}. Leave some out.`)
+    throw new ConfigurationError(`A group has at most ${maxReplicas} replicas, not ${members.length}. Remove some.`)
   }
   return { index: 0 as LogIndex, voters, learners: [] }
 }

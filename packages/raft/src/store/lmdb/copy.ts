@@ -36,8 +36,8 @@ async function writeCopy(from: string, to: string, write: () => Promise<void>): 
   } catch (cause) {
     throw new StoreError(
       'failed',
-      `The store in ${from} cannot be copied to ${to}: ${describeDiskError(cause, to)}. See that there is room, and that this process may read the ` +
-        'one and write the other.',
+      `The store in ${from} cannot be copied to ${to}: ${describeDiskError(cause, to)}. Check that there is free space, and that this process can read the ` +
+'source and write to the target.',
       { cause },
     )
   }

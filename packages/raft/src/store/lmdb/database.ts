@@ -109,7 +109,7 @@ export async function onDisk(batch: Promise<void>, path: string): Promise<void> 
     const cause: unknown = await reasonOfCommit(error)
     throw new StoreError(
       'failed',
-      `A write to ${path} failed: ${describeDiskError(cause, path)}. Nothing of it was acknowledged. Make room or replace the disk, then start ` +
+      `A write to ${path} failed: ${describeDiskError(cause, path)}. The write was not acknowledged. Free disk space or replace the disk, then start ` +
         'the replica again.',
       { cause },
     )
@@ -123,8 +123,8 @@ function own(path: string): Ownership {
     if (!(cause instanceof OwnedElsewhereError)) throw cannotOpen(path, cause)
     throw new StoreError(
       'in-use',
-      `The store in ${path} is in use by ${cause.holder}. One process owns a store, else its replica could vote twice in a ` +
-        'term: stop that process first, or point this one to the store of its own replica.',
+      `The store in ${path} is in use by ${cause.holder}. Only one process may use a store, because otherwise its replica could vote twice in a ` +
+        'term. Stop that process first, or point this one to the store of its own replica.',
       { cause },
     )
   }
@@ -152,8 +152,8 @@ export function cannotOpen(path: string, cause: unknown): StoreError {
   if (cause instanceof DamagedFileError) return damaged(path, 'data.mdb', cause)
   return new StoreError(
     'failed',
-    `The store in ${path} cannot be opened: ${describeDiskError(cause, path)}. See that this process may write to the folder and its files, ` +
-      'and that its disk has room; then start the replica again.',
+    `The store in ${path} cannot be opened: ${describeDiskError(cause, path)}. Check that this process can write to the folder and its files, ` +
+      'and that its disk has free space. Then start the replica again.',
     { cause },
   )
 }

@@ -339,8 +339,8 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
     if (bytes <= this.#maxMapBytes) return
     throw new StoreError(
       'full',
-      `The store in ${this.path} holds ${bytes} bytes, at most ${this.#maxMapBytes} are allowed. Nothing of the write was ` +
-        'acknowledged. Raise maxMapBytes, which is --max-store-size of `verdict replica`, or have less kept, then start the replica again.',
+      `The store in ${this.path} holds ${bytes} bytes, but the limit is ${this.#maxMapBytes}. The write was not ` +
+        'acknowledged. Raise maxMapBytes, which is --max-store-size of `verdict replica`, or retain less data, then start the replica again.',
     )
   }
 }
@@ -353,7 +353,7 @@ function noRoomForCopy(path: string, needed: number, free: number): StoreError {
   const [most, found] = [needed, free].map((bytes) => `${Math.ceil(bytes / 2 ** 20)} MiB`)
   return new StoreError(
     'full',
-    `The store in ${path} is not copied: that may take ${most}, and ${found} are free, half of which the store needs itself. Make room on its disk.`,
+    `The store in ${path} was not copied. The copy may take ${most}, but only ${found} are free, and the store needs half of that itself. Free space on its disk.`,
   )
 }
 
