@@ -217,7 +217,7 @@ test.each(table.map((row, place) => [place, ...row] as const))(
     const named = inFull(subject).replaceAll('.', String.raw`\.`).replaceAll('*', String.raw`(\*|[\w-]+)`)
     const what = `${act === 'publish' ? 'publish on' : 'subscribe to'} ${named}`
     const holder = kind === 'operator' && !subject.startsWith('operate') ? '(a tool|an operator)' : `an? ${kind}`
-    const sentence = `NATS does not let the user ${userWithout(row)} ${what}, as ${holder} has to\\. \`verdict group permissions\` prints what each user needs\\.`
+    const sentence = `NATS does not let the user ${userWithout(row)} ${what}, which ${holder} needs to do\\. \`verdict group permissions\` prints what each user needs\\.`
     expect(heard).toEqual(Object.fromEntries(places.map((place) => [place, expect.stringMatching(sentence)])))
   },
 )

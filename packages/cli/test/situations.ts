@@ -82,7 +82,7 @@ export const situations = {
   'NATS away': {
     ...observed(undefined, undefined, undefined),
     unseen: {
-      why: 'The connection to NATS at tls://nats.example.com is lost: see that a server runs there.',
+      why: 'The connection to NATS at tls://nats.example.com is lost. Check that a server is running there.',
       forMs: 2 * minute,
       lostNats: 'tls://nats.example.com',
     },

@@ -162,7 +162,7 @@ test.each([' INFO\r', '"info"', ''])('the level %j of a log is info', (level) =>
 })
 
 test('a level that no log has is told with those that it may have', () => {
-  expect(() => createLog({ name: 'payments', level: 'loud' })).toThrow(/"loud" is no level of a log.*warn/)
+  expect(() => createLog({ name: 'payments', level: 'loud' })).toThrow(/"loud" is not a log level.*warn/)
 })
 
 test('a certificate for OpenTelemetry, which reads it by itself, has to be saved as it wants it, and that is said', () => {

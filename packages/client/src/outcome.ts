@@ -53,7 +53,7 @@ export async function findOutcome(
   throw new InDoubt(
     id,
     'its group has no record of it so far, and does not record one-phase commits. Pass the complete error.doubt, so that the participant ' +
-'can be asked',
+      'can be asked',
   )
 }
 

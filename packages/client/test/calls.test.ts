@@ -215,7 +215,7 @@ describe('calls', () => {
     const error = await peers.runToError((verdict) =>
       verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { budgetMs: 1_000 }),
     )
-    const told = 'was spent before payments.debit answered. No instance of payments was connected: see that'
+    const told = 'was spent before payments.debit answered. No instance of payments was connected. Check that'
     expect(error).toMatchObject({ reason: { code: 'budget-spent', message: expect.stringContaining(told) } })
   })
 
@@ -225,7 +225,7 @@ describe('calls', () => {
     const error = await peers.runToError((verdict) =>
       verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { budgetMs: 1_500 }),
     )
-    const told = 'was spent before payments.debit answered. Allow more'
+    const told = 'was spent before payments.debit answered. Increase budgetMs'
     expect(error).toMatchObject({ reason: { code: 'budget-spent', message: expect.stringContaining(told) } })
   })
 
@@ -236,7 +236,7 @@ describe('calls', () => {
     const run = async (verdict: Verdict, budgetMs: number): Promise<unknown> =>
       verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { budgetMs }).catch((error) => error)
     const errors = await peers.run((verdict) => Promise.all(budgetsMs.map((budgetMs) => run(verdict, budgetMs))))
-    const told = { reason: { message: expect.stringContaining('answered. Allow more') } }
+    const told = { reason: { message: expect.stringContaining('answered. Increase budgetMs') } }
     expect(errors).toMatchObject(budgetsMs.map(() => told))
   })
 
@@ -274,7 +274,7 @@ describe('calls', () => {
       await call(tx)
     }
     const error = await peers.runToError((verdict) => verdict.transaction(run, { budgetMs: 500 }))
-    expect(error).toMatchObject({ reason: { message: expect.stringContaining('answered. Allow more') } })
+    expect(error).toMatchObject({ reason: { message: expect.stringContaining('answered. Increase budgetMs') } })
   })
 
   test('by code of an operation are refused before anything is sent', async () => {

@@ -13,7 +13,7 @@ test('a client sends hello until the leader of its group replies', async () => {
 })
 
 const silence =
-  /^No leader of the group main replied within 5 s in the namespace verdict\..* check the servers and the names/
+  /^No leader of the group main replied within 5 s in the namespace verdict\..* check the NATS address, the group name/
 
 test.each([
   [
@@ -102,7 +102,7 @@ test('options that cannot be used are refused before anything is sent', async ()
   })
   await expect(connect({ owner: 'checkout', world, servers: 'nats://nowhere' })).rejects.toMatchObject({
     code: 'bad-option',
-    message: expect.stringContaining('leave one of them out'),
+    message: expect.stringContaining('Remove one of them'),
   })
   await expect(connect({ owner: 'Check out', world })).rejects.toMatchObject({ code: 'bad-name' })
   await expect(connect({ owner: 'checkout', world, group: 'a.b' })).rejects.toMatchObject({ code: 'bad-name' })
@@ -121,7 +121,7 @@ test('options that cannot be used are refused before anything is sent', async ()
 
 test('an empty variable, as a settings file or a build may leave it, names no server', async () => {
   vi.stubEnv('VERDICT_NATS_URL', ' ')
-  await expect(connect({ owner: 'checkout' })).rejects.toThrow('No NATS server is named: set VERDICT_NATS_URL')
+  await expect(connect({ owner: 'checkout' })).rejects.toThrow('No NATS server is configured: set VERDICT_NATS_URL')
   vi.unstubAllEnvs()
 })
 

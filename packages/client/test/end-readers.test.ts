@@ -45,7 +45,7 @@ describe('a transaction of which one branch has written', () => {
     expect(peers.commits).toEqual([])
     expect(receipt).toMatchObject({ participants: ['payments', 'inventory'], readOnly: ['inventory'] })
     expect(explain(receipt)).toMatch(
-      /^lone at payments: 8 messages \(4 in series .*\), 1 flush, no log entry.*\npayments has decided it, since inventory had only read\.$/s,
+      /^lone at payments: 8 messages \(4 in series .*\), 1 flush, no log entry.*\npayments decided it, because inventory had only read\.$/s,
     )
   })
 
@@ -155,7 +155,7 @@ describe('a receipt of the log says why no participant decided', () => {
     ],
     [
       'an id that the function has read',
-      'its function has read tx.id',
+      'its callback read tx.id',
       (verdict) => verdict.transaction((tx) => callBoth(tx).then(() => tx.id)),
     ],
     [
@@ -170,7 +170,7 @@ describe('a receipt of the log says why no participant decided', () => {
   ])('%s', async (_, why, run) => {
     const { receipt } = await readerAndWriter().run(run)
     expect(explain(receipt)).toMatch(
-      new RegExp(`^logged at inventory, payments: .*\\nThe log has decided it, since ${why}\\.$`, 's'),
+      new RegExp(`^logged at inventory, payments: .*\\nThe log decided it, because ${why}\\.$`, 's'),
     )
   })
 

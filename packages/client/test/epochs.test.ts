@@ -37,7 +37,7 @@ test('a client whose group was created anew is told once to start again', async 
     await pass(world, 5 * minuteMs)
   })
   expect(warned.mock.calls).toEqual([
-    [expect.stringMatching(`^The group ${anew} answers, .* Start this process again`), { code: 'VERDICT_OTHER_GROUP' }],
+    [expect.stringMatching(`^The group ${anew} replied, .* Restart this process`), { code: 'VERDICT_OTHER_GROUP' }],
   ])
   warned.mockRestore()
 })

@@ -59,7 +59,10 @@ test.each([
 test('the HTTP reply to a request in doubt advises to look first, and names no server', () => {
   const { status, answer } = new InDoubt(id, 'there was no reply at 10.0.0.1', { kept: false })
   expect(status).toBe(500)
-  expect(answer).toEqual({ code: 'in-doubt', message: expect.stringContaining('Please look before you send it again') })
+  expect(answer).toEqual({
+    code: 'in-doubt',
+    message: expect.stringContaining('Please check before you send it again'),
+  })
 })
 
 test('a text that customers are not shown is told of, with the cure', () => {
@@ -74,9 +77,9 @@ test('a text that customers are not shown is told of, with the cure', () => {
 test('messages say what happened and what to do', () => {
   expect(errors.map(({ message }) => message)).toEqual([
     'Transaction main_x was aborted by payments (insufficient-funds): Ada has nothing.',
-    'The outcome of transaction main_x is not known: there was no reply. Run it again under the same id: it takes effect at most once.',
-    'Transaction main_x is committed, but not everywhere: payments: effects-lost (restored). Do not run it again; see `verdict txn show` and repair the participant by hand.',
+    'The outcome of transaction main_x is not known: there was no reply. Run it again with the same id: it takes effect at most once.',
+    'Transaction main_x is committed, but some participants could not apply it: payments: effects-lost (restored). Do not run it again. Inspect it with `verdict txn show` and repair the data manually.',
   ])
   expect(new InDoubt(id, 'there was no reply', { kept: false }).message).toContain('verdict.outcome(error.doubt)')
-  expect(new InDoubt(id, 'there was no reply', { kept: true, expired: true }).message).toContain('no record is left')
+  expect(new InDoubt(id, 'there was no reply', { kept: true, expired: true }).message).toContain('No record is left')
 })

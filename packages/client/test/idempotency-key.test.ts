@@ -185,7 +185,7 @@ describe('a run with an idempotency key', () => {
   test('that fails by itself names the id to run again', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => ({ kind: 'refused', reason }))
-    expect(String(await peers.runToError(payKept))).toContain('run it again under the same id only')
+    expect(String(await peers.runToError(payKept))).toContain('Retry only with the same id')
     expect(String(await peers.runToError((verdict) => verdict.transaction((tx) => tx.abort())))).not.toContain(
       'same id',
     )

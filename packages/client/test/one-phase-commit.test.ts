@@ -391,7 +391,7 @@ test('a receipt explains in words which path was taken, what it cost, and where 
   peers.onAlone = () => ({ kind: 'committed', took: { runMs: 0.25, commitMs: 0.5 } })
   const { receipt } = await peers.run((verdict) => pay(verdict))
   expect(explain(receipt).split('\n')).toEqual([
-    'lone at payments: 4 messages (2 in series after commit was asked for), 1 flush, no log entry, 4.0 ms',
+    'lone at payments: 4 messages (2 in series after the commit request), 1 flush, no log entry, 4.0 ms',
     '  calls       2.0 ms',
     '  commit      0.5 ms',
     '  on the way  1.5 ms',

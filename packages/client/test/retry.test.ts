@@ -162,7 +162,7 @@ test('the error of a lost lock recommends a policy, if one is possible', async (
     )
   }
   const pay = (tx: Transaction): Promise<string> => tx.on<Payments>('payments').debit(input)
-  const advice = "Waited too long. The option retry: 'contention' runs such a transaction again."
+  const advice = "Waited too long. Set the option retry: 'contention' to retry such transactions automatically."
   expect(await told(locked, (verdict) => verdict.transaction(pay))).toContain(advice)
   expect(await told(locked, (verdict) => verdict.transaction(pay, { id: verdict.newId() }))).not.toContain('retry')
   const unreachable = { ...locked, code: reasonCodes.unreachable }

@@ -37,7 +37,7 @@ describe('requests that wait for one participant', () => {
     clock.ms = silentMs
     leave.push(waitLimit.acquire('a'))
     clock.ms = silentMs + 1
-    expect(() => waitLimit.acquire('a')).toThrow('33 transactions of this client wait for a already')
+    expect(() => waitLimit.acquire('a')).toThrow('33 transactions of this client are already waiting for a,')
     for (const one of leave.splice(0, 2)) one(false)
     expect(places(waitLimit, 'a')).toBe(1)
     leave.shift()?.(true)
@@ -71,5 +71,5 @@ test('a participant without replies leaves room in the client for transactions w
     return [await call('payments'), ...new Set(await Promise.all(silent))]
   })
   expect(outcomes[0]).toBe('committed')
-  expect(outcomes.join()).toContain('1024 transactions of this client wait for silent already')
+  expect(outcomes.join()).toContain('1024 transactions of this client are already waiting for silent,')
 })

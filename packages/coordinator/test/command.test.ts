@@ -65,8 +65,8 @@ test('the error says what was met, what is read, and what to do', () => {
   const bytes = encodeCommand({ kind: 'forget' })
   bytes[0] = newestFormat + 1
   expect(() => decodeCommand(bytes)).toThrow(
-    `a command of format ${newestFormat + 1}, this replica reads formats up to ${newestFormat}. It applied neither that one nor any ` +
-      'after it. Start the newer release here',
+    `a command of format ${newestFormat + 1}, but this replica reads formats up to ${newestFormat}. It did not apply that command or any ` +
+      'later one. Start the newer release here',
   )
 })
 

@@ -224,7 +224,7 @@ test('a replica that the manifest does not name is refused, and its store is clo
 test('a replica of a group that was made with a later format is refused, before it has touched anything', async () => {
   const later = { ...manifest, format: newestFormat + 1 }
   await expect(scene.start([], replicaId, later)).rejects.toThrow(
-    `The group was made with format ${newestFormat + 1}, this program reads formats up to ${newestFormat}.`,
+    `The group was created with format ${newestFormat + 1}, but this program reads formats up to ${newestFormat}.`,
   )
 })
 

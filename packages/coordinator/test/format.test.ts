@@ -59,7 +59,7 @@ test('a space of a later format is not begun with', () => {
   expect(() => decisions.check?.(space)).not.toThrow()
   raiseFormat(space, newestFormat + 1, newestFormat + 1)
   expect(() => decisions.check?.(space)).toThrow(
-    `The group's state has format ${newestFormat + 1}, this replica reads formats up to ${newestFormat}.`,
+    `The group's state has format ${newestFormat + 1}, but this replica reads formats up to ${newestFormat}.`,
   )
 })
 

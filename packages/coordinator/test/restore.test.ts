@@ -406,7 +406,7 @@ test('R13: a group that is restored twice from one backup goes on behind all tha
     const first = await restoredAt('n1-a' as ReplicaId, begunMs)
     const last = first + livedMs / defaultSettings.epochMs
     expect(await restoredAt('n1-b' as ReplicaId, begunMs + livedMs)).toBeGreaterThan(last)
-    await expect(restoredAt('n1-c' as ReplicaId, 0)).rejects.toThrow('Set the clock')
+    await expect(restoredAt('n1-c' as ReplicaId, 0)).rejects.toThrow('Correct the clock')
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -50,7 +50,8 @@ export function faultInAfter(options: AfterOptions, wallMs: number): string | un
 }
 
 function faultInTime({ at, delayMs }: AfterOptions, wallMs: number): string | undefined {
-  if (at !== undefined && delayMs !== undefined) return 'The options at and delayMs cannot be used together. Remove one of them.'
+  if (at !== undefined && delayMs !== undefined)
+    return 'The options at and delayMs cannot be used together. Remove one of them.'
   if (delayMs !== undefined && !(Number.isInteger(delayMs) && delayMs >= 0 && delayMs <= maxDelayMs))
     return `delayMs is ${String(delayMs)}: expected whole milliseconds from 0 to ${maxDelayMs}, a year.`
   if (at === undefined) return undefined

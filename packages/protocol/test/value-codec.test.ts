@@ -101,7 +101,7 @@ describe('every kind of value', () => {
         const expected = promised(sample)
         if (expected instanceof Stuck) {
           const place = expected.place.replace(/^\./, '') || 'it'
-          expect(() => bytesOf(sample.make())).toThrow(`it cannot travel: ${place} is `)
+          expect(() => bytesOf(sample.make())).toThrow(`it cannot be sent: ${place} is `)
         } else expect(read(bytesOf(sample.make()))).toStrictEqual(expected)
       }),
       { numRuns: 1_000 },
@@ -160,7 +160,7 @@ describe.each(carried)('%s', (_, value, arrived, earlier) => {
 test('what many places share is refused before it fills the memory', () => {
   let shared: object = { name: 'a' }
   for (let level = 0; level < 20; level += 1) shared = { left: shared, right: shared }
-  expect(() => bytesOf(shared)).toThrow('it has more than 1048576 bytes, at most 65536 are allowed')
+  expect(() => bytesOf(shared)).toThrow('it has more than 1048576 bytes, but the limit is 65536')
   expect(() => bytesOf(shared)).toThrow(expect.objectContaining({ code: 'payload-too-large' }))
 })
 
@@ -196,24 +196,24 @@ test.each<[string, unknown, string]>([
   ['a symbol', [Symbol('secret')], '[0] is a symbol'],
   ['a bigint beyond 64 bits', { 'a b': 2n ** 70n }, '["a b"] is a bigint of more than 64 bits: send it as a string'],
   ['a promise', { total: Promise.resolve('secret') }, 'total is a Promise: await it'],
-  ['a query of Drizzle', { left: withMethod('then') }, 'left is a query, or a promise, without its answer: await it'],
+  ['a query of Drizzle', { left: withMethod('then') }, 'left is a query or a promise that was not awaited: await it'],
   ['a query of Kysely', withMethod('execute'), 'it is a query that was not executed: await its execute()'],
   ['an error', { why: new Error('secret') }, 'why is an Error: throw it, or send its message'],
   ['other bytes', { a: new Float64Array(1) }, 'a is of the kind Float64Array: send its bytes as a Uint8Array'],
   ['a pattern', /secret/, 'it is of the kind RegExp'],
-  ['keys that are no strings', { prices: new Map([[{}, 1]]) }, 'prices is a Map with keys that are no strings'],
+  ['keys that are no strings', { prices: new Map([[{}, 1]]) }, 'prices is a Map with keys that are not strings'],
   ['a value in a Map, whose keys are data', { prices: new Map([['secret', Symbol('x')]]) }, 'prices[0] is a symbol'],
   ['a member of a Set', { tags: new Set([Symbol('x')]) }, 'tags[0] is a symbol'],
-  ['an entity that refers to itself', author, 'posts[0].author is a reference back to what contains it: send a key'],
-  ['one with toJSON', { post: new Post() }, 'post.author.posts[0] is a reference back to what contains it'],
+  ['an entity that refers to itself', author, 'posts[0].author is a circular reference: send a key'],
+  ['one with toJSON', { post: new Post() }, 'post.author.posts[0] is a circular reference'],
   [
     'the keys of a Map',
     { skus: new Map([['secret', 1]]).keys() },
-    'skus is of the kind Map Iterator: send a list, as in',
+    'skus is of the kind Map Iterator: send an array, as in',
   ],
-  ['a generator', (function* () {})(), 'it is of the kind Generator: send a list, as in [...it]'],
-  ['an iterable', { *[Symbol.iterator]() {} }, 'it is an iterable: send a list, as in [...it]'],
-  ['a query string', { query: new URLSearchParams('secret') }, 'query is of the kind URLSearchParams: send a list'],
+  ['a generator', (function* () {})(), 'it is of the kind Generator: send an array, as in [...it]'],
+  ['an iterable', { *[Symbol.iterator]() {} }, 'it is an iterable: send an array, as in [...it]'],
+  ['a query string', { query: new URLSearchParams('secret') }, 'query is of the kind URLSearchParams: send an array'],
   ['a file', [new Blob(['secret'])], '[0] is of the kind Blob: send its bytes as a Uint8Array'],
   ['a stream', { file: Readable.from(['secret']) }, 'file is a stream: read it first'],
   [
@@ -221,7 +221,11 @@ test.each<[string, unknown, string]>([
     { left: new Balance() },
     'left is an object with private fields only: send a plain object, or give',
   ],
-  ['a field that changes prototypes', JSON.parse('{"a":{"__proto__":"secret"}}'), 'a.__proto__ is a field'],
+  [
+    'a field that changes prototypes',
+    JSON.parse('{"a":{"__proto__":"secret"}}'),
+    'a.__proto__ is a forbidden property name',
+  ],
 ])('%s is refused by its place, without its value', (_, value, expected) => {
   const encode = () => encodePayload(value, 'The arguments of orders.enter')
   expect(encode).toThrow(expected)

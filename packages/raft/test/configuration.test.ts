@@ -11,7 +11,7 @@ test.each([
     'a replica that is not one of its members',
     ['n1', 'n2', 'n3'],
     'n9',
-    /n9 is none of the group's members n1, n2, n3/,
+    /n9 is not one of the group's members n1, n2, n3/,
   ],
   ['an empty id', ['n1', '', 'n3'], 'n1', /"" cannot be the id/],
   ['an id that is no token of a subject', ['n1', 'n.2', 'n3'], 'n1', /"n.2" cannot be the id/],
@@ -37,7 +37,7 @@ test('a group on an unknown algorithm is refused before anything is written', ()
 
 test.each([
   ['a heartbeat as long as an election time-out', { heartbeatMs: 500 }, /500 ms with a heartbeat each 500 ms/],
-  ['a longest time-out below the shortest', { electionTimeoutMaxMs: 400 }, /longest election time-out is 400 ms/],
+  ['a longest time-out below the shortest', { electionTimeoutMaxMs: 400 }, /longest election timeout is 400 ms/],
   ['a limit that is no whole number', { maxAppendsInFlight: 1.5 }, /maxAppendsInFlight is 1.5/],
   ['a limit of 0', { maxUncommittedEntries: 0 }, /maxUncommittedEntries is 0/],
   ['a time that is no number', { heartbeatMs: Number.NaN }, /heartbeatMs is NaN/],

@@ -104,7 +104,7 @@ test('an entry that is not as written is detected, and the error says what to do
     await store.close()
     await damage(path, Buffer.from([0x4c, 0, 0, 0, 0, 0, 0, 0, 2]))
     await expect(openLmdbStore({ ...identity, path })).rejects.toThrow(
-      /entries up to 2 .* leave this replica out.* under a new id/,
+      /entries up to 2 .* leave this replica stopped.* and a new id/,
     )
   }))
 
@@ -182,7 +182,7 @@ test('a second process cannot open the store while the first lives, but can afte
     writer.stdout.resume()
     const refused = {
       code: 'in-use',
-      message: expect.stringMatching(new RegExp(`in use by process ${writer.pid} on .*stop that process first`)),
+      message: expect.stringMatching(new RegExp(`in use by process ${writer.pid} on .*Stop that process first`)),
     }
     await expect(openLmdbStore({ ...identity, path })).rejects.toMatchObject(refused)
     writer.kill('SIGKILL')
@@ -349,6 +349,6 @@ test('a store of version 1 is opened unchanged, and has this version from the fi
     await putRaw(path, { I: { version: 7, group, replica, members } })
     await expect(openLmdbStore({ ...identity, path })).rejects.toMatchObject({
       code: 'future-version',
-      message: expect.stringContaining('version 7, this program reads versions 1 to 6'),
+      message: expect.stringContaining('version 7, but this program reads versions 1 to 6'),
     })
   }))

@@ -38,7 +38,9 @@ test('the highest age of each replica is in the next write, once', () => {
 })
 
 test('a replica that others know at a higher age stops', () => {
-  expect(() => startsOf(3).admits(n2, { own: 1, heard: 4 })).toThrow(/has the age 3; n2 has heard of it at 4/)
+  expect(() => startsOf(3).admits(n2, { own: 1, heard: 4 })).toThrow(
+    /has the age 3, but n2 has already seen it at age 4/,
+  )
 })
 
 test('invented ids do not fill the memory, and known replicas are remembered', () => {

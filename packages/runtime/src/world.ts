@@ -37,5 +37,7 @@ export interface World {
 export function faultInWorld(world: unknown): string | undefined {
   if (world === undefined) return undefined
   const isWorld = typeof world === 'object' && world !== null && 'clock' in world && 'random' in world && 'bus' in world
-  return isWorld ? undefined : 'world is not valid: expected the world that startInProcess() returns, as in { world: verdict.world }.'
+  return isWorld
+    ? undefined
+    : 'world is not valid: expected the world that startInProcess() returns, as in { world: verdict.world }.'
 }

@@ -118,7 +118,7 @@ describe.each(Object.entries(kinds))('a server that wants %s', (_, { configurati
     for (const access of [wrong(place), { servers: place }]) {
       const error = await connectNats({ ...access, name: 'alice' }).catch((thrown: unknown) => thrown)
       expect(error).toMatchObject({ code: 'no-nats', message: expect.stringContaining(place) })
-      expect(error).toMatchObject({ message: expect.stringMatching(/admit|wants a login/) })
+      expect(error).toMatchObject({ message: expect.stringMatching(/rejected|accepts this login|requires a login/) })
       expect(error).toMatchObject({ message: expect.stringMatching(/VERDICT_NATS_USER.*VERDICT_NATS_CREDS/) })
       const all = inspectDeeply(error)
       for (const secret of secrets) expect(all).not.toContain(secret)
@@ -145,12 +145,16 @@ test('a refused login is reported, and its new file is used as soon as it exists
     onStatus: (status) => told.push(status.kind === 'error' ? status.error.message : status.kind),
   })
   await server.reconfigure(users(otherNkey))
-  await until(() => told.some((message) => message.includes('does not admit the nkey')))
-  await until(() => bus.trouble?.(0)?.includes('does not admit the nkey') === true)
+  await until(() => told.some((message) => message.includes('the server rejected the nkey')))
+  await until(() => bus.trouble?.(0)?.includes('the server rejected the nkey') === true)
   writeFileSync(secret, 'half a fi') // as when it is read during a write
   writeFileSync(secret, otherNkey.seed)
   await bus.flush()
-  expect(told.toSorted()).toEqual([expect.stringContaining('does not admit the nkey'), 'disconnected', 'reconnected'])
+  expect(told.toSorted()).toEqual([
+    expect.stringContaining('the server rejected the nkey'),
+    'disconnected',
+    'reconnected',
+  ])
 })
 
 describe('TLS', () => {
@@ -217,7 +221,7 @@ describe('TLS', () => {
     user = 'two'
     await nats.reconfigure(trusting(other.ca, user))
     await until(() => told.length === 2)
-    expect(told[1]).toMatch(/does not take our certificate .*VERDICT_NATS_TLS_CERT/)
+    expect(told[1]).toMatch(/rejected the client certificate .*VERDICT_NATS_TLS_CERT/)
     show(other.client)
     await bus.flush()
     expect(told).toEqual(['disconnected', told[1], 'reconnected'])
@@ -230,7 +234,7 @@ describe('TLS', () => {
 
   test('is never skipped silently: tls:// fails with a server without TLS', async () => {
     await using nats = await startConfiguredNats('')
-    expect(await open({ servers: `tls://127.0.0.1:${nats.port}` })).toMatch(/has no TLS/)
+    expect(await open({ servers: `tls://127.0.0.1:${nats.port}` })).toMatch(/does not offer TLS/)
   })
 })
 

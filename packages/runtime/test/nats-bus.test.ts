@@ -260,7 +260,7 @@ describeBrokers('the NATS bus', (start) => {
       bob.subscribe('b', ({ payload }) => heard.push(text(payload)))
       expect(alice.counters.lostWhileDisconnected).toBe(1)
       expect(alice.trouble?.(lostAtMs)).toBe(
-        `The connection to NATS at ${server.url} is lost: see that a server runs there.`,
+        `The connection to NATS at ${server.url} is lost. Check that a server is running there.`,
       )
       const flushed = Promise.all([alice.flush(), bob.flush()])
       const regained = vi.fn()
@@ -274,7 +274,7 @@ describeBrokers('the NATS bus', (start) => {
       await until(() => heard.length === 2)
       expect(heard).toEqual(['found', 'new'])
       expect(alice.counters.reconnects).toBe(1)
-      expect(alice.trouble?.(lostAtMs)).toBe(`The connection to NATS at ${server.url} was lost meanwhile.`)
+      expect(alice.trouble?.(lostAtMs)).toBe(`The connection to NATS at ${server.url} was lost in the meantime.`)
       expect(alice.trouble?.(systemClock.nowMs())).toBe(undefined)
       expect(status.filter((kind) => kind !== 'error')).toEqual(['disconnected', 'reconnected'])
     })
@@ -288,10 +288,10 @@ describeBrokers('the NATS bus', (start) => {
       await until(() => warn.mock.calls.length > 1)
       expect(warn.mock.calls).toEqual([
         [
-          expect.stringMatching(/^The connection to NATS at .* is lost: see that a server runs/),
+          expect.stringMatching(/^The connection to NATS at .* is lost\. Check that a server is running/),
           { code: 'VERDICT_NATS' },
         ],
-        [expect.stringMatching(/^The connection to NATS is there again/), { code: 'VERDICT_NATS' }],
+        [expect.stringMatching(/^The connection to NATS is restored/), { code: 'VERDICT_NATS' }],
       ])
     })
 
@@ -351,7 +351,7 @@ test('another program on the port is reported long before the attempt ends', asy
   const servers = `nats://127.0.0.1:${(other.address() as AddressInfo).port}`
   const connecting = connectNats({ servers, name: 'alice' }).catch((error: unknown) => error)
   await until(() => warn.mock.calls.length > 0)
-  const told = `No connection to NATS at ${servers}: no answer yet. Check the address, and that a server runs there and admits us.`
+  const told = `No connection to NATS at ${servers}: no answer yet. Check the address, and that a server runs there and accepts this login.`
   expect(warn.mock.calls).toEqual([[told, { code: 'VERDICT_NATS' }]])
   for (const socket of sockets) socket.destroy()
   expect(await connecting).toBeInstanceOf(NatsConnectionError)

@@ -94,7 +94,7 @@ test('a check of permissions reaches no subscriber, and reports all missing ones
   await using bob = await connectNats({ servers, name: 'bob', credentials, permissions, onStatus })
   expect(bob.lacking()).toBe(undefined)
   await bob.examine?.()
-  const cure = 'as a guest has to. `verdict group permissions` prints what each user needs.'
+  const cure = 'which a guest needs to do. `verdict group permissions` prints what each user needs.'
   expect(statuses.map(told)).toEqual([
     `NATS does not let the user bob publish on closed, shut.*, nor subscribe to news.>, ${cure}`,
   ])

@@ -76,7 +76,9 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
     options.log.warn('OpenTelemetry could not be set up (stderr says why); running without telemetry')
   } catch (err) {
     if (hasCode(err, /^(ERR_)?MODULE_NOT_FOUND$/))
-      options.log.warn(`OpenTelemetry is not installed; running without telemetry. To install it, run: npm install ${packages}`)
+      options.log.warn(
+        `OpenTelemetry is not installed; running without telemetry. To install it, run: npm install ${packages}`,
+      )
     else if (hasCode(err, /^VERDICT_UNSUPPORTED_VERSION$/))
       options.log.warn(
         `${err.message}. Or start the SDK yourself: Verdict uses any registered SDK. Until then it exports no telemetry`,

@@ -50,7 +50,7 @@ test('without the packages of OpenTelemetry a service runs, and logs which to in
   })
   expect({ code, err }).toEqual({ code: 0, err: '' })
   const message = expect.stringContaining(
-    'is not installed; running without telemetry. To have it: npm install @opentel',
+    'is not installed; running without telemetry. To install it, run: npm install @opentel',
   )
   expect(warnings(lines).map(({ msg }) => msg)).toEqual([message])
 })

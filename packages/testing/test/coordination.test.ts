@@ -235,14 +235,16 @@ describe('a setting', () => {
   test('refuses a value that does not pass its schema, and shows one that is there as it was before', async () => {
     const strict = verdict.setting('strict', z.object({ shard: z.string() }))
     await expect(strict.set({ shard: 1 } as never)).rejects.toThrow(
-      'The setting strict was given a value that its schema refuses (at shard)',
+      'The setting strict was given a value that does not match its schema (at shard)',
     )
     await strict.set({ shard: 'a' })
     using seen = await strict.watch()
     const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
     await verdict.setting('strict').set('something else')
     await vi.waitFor(() => expect(warning).toHaveBeenCalled())
-    expect(warning.mock.calls[0]?.[0]).toMatch(/has a value that its schema refuses.*What was there before is shown on/)
+    expect(warning.mock.calls[0]?.[0]).toMatch(
+      /has a value that does not match its schema.*The watch keeps the previous value/,
+    )
     warning.mockRestore()
     expect(seen.current?.value).toEqual({ shard: 'a' })
     await expect(strict.get()).rejects.toMatchObject({ code: 'bad-value' })
@@ -256,13 +258,13 @@ describe('a setting', () => {
     }
     await expect(setting.update(forgetful as never)).rejects.toThrow('returned nothing: return the new value')
     await expect(setting.update(5 as never)).rejects.toMatchObject({ code: 'bad-option' })
-    await expect(setting.set(undefined as never)).rejects.toThrow('delete() takes the one away')
+    await expect(setting.set(undefined as never)).rejects.toThrow('To remove its value, call delete()')
     for (const options of [5, null, { expect: -1 }])
       await expect(verdict.transaction((tx) => tx.set(setting, { n: 2 }, options as never))).rejects.toMatchObject({
         cause: { code: 'bad-option' },
       })
     const measured = verdict.setting('measured', z.string().transform((text) => text.length) as never)
-    await expect(measured.set('hello' as never)).rejects.toThrow('as its schema changes it')
+    await expect(measured.set('hello' as never)).rejects.toThrow('after the transformations of its schema')
     await expect(setting.get({ signal: 5 } as never)).rejects.toThrow('signal is 5: expected an AbortSignal')
     expect((await setting.get())?.value).toEqual({ n: 1 })
   })
@@ -272,7 +274,7 @@ describe('a setting', () => {
     const late = async () => {
       await verdict.transaction((tx) => void setTimeout(() => void tx.set(setting, 'late').catch(() => {}), 20))
     }
-    await warned(/A setting was used after the function of the transaction had returned/, late)
+    await warned(/A setting was used after the transaction callback had returned/, late)
     expect(await setting.get()).toBeUndefined()
   })
 
@@ -332,7 +334,7 @@ test('a lease of another owner is told from one that is lost', async () => {
 test('a client that is closed inside its own transaction says why that takes so long', async () => {
   const client = await connect({ world: running.world, owner: 'closing' })
   const closing = () => client.transaction(() => client.close(), { budgetMs: 200 }).catch(() => undefined)
-  await warned(/close\(\) is called inside the function of a transaction/, closing)
+  await warned(/close\(\) was called inside a transaction callback/, closing)
 })
 
 test('the name of the log is no name of a service', () => {

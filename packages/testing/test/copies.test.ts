@@ -43,7 +43,7 @@ describe('a second copy of the same version', () => {
   test('has a database that takes part in transactions of the first copy', async () => {
     await first.client.transaction(() => second.store.add('committed'))
     const aborted = first.client.transaction((tx) => second.store.add('aborted').then(() => tx.abort()))
-    await expect(aborted).rejects.toThrow('asked for the abort')
+    await expect(aborted).rejects.toThrow('requested the abort')
     expect([second.store.value('committed'), second.store.value('aborted'), second.store.alone]).toEqual([1, 0, []])
   })
 

@@ -240,7 +240,7 @@ describe('the transaction aborts, and no call is made,', () => {
   test.each([
     ['to a wrong name', 'cannot be the name of a participant'],
     ['misspelt', 'Did you mean publish?'],
-    ['a function', 'cannot travel'],
+    ['a function', 'cannot be sent'],
   ] as const)('if an operation defers one %s, though it ignores the error', async (how, message) => {
     const work = verdict.client.transaction((tx) => tx.on('orders').deferWrongly(how))
     expect((await abortedBy(work)).message).toContain(message)
@@ -265,7 +265,7 @@ describe('the transaction aborts, and no call is made,', () => {
         tx.after('orders').publish((() => 1) as never)
       } catch {}
     })
-    expect((await abortedBy(work)).message).toContain('cannot travel')
+    expect((await abortedBy(work)).message).toContain('cannot be sent')
     expect(store.read('order/8')).toBeUndefined()
   })
 
@@ -273,7 +273,7 @@ describe('the transaction aborts, and no call is made,', () => {
     const publish = (tx: { after(name: 'orders'): unknown }) =>
       (tx.after('orders') as { publish: (...input: readonly unknown[]) => void }).publish
     const deferring = verdict.client.transaction((tx) => publish(tx)('never', 7))
-    await expect(deferring).rejects.toThrow('orders.publish was given 2 arguments, and takes one')
+    await expect(deferring).rejects.toThrow('orders.publish was given 2 arguments, but takes only one')
     await verdict.client.transaction((tx) => ['each', 'of two'].forEach(publish(tx)))
     await verdict.idle()
     expect(sent.map(({ event }) => event).toSorted()).toEqual(['each', 'of two'])
@@ -287,8 +287,8 @@ describe('the transaction aborts, and no call is made,', () => {
   test.each([
     [{ delayMs: -1 }, 'delayMs is -1'],
     [{ delayMs: 1e15 }, 'a year'],
-    [{ at: new Date(Number.NaN) }, 'expected a Date that is valid'],
-    [{ at: new Date(), delayMs: 1 }, 'leave one of them out'],
+    [{ at: new Date(Number.NaN) }, 'expected a valid Date'],
+    [{ at: new Date(), delayMs: 1 }, 'Remove one of them'],
   ])('for the options %j', async (options, message) => {
     const work = verdict.client.transaction((tx) => tx.after('orders', options).publish('never'))
     expect((await abortedBy(work)).message).toContain(message)

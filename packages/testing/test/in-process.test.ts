@@ -67,7 +67,7 @@ describe('code that is not told where Verdict runs', () => {
     await client.close()
     await serving.stop()
     await verdict.stop()
-    await expect(connect({ owner: 'test' })).rejects.toThrow('No NATS server is named')
+    await expect(connect({ owner: 'test' })).rejects.toThrow('No NATS server is configured')
   })
 
   test('goes where the environment says', async () => {

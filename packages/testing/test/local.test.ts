@@ -112,15 +112,15 @@ describe('meanwhile', () => {
   test.each([
     [
       'itself',
-      /shop was called by work of shop \(tx.local\), and waits for the end of that work/,
+      /shop was called inside the tx.local callback of shop, but the call would wait for that callback/,
       (tx: Transaction) => tx.local(shop, () => 1),
     ],
     [
       'what comes back to it',
-      /shop was called by work of payments/,
+      /shop was called inside the tx.local callback of payments/,
       (tx: Transaction) => tx.local(payments, () => tx.local(shop, () => 1)),
     ],
-    ['another transaction', /A transaction was asked for inside/, () => verdict.client.transaction(() => 1)],
+    ['another transaction', /A transaction was requested inside/, () => verdict.client.transaction(() => 1)],
   ])('it may not begin %s', async (_, message, nested) => {
     const { reason } = await abortedBy(
       verdict.client.transaction((tx) => tx.local(shop, async () => void (await nested(tx)))),
@@ -181,7 +181,7 @@ test('two that wait for each other are told so, and not left to wait', async () 
   const run = verdict.client.transaction((tx) =>
     Promise.all([tx.local(shop, () => tx.on('payments').left()), tx.local(payments, () => tx.local(shop, () => 1))]),
   )
-  expect((await abortedBy(run)).reason.message).toMatch(/waits for the end of that work/)
+  expect((await abortedBy(run)).reason.message).toMatch(/would wait for that callback to finish/)
 })
 
 test('what it has left behind begins transactions as any other code', async () => {
@@ -299,11 +299,15 @@ describe('is refused', () => {
 
   test.each<[string, RegExp, (tx: Transaction) => Promise<unknown>]>([
     ['of a participant that is not served', /this process does not serve it/, (tx) => tx.local(elsewhere, () => 1)],
-    ['of none', /given undefined: expected what defineParticipant/, (tx) => tx.local(undefined as never, () => 1)],
+    [
+      'of none',
+      /given undefined: expected a participant from defineParticipant/,
+      (tx) => tx.local(undefined as never, () => 1),
+    ],
     ['without work', /given undefined: expected a function/, (tx) => tx.local(shop, undefined as never)],
     [
       'after calls that may have gone to another process',
-      /begin with tx\.local/,
+      /Call tx\.local first/,
       async (tx) => {
         await tx.on('payments')['left']?.()
         await tx.local(payments, () => 1)

@@ -188,7 +188,7 @@ describe('it is rolled back', () => {
       resolve(await failureOf(orders.add('orders')))
     }
     const { reason } = await abortedBy(verdict.client.transaction(work, { budgetMs: 100 }))
-    expect(reason.message).toMatch(/was spent before the transaction's function had returned/)
+    expect(reason.message).toMatch(/was spent before the transaction callback had returned/)
     late.resolve()
     expect(await told).toMatchObject({ code: 'transaction-aborted' })
     expect(orders.alone).toEqual([])
@@ -327,7 +327,7 @@ describe('what the function leaves behind', () => {
       late = go.promise.then(() => failureOf(orders.add('orders')))
       await orders.add('orders')
     }).finally(() => delete orders.on.ending)
-    expect(told).toMatchObject({ code: 'transaction-over', message: expect.stringContaining('nothing was done') })
+    expect(told).toMatchObject({ code: 'transaction-over', message: expect.stringContaining('nothing was executed') })
     expect([...changes(), ...orders.alone]).toEqual([1, 0, 0])
   })
 
@@ -403,7 +403,7 @@ describe('who asks for the database gets', () => {
         await run(() => orders.add('orders'))
       }),
     )
-    expect(reason.message).toMatch(/would stay committed if that one aborts.*outside\(/)
+    expect(reason.message).toMatch(/would stay committed if the outer transaction aborts.*outside\(/)
   })
 
   test('an error where this process serves nobody on it', async () => {

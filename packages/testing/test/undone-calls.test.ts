@@ -233,7 +233,7 @@ describe('what is no undo', () => {
     const aborted = client.transaction((tx) =>
       tx.after('cards', { otherwise: client.call('cards').release(half) }).charge(half),
     )
-    await expect(aborted).rejects.toThrow(/cards\.charge, with its undo, takes \d+ bytes/)
+    await expect(aborted).rejects.toThrow(/cards\.charge, including its compensation, takes \d+ bytes/)
   })
 })
 type Tx = Parameters<Parameters<typeof verdict.client.transaction>[0]>[0]

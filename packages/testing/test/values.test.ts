@@ -262,6 +262,6 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
     expectTypeOf<Typed['home']>().toEqualTypeOf<string>()
     expectTypeOf<Typed['others']>().toEqualTypeOf<Map<string, string>>()
     expectTypeOf<Typed['format']>().toEqualTypeOf<never>()
-    await expect(call()).rejects.toThrow('The value of shelf.typed cannot travel: format is a function')
+    await expect(call()).rejects.toThrow('The value of shelf.typed cannot be sent: format is a function')
   })
 })

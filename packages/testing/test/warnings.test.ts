@@ -64,7 +64,9 @@ test('a transaction inside the function of another one is warned of, one after i
   expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([])
   const { value } = await client.transaction(async () => (await charge()).value)
   expect(value).toBe('charged')
-  expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([expect.stringContaining('inside the function of another one')])
+  expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([
+    expect.stringContaining('inside the callback of another transaction'),
+  ])
 })
 
 test('a lock that is given back before the commit is warned of, one around the transaction is not', async () => {
@@ -76,7 +78,7 @@ test('a lock that is given back before the commit is warned of, one around the t
   await underLock((lease) => lease.transaction((tx) => tx.on<Payments>('payments').charge()))
   expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([])
   await client.transaction((tx) => underLock(() => tx.on<Payments>('payments').charge()))
-  expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([expect.stringContaining('The lock stock is taken inside')])
+  expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([expect.stringContaining('The lock stock was acquired inside')])
 })
 
 test('an isolation that a transaction is given is warned of, since it has no effect there', async () => {

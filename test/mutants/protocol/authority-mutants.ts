@@ -347,7 +347,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     rule: 'R15',
     fault: 'an id that another group has made is taken for one of this group',
     package: 'client',
-    code: `throw foreign(id, \`it is of group \${group}_\${incarnation}, not of \${this.id}\`)`,
+    code: `throw foreign(id, \`it belongs to group \${group}_\${incarnation}, not to \${this.id}\`)`,
     replacement: 'return id',
     caughtBy: [
       test(

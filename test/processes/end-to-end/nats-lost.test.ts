@@ -54,7 +54,7 @@ test('NATS that goes away in the middle is named in the error, and told by the s
       },
       { budgetMs: 2_000 },
     )
-  const lost = `The connection to NATS at ${nats.url} is lost: see that a server runs there.`
+  const lost = `The connection to NATS at ${nats.url} is lost. Check that a server is running there.`
   const aborted: unknown = await both(() => nats.kill()).catch((error: unknown) => error)
   const told = expect.stringMatching(new RegExp(`was spent before south.add answered\\. ${lost}$`))
   expect(aborted).toMatchObject({ message: told, reason: { message: told } })

@@ -30,7 +30,7 @@ test.for(['raft', 'paxos'] as const)(
     await load.stop()
     const words = group.replica(doomed).lastWords()
     expect(words).toMatchObject({ name: 'StoreError', code: 'failed' })
-    const expected = /the disk is full; \d MiB are free\. Nothing of it was acknowledged\. Make room/
+    const expected = /the disk is full; \d MiB are free\. The write was not acknowledged\. Free disk space/
     expect(words?.message).toMatch(expected)
     expect(await audit(group, load)).toEqual(flawless)
     const { followers } = await group.leader()

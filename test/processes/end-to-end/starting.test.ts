@@ -73,7 +73,7 @@ async function serveGroup(namespace: string, servers: string): Promise<void> {
 }
 
 const outOfReach = /No connection to NATS at .*(ECONNREFUSED|refused).*\. .*/
-const notAdmitted = /does not admit the user shop .*Check the secret/
+const notAdmitted = /the server rejected the user shop .*Check the secret/
 
 // Elsewhere: what NATS does not permit an instance to hear (packages/participant/test/permissions.test.ts); replicas on a store that another
 // process has, or without theirs, and those that wait for NATS (services/coordinator/test); what PostgreSQL lacks (packages/postgres/test/starting.test.ts).
@@ -152,7 +152,7 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
     const start = () => connect({ servers: nats.url, owner: 'checkout', namespace, signal: AbortSignal.timeout(1_000) })
     return {
       start,
-      says: /group main .*namespace late.*See with `verdict status/,
+      says: /group main .*namespace late.*Run `verdict status/,
       mend: () => serveGroup(namespace, nats.url),
     }
   },

@@ -215,14 +215,14 @@ const badDays: Readonly<Record<string, BadDay>> = {
   },
   'all coordinators die': {
     happens: () => work(() => Promise.all([...buses.values()].map((bus) => bus.close())), undefined, 2_000),
-    told: 'the coordinator group had no leader that could be reached. Ask verdict.outcome(error.doubt) for it',
+    told: 'the coordinator group had no leader that could be reached. Call verdict.outcome(error.doubt) to get the outcome',
     code: 'in-doubt',
     retryable: false,
     logged: [/no majority answers: leading no longer/],
   },
   'NATS dies': {
     happens: () => work(() => nats.kill(), undefined, 2_000),
-    told: 'is lost: see that a server runs there',
+    told: 'is lost. Check that a server is running there',
     code: 'budget-spent',
     retryable: true,
     logged: [/failed: the connection to NATS.*is lost/s],

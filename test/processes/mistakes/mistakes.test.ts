@@ -139,14 +139,14 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   // first steps
   'no variable says where NATS is': {
     make: () => readAccess({}, {}),
-    cause: 'no server is named: set VERDICT_NATS_URL, or servers',
-    cure: 'For development `npx verdict dev` runs one',
+    cause: 'no server is configured: set VERDICT_NATS_URL, or servers',
+    cure: 'For development, `npx verdict dev` starts one',
     code: 'bad-nats-options',
   },
   'NATS does not run': {
     make: async () => connect({ servers: `nats://127.0.0.1:${await freePort()}`, owner: 'test' }),
     cause: 'connection refused',
-    cure: 'and that a server runs there and admits us. For development `npx verdict dev` runs one.',
+    cure: 'and that a server runs there and accepts this login. For development, `npx verdict dev` starts one.',
     code: 'no-nats',
   },
   'NATS wants a login': {
@@ -154,19 +154,19 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await using nats = await startConfiguredNats('authorization { user: shop, password: secret }')
       await connect({ servers: `nats://127.0.0.1:${nats.port}`, owner: 'test' })
     },
-    cause: 'it wants a login, and none was given',
+    cause: 'the server requires a login, but none was given',
     cure: 'Set credentials (user and pass, token, nkey or creds)',
     code: 'no-nats',
   },
   'the group is misspelt, or no coordinator runs': {
     make: () => connecting({ group: 'mian', signal: soon() }),
     cause: 'No leader of the group mian replied',
-    cure: 'check the servers and the names of group and namespace',
+    cure: 'check the NATS address, the group name and the namespace',
   },
   'the namespace is another one': {
     make: () => connecting({ namespace: 'shop', signal: soon() }),
     cause: 'in the namespace shop',
-    cure: 'check the servers and the names of group and namespace',
+    cure: 'check the NATS address, the group name and the namespace',
   },
   'the owner is left out': {
     make: () => connecting({ owner: undefined }),
@@ -196,8 +196,8 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'the participant of a `submit` is misspelt': {
     make: () => client.submit([client.call<Bank>(loosely('bnak')).pay({ from: 'anna', cents: 1 })], { budgetMs: 1 }),
-    cause: 'bnak, which decides it alone, could not be reached',
-    cure: 'see that its service runs, under this name and in the same namespace',
+    cause: 'bnak, which decides this one-phase commit, could not be reached',
+    cure: 'Check that its service runs, under this name and in the same namespace',
     code: 'in-doubt',
   },
   'the operation is misspelt': {
@@ -303,20 +303,20 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'an operation returns what cannot travel': {
     make: () => bank('returnsFunction'),
-    cause: 'The value of bank.returnsFunction cannot travel',
+    cause: 'The value of bank.returnsFunction cannot be sent',
     cure: 'items[0].price is a function',
     code: 'bad-payload',
   },
   'an operation returns a whole table': {
     make: () => bank('returnsMuch'),
-    cause: 'it has 70005 bytes, at most 65536 are allowed',
-    cure: 'Keep large data in a store of its own and pass its key',
+    cause: 'it has 70005 bytes, but the limit is 65536',
+    cure: 'Store large data elsewhere and pass its key',
     code: 'payload-too-large',
   },
   'an operation calls another service': {
     make: () => bank('beginsTransaction'),
     cause: 'inside the operation bank.beginsTransaction',
-    cure: 'let the client that began the transaction make the call',
+    cure: 'Make the call from the client that began the transaction',
     code: 'nested-call',
   },
   'an operation commits by hand': {
@@ -367,7 +367,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
         await tx.on<Bank>('bank').pay({ from: 'anna', cents: 1 })
       }),
     cause: 'A constraint was violated at account',
-    cure: 'To go on without that part, let the operation return a value',
+    cure: 'To continue without that part, make the operation return a value',
     code: 'resource-refused',
     retryable: false,
   },
@@ -378,7 +378,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       }))
       await value.pay()
     },
-    cause: "bank was called after the transaction's function had returned",
+    cause: 'bank was called after the transaction callback had returned',
     cure: 'Await every call inside the function',
     code: 'transaction-over',
   },
@@ -391,14 +391,14 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await expect(aborted).rejects.toThrow('is invalid')
       await item // without an `await`, this ends the Node process
     },
-    cause: "The transaction's function did not await this call",
+    cause: 'The transaction callback did not await this call',
     cure: 'use for … of, or Promise.all with map, not forEach',
     code: 'invalid-input',
   },
   'a transaction is begun in a transaction': {
     make: () => client.transaction(() => client.transaction(() => 1)),
-    cause: 'is begun inside the function of another one, and is none of its parts',
-    cure: 'Make its calls with the tx of the outer one',
+    cause: 'was started inside the callback of another transaction. It is not part of the outer transaction',
+    cure: 'Use the outer tx for its calls',
     code: 'VERDICT_NESTED_TRANSACTION',
   },
   'an argument is a Promise': {
@@ -421,8 +421,8 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await client.submit([client.call<Bank>('bank').pay({ from: 'anna', cents: 1 })], { id, wait: 'decided' })
       await client.submit([client.call<Bank>('bank').pay({ from: 'ben', cents: 7 })], { id, wait: 'decided' })
     },
-    cause: 'It was committed before with other calls, and those of now did not run',
-    cure: 'Make a new id for other work',
+    cause: 'This id was already committed with different calls, so the new calls did not run',
+    cure: 'Use a new id for new work',
     code: 'VERDICT_REUSED_ID',
   },
   'an id is of another service': {
@@ -431,12 +431,12 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await client.transaction(() => 1, { id: other.newId() })
     },
     cause: 'it belongs to other, not to test',
-    cure: 'Ask with the owner and the group that made it',
+    cure: 'Check it with the owner and group that created it',
     code: 'foreign-id',
   },
   'an id was put into capitals': {
     make: () => client.transaction(() => 1, { id: client.newId().toUpperCase() }),
-    cause: 'it has capitals or blanks',
+    cause: 'it contains capital letters or spaces',
     cure: 'Expected an id made by newId(), kept unchanged',
     code: 'bad-id',
   },
@@ -476,7 +476,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'an option is misspelt': {
     make: () => withOptions({ budget: 5_000 }),
     cause: 'transaction has no option budget',
-    cure: 'did you mean budgetMs?',
+    cure: 'Did you mean budgetMs?',
     code: 'VERDICT_UNKNOWN_OPTION',
   },
   'an option of another library is used': {
@@ -512,7 +512,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'a setting of a participant is misspelt': {
     make: () => serving(defining({}), { settings: { lockTimeout: 500 } }),
     cause: 'settings has no option lockTimeout',
-    cure: 'did you mean lockTimeoutMs?',
+    cure: 'Did you mean lockTimeoutMs?',
     code: 'VERDICT_UNKNOWN_OPTION',
   },
   'a setting of a participant comes from a variable that is not set': {

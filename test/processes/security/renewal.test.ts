@@ -168,10 +168,10 @@ test('certificates and logins of all parts are replaced under load, and no trans
 
   for (const account of accounts) expect(await transfer(account, 0)).toEqual([-done[account], done[account]])
   for (const lines of logs) expect(lines.map(({ msg }) => msg)).toContain('connected to NATS again')
-  await until(() => told.some((message) => message.includes('does not take our certificate')))
+  await until(() => told.some((message) => message.includes('rejected the client certificate')))
   for (const { user } of users) {
     const { nkey } = filesIn('old', user)
     const refused = connectNats({ name: user, servers, ...accessWith({ ...filesIn(user), nkey }) })
-    await expect(refused).rejects.toThrow(/does not admit the nkey U/)
+    await expect(refused).rejects.toThrow(/the server rejected the nkey U/)
   }
 })

@@ -39,7 +39,7 @@ test('R20: a holder that stands still with all prepared commits nothing once ano
   const moved = other.begin(() => move(next, 25))
   await stage.until(() => moved.done)
   stage.client.process.resume()
-  expect(() => lease.throwIfLost()).toThrow('is held no more')
+  expect(() => lease.throwIfLost()).toThrow('is no longer held')
   commit.release()
   await stage.until(() => late.done)
   expect([moved.told, late.told, isLeaseLost(late.error)]).toEqual(['committed', 'aborted', true])
@@ -237,7 +237,7 @@ test('R22: a machine that was suspended knows at once that its lease may be gone
   const lease = await holding(stage, stage.client)
   expect(() => lease.throwIfLost()).not.toThrow()
   stage.client.process.setWallOffset(60_000)
-  expect(() => lease.throwIfLost()).toThrow('The lock stock is held no more')
+  expect(() => lease.throwIfLost()).toThrow('The lock stock is no longer held')
 })
 
 test('a group of an earlier format says what it lacks, and has it once it is raised', async () => {

@@ -130,7 +130,7 @@ test('a replica that meets a new form before its time stops there, and says why;
   const error = await failureOf(stage, old)
   expect(error).toMatchObject({ code: 'unreadable-command' })
   expect(error.message).toContain(
-    `a command of format ${nextFormat}, this replica reads formats up to ${nextFormat - 1}`,
+    `a command of format ${nextFormat}, but this replica reads formats up to ${nextFormat - 1}`,
   )
   const stoppedAt = appliedBy(stage, old)
   await load.some(20)

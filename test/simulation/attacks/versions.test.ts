@@ -48,7 +48,7 @@ test('a packet of a later version is answered as such where an answer is due, an
   expect(answers).toHaveLength(requests.length + tools.length)
   for (const { message } of answers) {
     expect(message).toMatchObject({ type: 'failure', code: 'unsupported-version' })
-    expect('message' in message && message.message).toContain('of version 2 arrived, this program speaks version 1')
+    expect('message' in message && message.message).toContain('of version 2 arrived, but this program uses version 1')
   }
   expect(stage.group.status().lastIndex).toBe(lastIndex)
 

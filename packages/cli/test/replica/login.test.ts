@@ -55,7 +55,7 @@ test('every role and the command line log in by the same variables, or by the ad
     const beside = { VERDICT_CONFIG: file, VERDICT_NATS_URL: `nats://${place}` } // as in the container of a replica
     expect(await verdictUnder(beside, 'status')).toMatchObject({ code: 0, err: '' })
     const refused = await verdict('status', '--servers', `nats://shop:wrong@${place}`)
-    expect(refused).toMatchObject({ code: 4, err: expect.stringContaining('does not admit the user shop') })
+    expect(refused).toMatchObject({ code: 4, err: expect.stringContaining('the server rejected the user shop') })
     expect(refused.err).not.toContain('wrong@')
 
     for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value)
@@ -75,9 +75,9 @@ test('a replica that is not admitted says why, once, and goes on trying', async 
   try {
     await replica.start('NATS reported an error')
     const ready = await fetch(`http://127.0.0.1:${port}/readyz`)
-    expect(await ready.text()).toMatch(/^failed process: starting: .* does not admit the user shop/)
+    expect(await ready.text()).toMatch(/^failed process: starting: .* rejected the user shop/)
     const said = JSON.stringify(replica.lines)
-    expect(said).toMatch(/does not admit the user shop.*VERDICT_NATS_USER/)
+    expect(said).toMatch(/the server rejected the user shop.*VERDICT_NATS_USER/)
     expect(said).not.toContain(secret)
     expect(await replica.end('SIGTERM')).toBe(0)
   } finally {

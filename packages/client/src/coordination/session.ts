@@ -303,7 +303,9 @@ export class Session {
       const claimed = this.#claimed.get(token)
       if (claimed === undefined || there.has(token)) continue
       this.#claimed.delete(token)
-      claimed.lost('the group revoked it, either because an operator requested that or because this process was disconnected')
+      claimed.lost(
+        'the group revoked it, either because an operator requested that or because this process was disconnected',
+      )
     }
   }
 

@@ -420,7 +420,6 @@ function withKnown(known: TransactionResult | undefined, told: TransactionResult
 
 const keptTooLong: Reason = {
   code: reasonCodes.expired,
-  message:
-    'The id expired before anything was decided. Run the transaction again with a new id.',
+  message: 'The id expired before anything was decided. Run the transaction again with a new id.',
   retryable: true,
 }

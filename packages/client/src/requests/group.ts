@@ -248,6 +248,6 @@ function foreign(id: TransactionId, found: string): ClientError {
   return new ClientError(
     'foreign-id',
     `${id} cannot be used by this client: ${found}. Check it with the owner and group that created it. It may have committed there, and repeating ` +
-'its work with a new id would then apply the work twice.',
+      'its work with a new id would then apply the work twice.',
   )
 }

@@ -40,7 +40,8 @@ export class Publisher {
     const subject = answerSubject(inbox, { kind: 'replica', group: this.#ports.group, replica: this.#ports.replica })
     this.#ports.instrumentation.answered(asker, messages[0])
     if (messages.some((message) => this.#publish(subject, request, message))) return
-    const message = 'The reply is larger than the maximum message size. Request less data, or raise max_payload of NATS.'
+    const message =
+      'The reply is larger than the maximum message size. Request less data, or raise max_payload of NATS.'
     this.#publish(subject, request, { type: 'failure', code: 'payload-too-large', message })
   }
 

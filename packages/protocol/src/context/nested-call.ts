@@ -14,7 +14,7 @@ export class NestedCallError extends Error {
   constructor(attempted: string, scope: OperationScope) {
     super(
       `${attempted} was requested inside the operation ${scope.participant}.${scope.operation}, which already runs in a ` +
-'transaction. An operation can only use its own resource. Make the call from the client that began the transaction.',
+        'transaction. An operation can only use its own resource. Make the call from the client that began the transaction.',
     )
   }
 }

@@ -16,6 +16,6 @@ export function noLeaderMessage({ group, namespace, waitedMs, address, trouble }
   return (
     `No leader of the group ${group} replied within ${waitedMs / 1000} s in the namespace ${namespace}${over}. ` +
     `${trouble === undefined ? '' : `${trouble} `}Run \`verdict status --manifest FILE\` to see which of the initial replicas are running. ` +
-'If all of them are, check the NATS address, the group name and the namespace.'
+    'If all of them are, check the NATS address, the group name and the namespace.'
   )
 }

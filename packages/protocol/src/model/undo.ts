@@ -62,7 +62,10 @@ export function decodeUndoNote(bytes: Payload | undefined): UndoNote {
   if (bytes === undefined) return {}
   const read = undoNote.safeParse(decodePayload(bytes, 'The compensation of a deferred call'))
   if (read.success) return read.data
-  throw new ProtocolError('bad-payload', `The compensation of a deferred call cannot be read: ${z.prettifyError(read.error)}`)
+  throw new ProtocolError(
+    'bad-payload',
+    `The compensation of a deferred call cannot be read: ${z.prettifyError(read.error)}`,
+  )
 }
 
 /** Bytes of a call that count against the limits of its input. */

@@ -88,8 +88,7 @@ class Writer {
     if (types.isDate(value)) this.#date(value)
     else if (types.isUint8Array(value)) this.#buffer(value)
     else {
-      if (this.#around.includes(value))
-        throw this.#refusal('a circular reference', 'send a key instead')
+      if (this.#around.includes(value)) throw this.#refusal('a circular reference', 'send a key instead')
       this.#around.push(value)
       this.#members(value, inInstance)
       this.#around.pop()

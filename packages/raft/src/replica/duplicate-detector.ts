@@ -65,7 +65,7 @@ export class DuplicateDetector {
     throw new StoreError(
       'in-use',
       `Another process runs as ${this.#id}, on a copy of its store, and started earlier. Together they could vote twice in a term. Stop this process permanently, ` +
-'or stop the other process first.',
+        'or stop the other process first.',
     )
   }
 }

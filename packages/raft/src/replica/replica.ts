@@ -685,8 +685,7 @@ function mayApplyLater(effects: readonly Effect[], { role }: RaftState): boolean
 /** @throws StoreError `foreign` when the store is another replica's, whose promises this one would break. */
 function idOf({ id, store }: Pick<ReplicaOptions<unknown>, 'id' | 'store'>): ReplicaId {
   const found = store.replica ?? id
-  if (found === undefined)
-    throw new ConfigurationError('The store does not contain a replica id. Pass the option id.')
+  if (found === undefined) throw new ConfigurationError('The store does not contain a replica id. Pass the option id.')
   if (id === undefined || id === found) return found
   throw new StoreError(
     'foreign',

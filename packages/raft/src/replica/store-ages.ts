@@ -114,6 +114,6 @@ function outdated(id: ReplicaId, own: number, from: ReplicaId, heard: number): S
   return new StoreError(
     'outdated',
     `The store of ${id} has the age ${own}, but ${from} has already seen it at age ${heard}. The store is older than its promises, for example because a ` +
-`backup was restored or the volume was emptied. Do not start it again: add an empty replica under a new id, and remove ${id}.`,
+      `backup was restored or the volume was emptied. Do not start it again: add an empty replica under a new id, and remove ${id}.`,
   )
 }

@@ -86,7 +86,7 @@ export function uninitialised({ group, replica }: StoreIdentity, path: string): 
   return new StoreError(
     'uninitialised',
     `${path} holds no store; expected the one of replica ${replica} of group ${group}. Check the path, or ` +
-'create the group if it is new. A replica that lost its store could vote twice under its old id, so replace it with a new replica.',
+      'create the group if it is new. A replica that lost its store could vote twice under its old id, so replace it with a new replica.',
   )
 }
 
@@ -170,7 +170,7 @@ export function damaged(path: string, what: string, cause?: unknown): StoreError
   return new StoreError(
     'damaged',
     `${path} is damaged: ${what} cannot be read as it was written. The disk is unreliable, so leave this replica stopped. The ` +
-'group keeps working while a majority is up. The replica can rejoin with an empty store and a new id.',
+      'group keeps working while a majority is up. The replica can rejoin with an empty store and a new id.',
     { cause },
   )
 }

@@ -247,7 +247,9 @@ class ConnectedBus implements NatsBus {
     const [refused] = this.#listeners.refused.values()
     if (refused !== undefined) return refused.message
     if (this.#denied !== undefined && this.#denied.atMs >= sinceMs) return this.#denied.error.message
-    return this.#regainedAtMs >= sinceMs ? `The connection to NATS at ${this.address} was lost in the meantime.` : undefined
+    return this.#regainedAtMs >= sinceMs
+      ? `The connection to NATS at ${this.address} was lost in the meantime.`
+      : undefined
   }
 
   async refusalOf(subjects: readonly string[]): Promise<Error | undefined> {

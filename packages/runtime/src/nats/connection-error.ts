@@ -38,7 +38,7 @@ function explain(cause: unknown, who: string | undefined): string {
   if (isAlert(code)) {
     return (
       `the server rejected the client certificate (${code}). Set tls.certFile and tls.keyFile, or ${cert} and ${key}, to a valid certificate signed ` +
-'by an authority that the server trusts.'
+      'by an authority that the server trusts.'
     )
   }
   // A server that requires our certificate closes the connection without a message, and the client library waits on.

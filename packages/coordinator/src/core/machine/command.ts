@@ -145,7 +145,7 @@ export class UnreadableCommandError extends Error {
   constructor(found: string, newest: number) {
     super(
       `The log holds a command of ${found}, but this replica reads formats up to ${newest}. It did not apply that command or any later ` +
-'one. Start the newer release here, on the same store.',
+        'one. Start the newer release here, on the same store.',
     )
   }
 }

@@ -49,7 +49,7 @@ export function foundingMembership(members: readonly ReplicaId[], replica: Repli
   if (members.length > 0 && members.length % 2 === 0) {
     throw new ConfigurationError(
       `A group begins with an odd number of replicas, not ${members.length} (${members.join(', ')}). An even number needs one more replica ` +
-'without tolerating more failures. Add or remove one.',
+        'without tolerating more failures. Add or remove one.',
     )
   }
   if (members.length > maxReplicas) {

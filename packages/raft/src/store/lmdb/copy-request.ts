@@ -158,9 +158,13 @@ async function takeLock(folder: string): Promise<Ownership | undefined> {
       if (!(cause instanceof OwnedElsewhereError)) return undefined
       if (timers.nowMs() - beganMs < maxWaitMs) await sleep(pollMs)
       else
-        throw new StoreError('in-use', `The store in ${folder} is being copied by ${cause.holder}. Stop that copy first, or wait for it to finish.`, {
-          cause,
-        })
+        throw new StoreError(
+          'in-use',
+          `The store in ${folder} is being copied by ${cause.holder}. Stop that copy first, or wait for it to finish.`,
+          {
+            cause,
+          },
+        )
     }
   }
 }

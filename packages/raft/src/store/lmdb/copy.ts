@@ -37,7 +37,7 @@ async function writeCopy(from: string, to: string, write: () => Promise<void>): 
     throw new StoreError(
       'failed',
       `The store in ${from} cannot be copied to ${to}: ${describeDiskError(cause, to)}. Check that there is free space, and that this process can read the ` +
-'source and write to the target.',
+        'source and write to the target.',
       { cause },
     )
   }
