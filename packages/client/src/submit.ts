@@ -55,11 +55,11 @@ export type ValuesOf<C extends readonly PlannedCall[]> = {
 /** What `submit` resolves to. */
 export interface Submitted<Values> {
   readonly outcome: 'committed'
-  /** Whether an earlier run under the same id had committed it already. */
+  /** Whether an earlier attempt with the same id had already committed the transaction. */
   readonly replayed: boolean
   /**
-   * What the operations returned, in the order of the calls; undefined when that is not known any more: it was committed before,
-   * or the process that ran an operation died after its vote.
+   * The return values of the operations, in the order of the calls. It is `undefined` if the values are no longer known, because the transaction was
+   * committed earlier or because the process that ran an operation died after voting.
    */
   readonly values: Values | undefined
   readonly receipt: Receipt

@@ -42,7 +42,7 @@ const busyPauseMs = 200
 export interface Executed<T> {
   readonly outcome: 'committed'
   readonly replayed: false
-  /** What the function returned. */
+  /** The callback's return value. */
   readonly value: T
   readonly receipt: Receipt
 }
@@ -51,7 +51,7 @@ export interface Executed<T> {
 export interface Replayed {
   readonly outcome: 'committed'
   readonly replayed: true
-  /** The group does not keep the value of an interactive transaction. */
+  /** Always `undefined`, because the group does not store the callback's return value. */
   readonly value?: undefined
   readonly receipt: Receipt
 }

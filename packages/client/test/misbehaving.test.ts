@@ -115,6 +115,6 @@ describe('a reply that cannot be read', () => {
     await peers.run(pay)
     const [point] = await recorded.points('verdict.messages.unusable')
     expect(point).toMatchObject({ value: 3, attributes: { 'verdict.sender': 'payments' } })
-    expect(warnings).toEqual([expect.stringMatching(/^A reply of payments cannot be used: A packet was damaged/)])
+    expect(warnings).toEqual([expect.stringMatching(/^A reply from payments cannot be used: A packet was damaged/)])
   })
 })

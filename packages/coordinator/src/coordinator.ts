@@ -55,7 +55,7 @@ const maxListed = 50
 export interface CoordinatorOptions {
   readonly manifest: Manifest
   readonly replica: ReplicaId
-  /** The replica's own store, opened. It is closed by `stop`, and when the replica cannot start on it; a ManifestError leaves it open. */
+  /** The replica's open store. It is closed by `stop`, and also if the replica cannot start on it. A `ManifestError` leaves it open. */
   readonly store: LogStore
   readonly world: World
   /** First token of every subject; `verdict` when absent. */

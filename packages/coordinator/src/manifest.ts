@@ -13,17 +13,20 @@ import type { Random } from '@verdict/runtime'
 import { z } from 'zod'
 import { firstFormat, newestFormat } from './core/machine/format.ts'
 
-/** The first state of every replica of a group. `verdict group init` makes it once (rule R15). */
+/** The initial state of every replica of a group. `verdict group init` creates it once (rule R15). */
 export interface Manifest {
   readonly version: 1
   readonly name: GroupName
-  /** Random, so that a group that is made anew under its old name is another group. */
+  /** A random value, so that a group that is recreated with the same name counts as a different group. */
   readonly incarnation: Incarnation
-  /** An odd number of them, 1 to 7. */
+  /** The initial replicas: an odd number from 1 to 7. */
   readonly replicas: readonly ReplicaId[]
-  /** Epochs that settled transactions are kept for (rule R11); an hour at the pace of `epochMs` by default. */
+  /** For how many epochs settled transactions are retained (rule R11). The default corresponds to one hour. */
   readonly keptEpochs: number
-  /** The format that the group was made with: its first leader raises it to that one. When absent it is the first, as in manifests of 0.1.0. */
+  /**
+   * The format with which the group was created. The first leader upgrades the group to it. If absent, as in manifests of release 0.1.0, it is the
+   * first format.
+   */
   readonly format?: number
 }
 

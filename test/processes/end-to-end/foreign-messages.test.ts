@@ -74,7 +74,7 @@ test('whoever speaks what is no message of Verdict is named everywhere, and by t
     retryable: false,
     reason: { code: 'unsupported-version', participant: 'payments' },
   })
-  expect(warned).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/^A reply of payments cannot be used/), {
+  expect(warned).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/^A reply from payments cannot be used/), {
     code: 'VERDICT_UNUSABLE_ANSWER',
   })
   warned.mockRestore()

@@ -8,16 +8,16 @@ export interface Step {
 
 /** What a transaction cost until its outcome was known, as measured by the client. */
 export interface Cost {
-  /** Messages between client, group and participants, calls and everything sent again included; the log's own are not. */
+  /** The number of messages between the client, the group and the participants, including calls and resends. Messages between replicas are not counted. */
   readonly messages: number
-  /** Messages that the outcome waited for, one after another, once the function had returned; the log's own included. */
+  /** The number of sequential messages between the return of the callback and the outcome, including messages between replicas. */
   readonly hops: number
-  /** Flushes that the outcome waited for, one after another: what happens at the same time at several places counts once. */
+  /** The number of sequential disk flushes before the outcome. Flushes that run in parallel count as one. */
   readonly flushes: number
   /** Records in the group's log. */
   readonly logEntries: number
   readonly totalMs: number
-  /** Where the time went; together they are `totalMs`. */
+  /** The phases of the transaction. Their durations add up to `totalMs`. */
   readonly steps: readonly Step[]
 }
 

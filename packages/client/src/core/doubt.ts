@@ -18,8 +18,8 @@ export interface Doubt {
    */
   readonly lone?: BranchList
   /**
-   * Branch list of a transaction that its group decides, under an id made for one run. `outcome` needs it to abort what is not committed. Its
-   * branches carry the digest as well. Doubts of 0.1.0 have no such list, and may stay in doubt.
+   * The branch list of a transaction that the group decides and that has no idempotency key. `outcome` needs it to abort the transaction if it has not
+   * committed. Its branches also carry the digest. Doubts from release 0.1.0 have no such list, and may stay in doubt.
    */
   readonly logged?: BranchList
 }

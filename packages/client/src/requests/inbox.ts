@@ -192,7 +192,7 @@ export class Inbox {
     this.#instrumentation.metrics.unusable(sender)
     const count = this.#complaints.count(sender, this.#clock.nowMs())
     if (count === undefined) return
-    const from = sender === undefined ? '' : ` of ${sender}`
+    const from = sender === undefined ? '' : ` from ${sender}`
     process.emitWarning(`A reply${from} cannot be used: ${why}`, { code: 'VERDICT_UNUSABLE_ANSWER' })
   }
 }

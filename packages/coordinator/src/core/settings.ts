@@ -1,74 +1,88 @@
-/** Times and limits of a leader. Safety does not depend on them. */
+/** Timing and limits of a leader. Correctness does not depend on these values. */
 export interface CoordinatorSettings {
-  /** Pause before a prepare without a vote is sent again; doubles up to `maxResendMs`. */
+  /** The delay before a prepare that got no vote is resent. It doubles with each attempt, up to `maxResendMs`. */
   readonly resendMs: number
-  /** The longest pause between two attempts to send the same message. A participant that returns waits no longer than this. */
+  /** The longest delay between two attempts to send the same message. A participant that comes back waits no longer than this. */
   readonly maxResendMs: number
-  /** The same for a participant that could not apply an outcome, since a person has to mend that first. */
+  /** The longest delay between attempts for a participant that could not apply an outcome. An operator has to repair that first. */
   readonly hazardResendMs: number
   /**
-   * How long an instance may be disconnected before it counts as dead, and its unprepared branches as lost. An instance that changes its NATS server
-   * is back within a fraction of a second. Shorter than any wait for a lock (rule R7), since the other branches keep their locks meanwhile.
+   * How long an instance may be disconnected before it is considered dead and its unprepared branches lost. An instance that switches to another NATS
+   * server is back within a fraction of a second. Keep this shorter than any lock wait (rule R7), because the other branches hold their locks in the
+   * meantime.
    */
   readonly goneAfterMs: number
-  /** Budget of a transaction that a participant's inquiry has resumed (rule R6): enough for one or two retries, then it is aborted. */
+  /**
+   * The budget of a transaction that was resumed by a participant's inquiry (rule R6). It allows one or two retries, after which the transaction is
+   * aborted.
+   */
   readonly takeUpBudgetMs: number
-  /** How long settled transactions are gathered before one entry records them. It should share a flush with other entries. */
+  /** How long settled transactions are collected before one log entry records them all, so that the entry can share a flush with other entries. */
   readonly settleDelayMs: number
-  /** How often the epoch moves while there is work (rule R11). */
+  /** How often the epoch advances while there is work (rule R11). */
   readonly epochMs: number
-  /** Outcomes that are sent again in one wave. The next wave follows after the event loop has handled other work. */
+  /** How many outcomes are resent in one batch (a wave). The next wave follows after the event loop has handled other work. */
   readonly waveSize: number
   /** Pause between two waves. */
   readonly waveMs: number
   /**
-   * Transactions of one sender that a leader collects votes for at a time, if no other sender has any. The limit adapts to the free room, so that
-   * only a sender with too many is refused. All senders together have less than twice as many. `maxAwaitedVotes` and `maxUnderwayBytes` are shared in
-   * the same way.
+   * How many transactions of one sender the leader collects votes for at a time, if no other sender has any. The limit shrinks with the free capacity,
+   * so that only a sender with too many transactions is refused. The total for all senders stays below twice this value. `maxAwaitedVotes` and
+   * `maxUnderwayBytes` are shared between senders in the same way.
    */
   readonly maxUnderway: number
-  /** Transactions that may wait for the vote of one participant. If it does not reply, others still find room. */
+  /** How many transactions may wait for the vote of one participant. This leaves capacity for other transactions if that participant stops replying. */
   readonly maxAwaitedVotes: number
   /**
-   * Outcomes that one participant may leave unacknowledged, since their records are kept until it returns. Beyond it no more transactions with it
-   * begin. This is half an hour of the most transactions that may wait for the vote of a silent participant.
+   * How many outcomes one participant may leave unacknowledged. Their records are retained until the participant returns, so above this limit new
+   * transactions with it are refused. The default covers half an hour at the highest rate at which transactions may wait for an unresponsive
+   * participant.
    */
   readonly maxUnacknowledged: number
-  /** Bytes of requests and results of pending transactions in memory. Beyond it new requests are refused, and results are reported as pending. */
+  /**
+   * The memory, in bytes, for requests and results of pending transactions. Above this limit, new requests are refused and results are reported as
+   * pending.
+   */
   readonly maxUnderwayBytes: number
   /**
-   * Outcomes on their way to one participant. It receives further ones as it acknowledges these. A participant that is down is sent no more than this
-   * in `maxResendMs`.
+   * How many outcomes may be in flight to one participant. More are sent as it acknowledges them. A participant that is down is sent at most this many
+   * per `maxResendMs`.
    */
   readonly deliveryWindow: number
-  /** Outcomes that a wave reads from the store: a part of what a participant commits per second, beside its usual work. */
+  /**
+   * How many outcomes one wave reads from the store. Keep it a fraction of what a participant can commit per second, because the participant also has
+   * its usual work.
+   */
   readonly takeUpsPerWave: number
   /** Unsettled outcomes that the leader keeps in memory. The others wait in the store, and follow as these settle. */
   readonly maxDelivering: number
-  /** Bytes of results that are kept until all is settled, for clients that repeat their request. Beyond it results are reported as pending. */
+  /**
+   * The memory, in bytes, for results that are retained until their transaction is settled, for clients that repeat a request. Above this limit,
+   * results are reported as pending.
+   */
   readonly maxResultsHeldBytes: number
-  /** Bytes of results that are kept after that: the last 25 000 one-shots, if their results are short. */
+  /** The memory, in bytes, for results of settled transactions. The default holds the last 25,000 one-shot transactions if their results are short. */
   readonly maxRecentResultsBytes: number
-  /** Requests that wait for the same transaction. Beyond it the oldest gets no reply, and its client retries. */
+  /** How many requests may wait for the same transaction. Above this limit, the oldest request gets no reply and its client retries. */
   readonly maxWaiters: number
-  /** Age of an unsettled transaction at which an alarm is raised, and again whenever it has doubled. The alarm decides nothing. */
+  /** The age at which an unsettled transaction raises an alert. The alert repeats each time the age doubles, and does not affect the outcome. */
   readonly alarmAfterMs: number
-  /** Pause of a transaction whose processing threw, so that useless retries do not delay others. */
+  /** How long a transaction is skipped after its processing threw an error, so that useless retries do not delay other transactions. */
   readonly quarantineMs: number
-  /** How long a participant's report that it cannot end a branch is valid. The participant repeats it while that is so. */
+  /** How long a participant's report of a stuck branch stays valid. The participant repeats the report while the branch is stuck. */
   readonly troubleMs: number
   /**
    * How long a restored group must have known a prepared branch before an operator may decide it. Participants that have committed report that within
    * a minute, their longest pause between two sweeps.
    */
   readonly evidenceMs: number
-  /** Whether the group remembers the store of each participant. Tests whose stores end with the process need it off. */
+  /** Whether the group records which store each participant uses. Turn it off in tests whose stores disappear with the process. */
   readonly rememberStores: boolean
-  /** Stuck branches of one participant that are remembered, if no other participant has any. Beyond it its oldest ones are deleted. */
+  /** How many stuck branches of one participant are tracked, if no other participant has any. Above this limit, the oldest are dropped. */
   readonly maxTroubles: number
   /**
-   * The leader keeps its notes of one of so many usual transactions, for pictures of them, and of all that were slow, aborted or resumed, or had a hazard.
-   * 0 is none at all.
+   * The leader retains notes, from which sequence diagrams are drawn, for one in this many ordinary transactions, and for every transaction that was
+   * slow, aborted or resumed, or had a hazard. 0 disables all notes.
    */
   readonly notesEvery: number
 }

@@ -11,17 +11,17 @@ import { type TraceContext, trace } from '../model/trace.ts'
 export interface Call {
   readonly type: 'call'
   readonly id: TransactionId
-  /** Drawn anew by each run of the client, so that a repeated first call differs from one of another run. */
+  /** A random value that the client generates for each attempt, so that a resent first call can be told from the first call of another attempt. */
   readonly nonce: Nonce
   /** 1 for the first call of a branch, then 2, 3, … */
   readonly n: number
-  /** The opening of the branch; absent in the first call. */
+  /** The token that identifies this opening of the branch. Absent in the first call. */
   readonly token?: Token
   readonly operation: string
   readonly args: Payload
-  /** The rest of the transaction's budget. */
+  /** The time that remains of the transaction's budget. */
   readonly leftMs: number
-  /** How long ago the first attempt of the transaction began: older transactions wait longer for locks (rule R7). 0.1.0 does not send it. */
+  /** The time since the first attempt of the transaction began. Older transactions wait longer for locks (rule R7). Release 0.1.0 does not send it. */
   readonly ageMs?: number
   readonly trace?: TraceContext
 }
@@ -49,16 +49,15 @@ export interface CallResult {
   readonly n: number
   /** The instance that holds the branch. */
   readonly instance: InstanceId
-  /** The opening of the branch; absent when none was opened. */
+  /** The token that identifies this opening of the branch. Absent if no branch was opened. */
   readonly token?: Token
   readonly result:
     | {
         readonly kind: 'value'
         readonly value: Payload
         /**
-         * Whether the branch has written by then. It decides nothing: `finish` looks again. Absent if the participant does not know `finish`, so that the
-         * branch counts as one that has written.
-         * @since 0.3
+         * Whether the branch has written anything so far. This is only a hint, because `finish` checks again. Absent if the participant does not
+         * support `finish`, in which case the branch counts as a writer.
          */
         readonly written?: boolean
         /**
@@ -69,11 +68,11 @@ export interface CallResult {
       }
     /** The call had no effect. The branch is gone, or will be rolled back. */
     | { readonly kind: 'refused'; readonly reason: Reason }
-    /** Another run of this id holds the branch, or the id is prepared or has ended here. The client looks the transaction up. */
+    /** Another attempt with this id holds the branch, or the id is already prepared or finished here. The client then looks up the transaction. */
     | { readonly kind: 'busy' }
-    /** Reply to a question to all instances: this one runs the call, and its result will follow. */
+    /** A reply to a request that was sent to all instances. This instance is running the call, and will send the result. */
     | { readonly kind: 'underway' }
-    /** Reply to a question to all instances: this one has no copy of the call, and would run one. */
+    /** A reply to a request that was sent to all instances. This instance has no copy of the call, and could run it. */
     | { readonly kind: 'free' }
 }
 

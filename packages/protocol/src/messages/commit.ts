@@ -41,7 +41,7 @@ export interface Commit {
   readonly list: BranchList
   readonly digest: Digest
   readonly leftMs: number
-  /** As in a call. */
+  /** The time since the first attempt of the transaction began, as in `call`. */
   readonly ageMs?: number
   /** The prepares of a one-shot are sent one after another, in the order of the list (rule R7). */
   readonly ordered?: true
@@ -56,16 +56,10 @@ export interface Commit {
   readonly steps?: readonly Operation[]
   /** When to reply: once it is decided, or once every branch has applied it. */
   readonly wait: 'decided' | 'applied'
-  /**
-   * The client requests `applied` as soon as it has this reply, so the outcome is not sent as `unhurried`.
-   * @since 0.3
-   */
+  /** The client will request `applied` as soon as it has this reply, so the leader does not send the outcome as `unhurried`. */
   readonly thenApplied?: true
   readonly trace?: TraceContext
-  /**
-   * What the client calls the transaction. It is shown wherever the id is.
-   * @since 0.3
-   */
+  /** The client's label for the transaction. It is shown next to the id. */
   readonly about?: string
 }
 
@@ -95,11 +89,11 @@ export const commit: MessageSchema<Commit> = objectOf<Commit>()({
 
 /** What the votes and the decision cost at the leader. */
 export interface CommitCost {
-  /** Prepares that were sent, and votes that arrived. */
+  /** The number of prepares sent and votes received. */
   readonly messages: number
-  /** Until all had voted. */
+  /** The time until all branches had voted. */
   readonly votesMs: number
-  /** From the proposal of the decision until its entry was applied; 0 where nothing was logged. */
+  /** The time from proposing the decision until its entry was applied. It is 0 if nothing was logged. */
   readonly logMs: number
 }
 
@@ -111,7 +105,7 @@ export interface Abort {
   readonly id: TransactionId
   readonly list: BranchList
   readonly digest: Digest
-  /** Shown to those who look the transaction up. */
+  /** Shown to anyone who looks up the transaction. */
   readonly reason: Reason
   readonly trace?: TraceContext
 }
@@ -139,11 +133,14 @@ export interface Decided {
   readonly answer:
     | {
         readonly kind: 'committed'
-        /** Values by branch in the list's order, for a one-shot; `pending` when the leader does not have them (any more). */
+        /**
+         * For a one-shot transaction, the return values of each branch, in the order of the list. It is `pending` if the leader does not have them, or
+         * no longer has them.
+         */
         readonly results?: readonly (readonly Payload[])[] | 'pending'
         /** Whether every branch had applied it when the reply was sent. */
         readonly applied: boolean
-        /** Branches that could not apply the outcome. While one hazard is open the commit is no success. */
+        /** Branches that could not apply the outcome. While any hazard is open, the commit does not count as a success. */
         readonly hazards: readonly RecordedHazard[]
         readonly took?: CommitCost
         /**
@@ -158,9 +155,9 @@ export interface Decided {
         readonly results?: readonly (readonly Payload[])[] | 'pending'
         readonly took?: CommitCost
       }
-    /** There is no record, and those of this epoch may be deleted. */
+    /** There is no record, and the records of this epoch may have been deleted. */
     | { readonly kind: 'expired' }
-    /** The transaction was decided under another list. Under the list of this request it was not committed, and never will be. */
+    /** The transaction was decided with a different branch list. It was not committed with the list in this request, and never will be. */
     | { readonly kind: 'conflict'; readonly recorded: Digest; readonly outcome: Outcome }
     /** Not decided yet: the client retries. */
     | { readonly kind: 'pending' }

@@ -12,12 +12,12 @@ import { type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
  */
 export interface EndCall {
   readonly type: 'endCall'
-  /** The participant that keeps the call. */
+  /** The participant that stores the call. */
   readonly participant: ParticipantName
   readonly key: CallKey
-  /** When absent, nothing changes. */
+  /** What to do with the call. If absent, the call is only read. */
   readonly end?: CallEnd
-  /** What the leader adds: the owner's name that the request was sent under, and a number that the reply repeats. */
+  /** Added by the leader: the owner name under which the request was sent, and a number that the reply echoes. */
   readonly passed?: { readonly as: OwnerName; readonly n: number }
 }
 
@@ -29,18 +29,15 @@ export const endCall: MessageSchema<EndCall> = objectOf<EndCall>()({
   passed: z.exactOptional(objectOf<Required<EndCall>['passed']>()({ as: owner, n: wholeNumber(1) })),
 })
 
-/**
- * The reply to `endCall`, by way of the leader.
- * @since 0.3
- */
+/** The reply to `endCall`, relayed by the leader. */
 export interface CallEnded {
   readonly type: 'callEnded'
   readonly n: number
   /** The call as it was before: an encoded `ShownCall`. Absent if there is none. */
   readonly shown?: Payload
-  /** Whether the call was stopped or ended, if that was requested. After `undone` false may also mean that this is not known. */
+  /** Whether the call was stopped or ended, if that was requested. For `undone`, false can also mean that the result is unknown. */
   readonly ended?: boolean
-  /** Why the participant could not do it. */
+  /** Why the participant could not carry out the request. */
   readonly refused?: Reason
 }
 

@@ -5,7 +5,7 @@ import { boundedText, label, type MessageSchema, objectOf } from '../model/schem
 /** The reply to a request that cannot be read or used. */
 export interface Failure {
   readonly type: 'failure'
-  /** `malformed-message`, `unsupported-version`, or another code for programs. */
+  /** `malformed-message`, `unsupported-version`, or another machine-readable code. */
   readonly code: string
   /** What was found, and what was expected. */
   readonly message: string

@@ -7,14 +7,13 @@ import { type Kind, type MessageSchema, objectOf, wholeNumber } from '../model/s
 import { type TraceContext, trace } from '../model/trace.ts'
 
 /**
- * Ends a branch that has only read, before another branch of its transaction is committed (rule R9). It goes to the instance that holds the branch, and
- * only if its replies to calls had `written`.
- * @since 0.3
+ * Finishes a read-only branch before another branch of the transaction commits (rule R9). It is sent to the instance that holds the branch, and only if
+ * that instance's call results included the field `written`.
  */
 export interface Finish {
   readonly type: 'finish'
   readonly id: TransactionId
-  /** The opening of the branch. */
+  /** The token that identifies this opening of the branch. */
   readonly token: Token
   /** How many calls the branch has run. */
   readonly calls: number
@@ -29,21 +28,18 @@ export const finish: MessageSchema<Finish> = objectOf<Finish>()({
   trace: z.exactOptional(trace),
 })
 
-/**
- * The reply to `finish`. None is an outcome, and none needs a flush.
- * @since 0.3
- */
+/** The reply to `finish`. None of its kinds is an outcome, and none requires a disk flush. */
 export interface Finished {
   readonly type: 'finished'
   readonly id: TransactionId
   readonly token: Token
   readonly instance: InstanceId
   readonly answer: /**
-   * `read-only`: the branch had written nothing, and has ended. `written`: it has something to commit, or a lock that has to outlast its vote (rule R7).
-   * It stays open.
+   * `read-only`: the branch wrote nothing and is now finished. `written`: the branch has changes to commit, or holds a lock that must outlast its vote
+   * (rule R7), so it stays open.
    */
     | { readonly kind: 'read-only' | 'written' }
-    /** There is no such branch, or it cannot be committed: it has ended without effect. */
+    /** The branch does not exist or cannot be committed. It has ended without any effect. */
     | { readonly kind: 'refused'; readonly reason: Reason }
 }
 

@@ -31,17 +31,18 @@ export interface InquiryAnswer {
     /** The digest in the inquiry. */
     readonly digest: Digest
     /**
-     * For an outcome: the opening whose vote was counted. For `discard` and `released`: the only opening that may be rolled back; any when absent.
+     * For an outcome, the token of the opening whose vote was counted. For `discard` and `released`, the token of the only opening that may be rolled
+     * back; if absent, any opening may be.
      */
     readonly token?: Token
-    /** `released`: an operator has forced the rollback, so that it is valid even if the store was restored (rule R13). Otherwise as `discard`. */
+    /** `released` is like `discard`, except that an operator forced the rollback, so it applies even if the store was restored (rule R13). */
     readonly answer: Outcome | 'expired' | 'discard' | 'released' | 'pending'
     /**
-     * Of `expired`: the group has deleted records of commits of this participant up to that epoch, and this may be one of them (rule R13).
-     * @since 0.2
+     * Only with `expired`: the group has deleted commit records of this participant up to that epoch, and this transaction may be one of them (rule
+     * R13).
      */
     readonly mayHaveCommitted?: true
-    /** The trace context in the decision record. A resource may not store that of its branches. */
+    /** The trace context from the decision record. It is sent because a resource might not store the trace context of its branches. */
     readonly trace?: TraceContext
   }[]
   readonly horizon: Epoch
@@ -67,7 +68,7 @@ export const inquiryAnswer: MessageSchema<InquiryAnswer> = objectOf<InquiryAnswe
 /** A participant requests the outcomes of branches that it holds prepared. */
 export interface Inquiry {
   readonly type: 'inquiry'
-  /** The instance that gets the answer. */
+  /** The instance to reply to. */
   readonly instance: InstanceId
   /** The branches that it holds prepared. */
   readonly branches: readonly HeldBranch[]

@@ -8,7 +8,7 @@ export const maxStoreFindings = 8
 
 /** Something about a store that an operator should change. */
 export interface StoreFinding {
-  /** `error`: the participant cannot work, or may lose data. `warning`: it works, and may not for long. */
+  /** `error`: the participant cannot work, or may lose data. `warning`: the participant works now, but may stop working soon. */
   readonly severity: 'error' | 'warning'
   /** What was found. */
   readonly what: string
@@ -20,9 +20,9 @@ export interface StoreFinding {
 export interface OldBranches {
   readonly group: GroupId
   readonly count: number
-  /** Age of the oldest one. */
+  /** Age of the oldest branch. */
   readonly oldestMs: number
-  /** What the store calls the oldest one. */
+  /** The store's name for the oldest branch. */
   readonly name: string
 }
 
@@ -33,7 +33,7 @@ export interface StoreCondition {
   readonly connectionsLeft?: number
   /** How many more branches can be prepared in the store. */
   readonly preparedLeft?: number
-  /** Of all participants that use the store. Absent if there are none. */
+  /** Old prepared branches of all participants that use the store. Absent if there are none. */
   readonly old?: readonly OldBranches[]
 }
 
@@ -43,26 +43,23 @@ export interface InstanceFacts {
   readonly version: string
   /** Branches that are prepared at this instance. */
   readonly prepared: number
-  /** The store, for people and without any secret. */
+  /** A human-readable description of the store, without secrets. */
   readonly store?: string
   /** Absent if the store cannot describe itself. */
   readonly condition?: StoreCondition
-  /** Absent if the store keeps no calls. */
+  /** Absent if the store has no outbox. */
   readonly calls?: UnmadeCalls
 }
 
 /** Calls after a commit that the instance has found in its store, and that are not made. */
 export interface UnmadeCalls {
-  /** Those that have failed for good. */
+  /** The number of deferred calls that have failed permanently. */
   readonly failed: number
-  /** How long the first one has been due that no instance makes; 0 if there is none. */
+  /** How long the oldest due call has been waiting for an instance to run it, or 0 if there is none. */
   readonly dueForMs: number
 }
 
-/**
- * An instance describes itself and its store, since an announcement requested it. The report is only shown.
- * @since 0.3
- */
+/** An instance's description of itself and its store, sent when an announcement requests it. The report is informational and affects no decision. */
 export interface InstanceReport extends InstanceFacts {
   readonly type: 'instanceReport'
 }
@@ -70,7 +67,7 @@ export interface InstanceReport extends InstanceFacts {
 /** An instance that runs, as it has described itself to the leader. */
 export interface RunningInstance extends InstanceFacts {
   readonly participant: ParticipantName
-  /** How long ago it did. */
+  /** How long ago the instance sent its report. */
   readonly ageMs: number
 }
 

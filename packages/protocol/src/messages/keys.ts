@@ -13,7 +13,7 @@ import { boundedText, index, label, listOf, type MessageSchema, objectOf } from 
 export interface View {
   readonly type: 'view'
   readonly place: Key
-  /** The version that the client has: the reply is sent once there is another one. */
+  /** The version that the client already has. The reply is sent once the version changes. */
   readonly known?: Revision
 }
 
@@ -29,16 +29,13 @@ export interface KeyEntry {
   readonly mark: Revision
   readonly value?: Payload
   readonly owner?: OwnerName
-  /** The owner's process, for people. */
+  /** A human-readable description of the owner's process. */
   readonly process?: string
   /** How long ago the claim was made. */
   readonly ageMs?: number
   /** The claim does not hold the key yet. */
   readonly waits?: true
-  /**
-   * Who gave a setting its value, and why, if the change said so.
-   * @since 0.3
-   */
+  /** Who set the value of a setting, and why, if the change included that information. */
   readonly changed?: Resolution
 }
 
@@ -56,9 +53,9 @@ const occupant: z.ZodType<KeyEntry> = objectOf<KeyEntry>()({
 export interface Viewed {
   readonly type: 'viewed'
   readonly place: Key
-  /** Grows with each change; 0 for a key without entries. */
+  /** Increases with each change. It is 0 for a key without entries. */
   readonly version: Revision
-  /** The value of a setting, or all claims of the key, the first one first. */
+  /** The value of a setting, or all claims on the key in queue order. */
   readonly occupants: readonly KeyEntry[]
 }
 
@@ -69,15 +66,12 @@ export const viewed: MessageSchema<Viewed> = objectOf<Viewed>()({
   occupants: listOf(occupant, 0, maxPermits),
 })
 
-/**
- * Lists the keys of a kind, from behind `after`.
- * @since 0.2
- */
+/** Lists the keys of one kind, starting after `after`. */
 export interface Survey {
   readonly type: 'survey'
   /** The kind of the keys that are listed. */
   readonly kind: KeyKind
-  /** The last key that the client has: the list goes on behind it. */
+  /** The last key that the client has received. The list continues after it. */
   readonly after?: Key
 }
 

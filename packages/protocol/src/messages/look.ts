@@ -69,14 +69,11 @@ export const found: z.ZodType<Found> = z.discriminatedUnion('kind', [
 export interface Look {
   readonly type: 'look'
   readonly ids: readonly TransactionId[]
-  /**
-   * Requests the leader's notes of the first id, too.
-   * @since 0.3
-   */
+  /** Also requests the leader's notes for the first id. */
   readonly notes?: true
   /**
-   * If there is one id, which has no record and may have been committed in one phase, the leader asks the participants, and waits this long for one that has it.
-   * @since 0.4
+   * Applies if the request has a single id that has no record and may have been committed in one phase. The leader then asks the participants, and
+   * waits this long for one of them to report the commit.
    */
   readonly searchMs?: number
   readonly trace?: TraceContext

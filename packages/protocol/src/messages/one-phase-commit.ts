@@ -17,25 +17,30 @@ import { type Reason, reason } from '../model/reason.ts'
 import { ageMs, durationMs, type Kind, leftMs, type MessageSchema, objectOf, refuse } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 
-/** Requests a one-phase commit (rule R9). The participant commits exactly this opening with exactly these calls, or makes sure that it never will. */
+/**
+ * Requests a one-phase commit (rule R9). The participant either commits exactly this opening of the branch with exactly these calls, or ensures that it
+ * never will.
+ */
 export interface Alone {
   readonly type: 'alone'
   readonly id: TransactionId
-  /** Has one branch: the receiver's. */
+  /** Contains one branch, which is the receiver's. */
   readonly list: BranchList
   readonly digest: Digest
-  /** For a one-shot. Without them the participant runs nothing: it replies with the recorded outcome, or makes it `aborted`. */
+  /**
+   * The operations of a one-shot transaction. If they are absent, the participant runs nothing. It replies with the recorded outcome, or records
+   * `aborted` if there is none.
+   */
   readonly operations?: readonly Operation[]
   /**
-   * For a branch that calls have opened: its last call, which was not sent before. The list counts it. The participant runs it, and then commits. Only for an
-   * instance whose replies have `takesLastCall`: any other one has run one call less than the list names, and aborts.
-   * @since 0.3
+   * The last call of an interactive branch, which has not been sent before but is counted in the list. The participant runs it and then commits. Send
+   * it only to an instance whose replies had `takesLastCall`. Any other instance would have run one call fewer than the list states, and would abort.
    */
   readonly lastCall?: Operation
   readonly leftMs: number
-  /** As in a call, for a one-shot. */
+  /** For a one-shot transaction, the time since its first attempt began, as in `call`. */
   readonly ageMs?: number
-  /** The request was sent before: an earlier copy may still run, and hold the locks that this one waits for. */
+  /** Whether the request was sent before. If so, an earlier copy may still be running and may hold locks that this copy waits for. */
   readonly again: boolean
   /**
    * For a one-shot that was sent before: the instance that last committed for this client. If an earlier copy ran, it ran on the store of that
@@ -69,9 +74,9 @@ export const alone: MessageSchema<Alone> = objectOf<Alone>()({
 
 /** How long a one-phase commit took at its participant. Only the instance that has just committed it sends them. */
 export interface LoneDurations {
-  /** From the request until `commit` began: opening, running and waiting. */
+  /** The time from the request until the resource's `commit` began, including opening the branch, running and waiting. */
   readonly runMs: number
-  /** The commit of the resource. */
+  /** The duration of the resource's commit. */
   readonly commitMs: number
 }
 
@@ -93,13 +98,13 @@ export interface LoneDecided {
     | { readonly kind: 'aborted'; readonly reason: Reason }
     | { readonly kind: 'read-only'; readonly results?: readonly Payload[]; readonly took?: LoneDurations }
     /**
-     * `expired`: rows of this epoch are no longer kept. `conflict`: it was committed here under another list. Under the list of this request it was
-     * not committed, and never will be. `busy`: not known yet, the client retries.
+     * `expired`: rows of this epoch are no longer retained. `conflict`: the transaction was committed here with a different branch list; it was not
+     * committed with the list in this request, and never will be. `busy`: the outcome is not known yet, and the client retries.
      */
     | { readonly kind: 'expired' | 'conflict' | 'busy' }
     /**
-     * Replies to a question to all instances about a one-shot. `underway`: this one runs it, and its result will follow. `free`: this one has no copy
-     * of it, and would run one.
+     * Replies to a one-shot request that was sent to all instances. `underway`: this instance is running it, and will send the result. `free`: this
+     * instance has no copy of it, and could run it.
      */
     | { readonly kind: 'underway' | 'free' }
 }

@@ -21,35 +21,31 @@ export interface Operate {
 }
 
 export type Order =
-  /** Aborts it, unless it is decided. */
+  /** Aborts the transaction, unless it is already decided. */
   | { readonly kind: 'abort'; readonly by: string; readonly because: string }
-  /** Commits a transaction that a restored group has no record of, and every holder has voted for. */
+  /** Commits a transaction of which a restored group has no record, if every participant that holds a branch has voted for it. */
   | {
       readonly kind: 'commit'
       readonly by: string
       readonly because: string
       /**
-       * Commits it even if some participants hold no branch of it, or the participants are not known: these may lack their part for good.
-       * @since 0.2
+       * Commits even if some participants hold no branch of the transaction, or if the participants are unknown. Those participants may permanently
+       * lack their part of the changes.
        */
       readonly partly?: true
     }
-  /** An operator has repaired the branch of this participant: the group stops waiting for it, and the alarm ends. */
+  /** An operator has repaired this participant's branch. The group stops waiting for the branch, and the alert clears. */
   | {
       readonly kind: 'resolve'
       readonly participant: ParticipantName
       readonly by: string
       readonly because: string
       /**
-       * The open hazards of the branch that the operator has seen; none to end the wait for a branch that does not reply. Hazards that are reported
-       * later stay open, even if a copy of the command arrives after them. When absent, all open ones are resolved.
-       * @since 0.2
+       * The open hazards of the branch that the operator has seen. An empty list ends the wait for a branch that does not reply. Hazards that are
+       * reported later stay open, even if a copy of the command arrives after them. If the field is absent, all open hazards are resolved.
        */
       readonly hazards?: readonly HazardKind[]
-      /**
-       * The branch is lost for good: the group need not keep the outcome for the case that it returns.
-       * @since 0.2
-       */
+      /** The branch is permanently lost, so the group does not need to retain the outcome in case the branch returns. */
       readonly isGone?: true
     }
   /** Sends the outcome now to all branches that have not acknowledged it, without waiting for the next retry. It decides nothing. */
@@ -96,7 +92,7 @@ export const operated: MessageSchema<Operated> = objectOf<Operated>()({
   found,
 })
 
-/** An operator raises a group's format, once every replica reads it. */
+/** An operator upgrades a group's format, once every replica can read the new format. */
 export interface Upgrade {
   readonly type: 'upgrade'
   /** The new format. */
@@ -121,7 +117,7 @@ export const upgraded: MessageSchema<Upgraded> = objectOf<Upgraded>()({ type: z.
 export interface Move {
   readonly type: 'move'
   readonly participant: ParticipantName
-  /** When absent, nothing changes. */
+  /** If absent, the store is only read. */
   readonly order?: {
     /** The fingerprint of the store that the operator has seen. A late copy of the command does not affect a newer store. */
     readonly from: Token
@@ -153,10 +149,7 @@ export const moved: MessageSchema<Moved> = objectOf<Moved>()({
   store: z.exactOptional(rememberedStore),
 })
 
-/**
- * An operator adds, promotes or removes a replica, or transfers leadership to it.
- * @since 0.2
- */
+/** An operator adds, promotes or removes a replica, or transfers leadership to a replica. */
 export interface Reconfigure {
   readonly type: 'reconfigure'
   /** `add`: as a learner, which has no vote until it is promoted. A repeated command changes nothing. */

@@ -9,7 +9,7 @@ import { clockMs, type MessageSchema, objectOf } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 import { type ClockReadings, clockReadings } from './transaction-notes.ts'
 
-/** A leader sends the outcome of a transaction, until the participant has acknowledged it. */
+/** The leader sends the outcome of a transaction, and repeats it until the participant acknowledges it. */
 export interface OutcomeMessage {
   readonly type: 'outcome'
   readonly id: TransactionId
@@ -79,10 +79,7 @@ export interface HazardReport {
   readonly kind: ReportedHazard
   /** What the outcome was, and what the participant found. */
   readonly note: string
-  /**
-   * The instance that repeats the report until the group confirms it. 0.1.0 does not send it, and waits for no confirmation.
-   * @since 0.2
-   */
+  /** The instance that repeats the report until the group confirms it. Release 0.1.0 does not send this field, and does not wait for a confirmation. */
   readonly instance?: InstanceId
 }
 

@@ -3,23 +3,17 @@ import { type KnownStore, knownStore, note } from '../model/decision-record.ts'
 import { type GroupId, group, type InstanceId, instance } from '../model/names.ts'
 import { type MessageSchema, objectOf } from '../model/schema.ts'
 
-/**
- * An instance tells the others of its participant which store it uses. All must use the same one (rule R9).
- * @since 0.2
- */
+/** An instance tells the other instances of its participant which store it uses. All of them must use the same store (rule R9). */
 export interface Standing {
   readonly type: 'standing'
   readonly instance: InstanceId
-  /** How long it has received the messages of the others. Of two instances with different stores the newer one stops. */
+  /** How long this instance has been listening to the other instances. If two instances use different stores, the newer instance stops. */
   readonly listens: 'not-yet' | 'newly' | 'long'
   /** The address of the store: equal for the same store, and different for any other. */
   readonly place: string
-  /** The same for people, without any secret. */
+  /** A human-readable description of the store, without secrets. */
   readonly store: string
-  /**
-   * The role that prepares its branches, where only the same role may end them.
-   * @since 0.3
-   */
+  /** The database role that prepares its branches, for databases in which only that role may finish them. */
   readonly owner?: string
 }
 
@@ -32,13 +26,10 @@ export const standing: MessageSchema<Standing> = objectOf<Standing>()({
   owner: z.exactOptional(note),
 })
 
-/**
- * An instance tells all groups which store it uses. A group remembers it, unless it remembers another one (rule R9).
- * @since 0.2
- */
+/** An instance tells all groups which store it uses. A group records the store, unless it has already recorded a different one (rule R9). */
 export interface Recall {
   readonly type: 'recall'
-  /** The instance that gets the answer. */
+  /** The instance to reply to. */
   readonly instance: InstanceId
   readonly store: KnownStore
   /**
@@ -62,7 +53,7 @@ export const recall: MessageSchema<Recall> = objectOf<Recall>()({
 export interface Recalled {
   readonly type: 'recalled'
   readonly group: GroupId
-  /** Another store that the group remembers: then the instance has to stop. */
+  /** A different store that the group has recorded for this participant. If it is present, the instance must stop. */
   readonly other?: KnownStore
   /**
    * In reply to `onlyAsks`: the group remembers this store, so the store has had a journal before.

@@ -21,10 +21,10 @@ export interface Prepare {
   readonly id: TransactionId
   readonly list: BranchList
   readonly digest: Digest
-  /** The receiver's own operations, for a one-shot. Absent when the leader does not have them (any more). */
+  /** The receiver's operations, for a one-shot transaction. Absent if the leader does not have them, or no longer has them. */
   readonly operations?: readonly Operation[]
   readonly leftMs: number
-  /** As in a call. */
+  /** The time since the first attempt of the transaction began, as in `call`. */
   readonly ageMs?: number
   /** A read-only branch votes `prepared` too (rule R7). */
   readonly isolation?: 'serializable'

@@ -30,7 +30,7 @@ export interface Enter {
   readonly type: 'enter'
   /** The session expires when the client has sent nothing for this long. */
   readonly ttlMs: number
-  /** The client's process, for people: machine and number. */
+  /** A human-readable description of the client's process: host and process id. */
   readonly process?: string
 }
 
@@ -46,7 +46,7 @@ export const enter: MessageSchema<Enter> = objectOf<Enter>()({
  */
 export interface Entered {
   readonly type: 'entered'
-  /** The session's name, a revision (rule R19). */
+  /** The id of the session, which is a revision (rule R19). */
   readonly session: Revision
 }
 
@@ -85,11 +85,11 @@ export interface Stayed {
   readonly type: 'stayed'
   /** The session of the request. A leader also sends this message with request 0, to see whether NATS still reaches the client: it needs no reply. */
   readonly session: Revision
-  /** Whether the session has ended, and all its claims. */
+  /** Whether the session has ended, together with all its claims. */
   readonly isOver: boolean
   /**
-   * The tokens of all its claims. A claim that the client knows and that is not among them has ended: an operator revoked it, or the client was
-   * disconnected.
+   * The tokens of all claims of the session. If a claim that the client knows is missing, that claim has ended, because an operator revoked it or the
+   * client was disconnected.
    */
   readonly tokens?: readonly Revision[]
   /** The releases are recorded. */
@@ -112,25 +112,25 @@ export type SessionOperation =
       readonly place: Key
       /** How many claims may hold the key at a time. */
       readonly permits: number
-      /** What others see of the claim. */
+      /** The value that the claim publishes to other clients. */
       readonly value?: Payload
       /** The claim may end as soon as NATS no longer reaches its client (rule R19). */
       readonly quick?: true
     }
-  /** Ends a claim. Clients release by `stay`, which does not wait for the reply to an earlier `act`. */
+  /** Ends a claim. Clients release claims with `stay` instead, because `stay` does not wait for the reply to an earlier `act`. */
   | { readonly kind: 'release'; readonly place: Key; readonly token: Revision }
   /** Changes the value of a claim. */
   | { readonly kind: 'tell'; readonly place: Key; readonly token: Revision; readonly value: Payload }
-  /** Changes a setting, or deletes it when `value` is absent. With `expect` only if that is its current revision, or 0 for a setting without a value. */
+  /**
+   * Changes a setting, or deletes it if `value` is absent. With `expect`, the change is made only if that is the current revision; 0 stands for a
+   * setting without a value.
+   */
   | {
       readonly kind: 'set'
       readonly place: Key
       readonly value?: Payload
       readonly expect?: Revision
-      /**
-       * Who changes it, and why, for people who look at it later.
-       * @since 0.3
-       */
+      /** Who made the change and why, for later inspection. */
       readonly order?: { readonly by: string; readonly because: string }
     }
 
@@ -163,7 +163,7 @@ const deed = z.discriminatedUnion('kind', [
 export interface Act {
   readonly type: 'act'
   readonly session: Revision
-  /** The number of the request: 1 for the first one of a session, then one more each time. */
+  /** The sequence number of the request within its session, starting at 1. */
   readonly n: number
   readonly deeds: readonly SessionOperation[]
 }
@@ -189,7 +189,7 @@ export function bytesOf(deed: SessionOperation): number {
 export interface SessionResult {
   /** The token of a new claim. */
   readonly token?: Revision
-  /** The claim holds the key, and every database has applied what was committed under it before. */
+  /** The claim holds the key, and every database has applied what previous holders committed under the key. */
   readonly holds?: true
   /** The revision of a changed setting. */
   readonly revision?: Revision
@@ -235,7 +235,7 @@ export interface Await {
   readonly token: Revision
   /** Replies at once with the current state. */
   readonly now?: true
-  /** Does not wait until every database has applied what was committed under the key before. */
+  /** Does not wait until every database has applied what previous holders committed under the key. */
   readonly early?: true
 }
 
@@ -257,7 +257,7 @@ export interface Awaited {
   readonly token: Revision
   /** Whether the claim holds the key. */
   readonly is: 'held' | 'waiting' | 'gone'
-  /** Who holds the key, or which database has not applied the last commit, in words. */
+  /** A human-readable description of who holds the key, or of which database has not applied the last commit. */
   readonly behind?: string
 }
 

@@ -11,22 +11,22 @@ import { type RunningInstance, runningInstance } from './instance-report.ts'
 export type TroubleKind =
   /** Another store prepared the branch, or the store was restored to an earlier moment, and the group has no outcome for it (rule R13). */
   | 'quarantined'
-  /** The resource has refused for 30 s to end the branch. The participant goes on trying. */
+  /** The resource has been refusing to finish the branch for 30 s. The participant keeps retrying. */
   | 'failing'
   /** The branch has been prepared for a minute, and its participant does not know the outcome. */
   | 'overdue'
-  /** Processing the transaction throws. It is left alone for 30 s at a time, and delays no other. */
+  /** Processing the transaction throws an error. It is skipped for 30 s at a time, and does not delay other transactions. */
   | 'poisoned'
 
 /** A cause of a stuck transaction that an operator can remove. */
 export type TroubleCode =
-  /** A disk has no room. */
+  /** A disk is full. */
   | 'disk-full'
-  /** The resource does not allow the participant what it has to do. */
+  /** The participant lacks a permission that it needs in the resource. */
   | 'no-right'
   /** Another session holds the branch, or a lock that is needed to end it. */
   | 'held'
-  /** The resource does not answer, or takes no connection. */
+  /** The resource does not respond, or does not accept connections. */
   | 'unreachable'
 
 /** A group's format, as the first byte of each command in its log. */
@@ -38,13 +38,10 @@ export interface Trouble {
   /** The participant of the branch; absent when the leader itself cannot process the transaction. */
   readonly participant?: ParticipantName
   readonly kind: TroubleKind
-  /**
-   * The cause, if the participant's resource knows it for one of these.
-   * @since 0.3
-   */
+  /** The cause, if the participant's resource recognises it as one of these codes. */
   readonly code?: TroubleCode
   readonly note: string
-  /** For how long it has been stuck, at least. */
+  /** A lower bound for how long it has been stuck. */
   readonly ageMs: number
 }
 
@@ -113,90 +110,58 @@ export interface StatusReport {
    * @since 0.3
    */
   readonly disk?: DiskSpace
-  /**
-   * How long a flush to that disk takes: an average of the last ones, in which the latest count most.
-   * @since 0.3
-   */
+  /** How long a flush to the replica's disk takes, as a moving average that gives more weight to recent flushes. */
   readonly flushMs?: number
-  /**
-   * The NATS permissions that the replica lacks, in words; absent if it has all.
-   * @since 0.3
-   */
+  /** A human-readable list of the NATS permissions that the replica lacks. Absent if it has all of them. */
   readonly lacking?: string
-  /**
-   * What starts the replica's process again: `systemd` or `kubernetes`. Absent for anything else.
-   * @since 0.3
-   */
+  /** The supervisor that restarts the replica's process: `systemd` or `kubernetes`. Absent for any other. */
   readonly startedBy?: string
-  /** The group's format, by the entries that this replica has applied; 1 when absent. */
+  /** The group's format, according to the entries that this replica has applied. The default is 1. */
   readonly format?: number
   /** The newest format that this replica reads; 1 when absent. */
   readonly newestFormat?: number
-  /**
-   * Sessions of clients, and all their claims; none when absent.
-   * @since 0.2
-   */
+  /** The number of client sessions, and of their claims. Absent means none. */
   readonly sessions?: number
   /** @since 0.2 */
   readonly claims?: number
   /** Transactions that are decided and not settled. */
   readonly unsettled: number
   /**
-   * The participants that have not acknowledged all outcomes, as far as the leader has read these from its store. The one with the oldest comes first,
-   * a bounded number. Absent if there is none, and at followers.
-   * @since 0.3
+   * The participants that have not acknowledged all outcomes, as far as the leader has read those outcomes from its store. The list has a limited
+   * length and starts with the participant that has the oldest outcome. Absent if it is empty, and on followers.
    */
   readonly awaited?: readonly AwaitedParticipant[]
-  /** Transactions that the leader collects votes for. */
+  /** The number of transactions for which the leader is collecting votes. */
   readonly underway: number
-  /**
-   * The oldest of those, a bounded number; none when absent.
-   * @since 0.2
-   */
+  /** The oldest transactions for which the leader is collecting votes, up to a limit. Absent means none. */
   readonly collecting?: readonly Collecting[]
   /** Transactions with an open hazard. */
   readonly hazardous: number
-  /** The oldest unsettled transactions, a bounded number. */
+  /** The oldest unsettled transactions, up to a limit. */
   readonly inDoubt: readonly InDoubt[]
   /** Some transactions with an open hazard. */
   readonly withHazards: readonly InDoubt[]
-  /**
-   * How many transactions the leader knows to be stuck, up to a limit; as many as `troubles` has when absent.
-   * @since 0.2
-   */
+  /** How many transactions the leader knows to be stuck, up to a limit. If absent, it equals the length of `troubles`. */
   readonly troubled?: number
-  /** The transactions that the leader knows to be stuck, the oldest first, a bounded number. */
+  /** The transactions that the leader knows to be stuck, oldest first, up to a limit. */
   readonly troubles: readonly Trouble[]
-  /**
-   * Replicas that the leader has received nothing from for long; none when absent.
-   * @since 0.2
-   */
+  /** Replicas from which the leader has not heard for a long time. Absent means none. */
   readonly silent?: readonly SilentReplica[]
-  /**
-   * The voters of the group, by this replica's log.
-   * @since 0.2
-   */
+  /** The voters of the group, according to this replica's log. */
   readonly voters?: readonly string[]
-  /**
-   * The learners of the group, by this replica's log.
-   * @since 0.2
-   */
+  /** The learners of the group, according to this replica's log. */
   readonly learners?: readonly string[]
   /**
-   * Participants whose instances were refused lately, because they use another store than the group remembers (rule R9). Only the leader knows them.
-   * @since 0.3
+   * Participants whose instances were recently rejected because they use a different store than the group has recorded (rule R9). Only the leader knows
+   * them.
    */
   readonly refusedStores?: readonly RefusedStore[]
   /**
-   * The instances of all participants that have described themselves to the leader within the last seconds, a bounded number. Only if `status` requests
-   * them, which also makes the leader request new descriptions: so the first reply may have none.
-   * @since 0.3
+   * The participant instances that have reported to the leader within the last few seconds, up to a limit. Present only if `status` requests them. That
+   * request also makes the leader ask for new reports, so the first reply may be empty.
    */
   readonly instances?: readonly RunningInstance[]
-  /**
-   * Of a restored group: prepared branches whose outcome it does not know. The first ones, a bounded number.
-   * @since 0.2
-   */
+  /** In a restored group, the prepared branches whose outcome the group does not know, up to a limit. */
   readonly unaccounted?: readonly Unaccounted[]
 }
 
@@ -208,8 +173,8 @@ export interface Unaccounted {
   /** The other participants, which have reported no prepared branch; absent when the list is lost. */
   readonly missing?: readonly ParticipantName[]
   /**
-   * It is as old as commits whose records were deleted before the backup. If a holder's store was restored, the other participants may have committed
-   * it and deleted their rows.
+   * The transaction is as old as commits whose records were deleted before the backup. If a holder's store was restored, the other participants may
+   * have committed the transaction and deleted their rows.
    */
   readonly mayBeForgotten?: true
   /**
@@ -226,8 +191,8 @@ export interface SilentReplica {
   readonly replica: string
   readonly silentMs: number
   /**
-   * Why it has stopped by itself, if it could say so: the code of a `StoreError`, as `full` or `failed`, or `other`. Its own log has the message.
-   * @since 0.3
+   * Why the replica stopped itself, if it was able to report that: the code of a `StoreError`, such as `full` or `failed`, or `other`. The replica's
+   * own log has the full message.
    */
   readonly farewell?: string
 }
@@ -235,13 +200,13 @@ export interface SilentReplica {
 /** A participant that outcomes wait for. */
 export interface AwaitedParticipant {
   readonly participant: ParticipantName
-  /** The outcomes that it has not acknowledged, those with an open hazard included. */
+  /** The number of outcomes that the participant has not acknowledged, including those with an open hazard. */
   readonly count: number
-  /** Age of the oldest. It is too high for a moment after that one was acknowledged. */
+  /** Age of the oldest unacknowledged outcome. It is briefly too high after that outcome is acknowledged. */
   readonly oldestMs: number
   /** How long ago the leader received the last message of any of its instances; absent if it has received none. */
   readonly heardMs?: number
-  /** When the next outcome is sent to it again, about. */
+  /** The approximate time until an outcome is next resent to the participant. */
   readonly nextTryMs: number
 }
 
@@ -254,7 +219,7 @@ export interface DiskSpace {
 /** A participant whose instance reported another store than the group remembers. */
 export interface RefusedStore {
   readonly participant: ParticipantName
-  /** The remembered store, and the reported one, in words. */
+  /** Human-readable descriptions of the recorded store and of the reported store. */
   readonly known: string
   readonly found: string
   /** How long ago an instance was first refused for it. */
@@ -357,10 +322,7 @@ export const statusReport: MessageSchema<StatusReport> = objectOf<StatusReport>(
 /** Looks for a group by its name. */
 export interface Hello {
   readonly type: 'hello'
-  /**
-   * Whether followers may reply, too, while the group has no leader. A tool sets it. A client does not, since it needs the leader.
-   * @since 0.3
-   */
+  /** Allows followers to reply while the group has no leader. Tools set it. Clients do not, because they need the leader. */
   readonly leaderless?: true
 }
 
@@ -373,7 +335,7 @@ export const hello: MessageSchema<Hello> = objectOf<Hello>()({
 export interface Welcome {
   readonly type: 'welcome'
   readonly group: GroupId
-  /** The group's replicas, so that a tool can request the status of each; of more than seven, the voters first. */
+  /** The group's replicas, so that a tool can request the status of each. If there are more than seven, voters come first. */
   readonly replicas: readonly string[]
   readonly epoch: Epoch
   readonly horizon: Epoch
@@ -385,9 +347,8 @@ export interface Welcome {
    */
   readonly format?: number
   /**
-   * `false` in the reply of a follower that has known no leader for a second: a group that has one may have other replicas by now. Only sent if
-   * `hello` has `leaderless`.
-   * @since 0.3
+   * `false` in the reply of a follower that has not known a leader for a second. If the group does have a leader, its replicas may have changed since.
+   * Only sent if `hello` has `leaderless`.
    */
   readonly leads?: false
 }
@@ -406,10 +367,7 @@ export const welcome: MessageSchema<Welcome> = objectOf<Welcome>()({
 /** Requests the status of one replica. */
 export interface Status {
   readonly type: 'status'
-  /**
-   * Requests the running instances of all participants, too. Only the leader knows them.
-   * @since 0.3
-   */
+  /** Also requests the running instances of all participants. Only the leader knows them. */
   readonly instances?: true
 }
 
@@ -418,7 +376,10 @@ export const status: MessageSchema<Status> = objectOf<Status>()({
   instances: z.exactOptional(z.literal(true)),
 })
 
-/** A participant reports the branches that it cannot end, and repeats that while it cannot. The reports are only shown. */
+/**
+ * A participant reports the branches that it cannot finish, and repeats the report while the problem lasts. The report is informational and affects no
+ * decision.
+ */
 export interface TroubleReport {
   readonly type: 'trouble'
   readonly branches: readonly Omit<Trouble, 'participant'>[]
@@ -439,7 +400,7 @@ export const troubleReport: MessageSchema<TroubleReport> = objectOf<TroubleRepor
  */
 export interface Announce {
   readonly type: 'announce'
-  /** A higher one is another leader. */
+  /** The leader's term. A higher term means a new leader. */
   readonly term: number
   readonly epoch: Epoch
   readonly horizon: Epoch

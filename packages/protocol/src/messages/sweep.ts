@@ -39,7 +39,7 @@ export const sweepAnswer: MessageSchema<SweepAnswer> = objectOf<SweepAnswer>()({
  */
 export interface Sweep {
   readonly type: 'sweep'
-  /** The instance that gets the answer. */
+  /** The instance to reply to. */
   readonly instance: InstanceId
   /** Rows of transactions that the group has decided. */
   readonly rows: readonly SweptRow[]

@@ -17,7 +17,7 @@ export const maxNotes = 1_000
 
 /** A message about a transaction that its leader sent or received, or a step of its decision. */
 export interface TransactionNote {
-  /** By the leader's clock. Only differences have a meaning. */
+  /** The time on the leader's clock. Only differences between readings are meaningful. */
   readonly atMs: number
   /** The type of the message; `propose` and `decide` for the decision. */
   readonly what: string

@@ -102,7 +102,7 @@ export interface CalledBranch {
   readonly kind: 'called'
   readonly participant: ParticipantName
   readonly instance: InstanceId
-  /** The opening of the branch. */
+  /** The token that identifies this opening of the branch. */
   readonly token: Token
   /** How many calls it has executed. */
   readonly calls: number

@@ -22,8 +22,8 @@ export interface CallsRequest {
 /** What an operator decides of a call that is not done (rule R34). */
 export interface CallEnd {
   /**
-   * `stopped`: it is not tried any more, as if it had failed. Only such a call can be ended. `undone`: its undo begins, as if its operation had refused.
-   * `discarded`: nothing takes its place.
+   * `stopped`: the call is no longer retried, as if it had failed. Only a call in that state can be ended. `undone`: its compensation starts, as if its
+   * operation had refused. `discarded`: the call is dropped without compensation.
    */
   readonly how: 'stopped' | 'undone' | 'discarded'
   readonly by: string

@@ -46,7 +46,7 @@ export interface Decision {
 export interface Operator {
   /** The person's name, as given. */
   readonly by: string
-  /** The owner's name that the command was sent under, which NATS permissions protect. */
+  /** The owner name under which the command was sent. NATS permissions protect this name. */
   readonly as: OwnerName
 }
 
@@ -64,13 +64,13 @@ const reportedHazards = [
 
 /** Why a participant could not apply an outcome. */
 export type ReportedHazard =
-  /** `committed` met neither a prepared branch nor a row: the effects are lost. */
+  /** The outcome is `committed`, but the participant has neither a prepared branch nor a journal row, so the changes are lost. */
   | 'effects-lost'
-  /** `committed` met a row that says aborted. */
+  /** The outcome is `committed`, but the journal row records an abort. */
   | 'committed-met-aborted'
-  /** `aborted` met a row that says committed. */
+  /** The outcome is `aborted`, but the journal row records a commit. */
   | 'aborted-met-committed'
-  /** `committed` met a branch that was prepared under another digest or token. */
+  /** The outcome is `committed`, but the prepared branch has a different digest or token. */
   | 'other-branch-prepared'
 
 export const reportedHazard: z.ZodType<ReportedHazard> = z.enum(reportedHazards)
@@ -102,7 +102,7 @@ export const actor: z.ZodType<Actor> = z.discriminatedUnion('kind', [
 /** What an operator has done, and why: repaired a branch by hand (rule R16), or changed a setting. */
 export interface Resolution extends Operator {
   readonly because: string
-  /** Wall clock of the proposing leader in milliseconds since the Unix epoch, for people. */
+  /** The wall clock of the proposing leader, in milliseconds since the Unix epoch. It is for display only. */
   readonly atMs: number
 }
 
@@ -120,7 +120,7 @@ export const resolution: z.ZodType<Resolution> = objectOf<Resolution>()({
 export interface KnownStore {
   /** The fingerprint of the store: the same after restarts and failovers, and different for any other store. */
   readonly mark: Token
-  /** The store for people, without any secret. */
+  /** A human-readable description of the store, without secrets. */
   readonly text: string
 }
 
@@ -131,7 +131,7 @@ export const knownStore: z.ZodType<KnownStore> = objectOf<KnownStore>()({ mark: 
  * @since 0.2
  */
 export interface RememberedStore extends KnownStore {
-  /** The participant has left it: the group will remember the next store that the participant uses. */
+  /** The participant has moved away from this store. The group will record the next store that the participant uses. */
   readonly left?: Resolution
 }
 
@@ -145,7 +145,7 @@ export interface RecordedHazard {
   readonly participant: ParticipantName
   readonly kind: HazardKind
   readonly note: string
-  /** While it is absent the hazard is open: the record stays unsettled, and a commit is no success. */
+  /** While this field is absent, the hazard is open: the record stays unsettled, and a commit does not count as a success. */
   readonly resolved?: Resolution
 }
 

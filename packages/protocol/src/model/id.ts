@@ -20,7 +20,7 @@ import { parsed, wholeNumberAs } from './schema.ts'
  */
 export type TransactionId = string & { readonly __brand: 'TransactionId' }
 
-/** A counter in the group's log. Each id carries the epoch it was made in, by which the group deletes old records (rule R11). */
+/** A counter in the group's log. Each id carries the epoch in which it was created, and the group uses that to delete old records (rule R11). */
 export type Epoch = number & { readonly __brand: 'Epoch' }
 
 /** `kept`: an idempotency key, which its caller stores and may run again (rule R17). `once`: an id that the SDK made for one run. */

@@ -10,7 +10,7 @@ export type KeyKind = 'lock' | 'election' | 'service' | 'setting'
 /** A kind and a name: `lock/stock/recount`. */
 export type Key = string & { readonly __brand: 'Key' }
 
-/** A number from the group's log that only grows: of a session, of a claim (its fencing token), of a setting's last change. 0 stands for none. */
+/** An increasing number from the group's log. It identifies a session, a claim (as its fencing token) or the last change of a setting. 0 means none. */
 export type Revision = number & { readonly __brand: 'Revision' }
 
 const kinds: readonly string[] = ['lock', 'election', 'service', 'setting'] satisfies KeyKind[]

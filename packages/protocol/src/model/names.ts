@@ -20,16 +20,16 @@ export type Incarnation = string & { readonly __brand: 'Incarnation' }
 /** A group's name and incarnation: `<name>_<incarnation>`, one subject token. */
 export type GroupId = string & { readonly __brand: 'GroupId' }
 
-/** One process of a participant: 96 random bits in base32, made at its start. */
+/** Identifies one process of a participant: 96 random bits in base32, generated at startup. */
 export type InstanceId = string & { readonly __brand: 'InstanceId' }
 
 /** One running client or tool, in the subject of its inbox: 96 random bits in base32. */
 export type InboxToken = string & { readonly __brand: 'InboxToken' }
 
-/** One opening of a branch (rule R5): 96 random bits in base32. */
+/** Identifies one opening of a branch (rule R5): 96 random bits in base32. */
 export type Token = string & { readonly __brand: 'Token' }
 
-/** One running client, in the first call of a branch (rule R5): 96 random bits in base32. */
+/** Identifies one attempt of a client, in the first call of a branch (rule R5): 96 random bits in base32. */
 export type Nonce = string & { readonly __brand: 'Nonce' }
 
 const tokenBits = 96

@@ -144,9 +144,9 @@ const holder: z.ZodType<LockHolder> = objectOf<LockHolder>()({
   other: z.exactOptional(boundedText(0, maxWhatLength)),
 })
 
-/** Why something was refused or aborted, for the program or person that has to act on it. */
+/** Why a branch was refused or a transaction was aborted. */
 export interface Reason {
-  /** Stable, for programs: the operation's own code (`insufficient-funds`), or one of the protocol's (`budget-spent`). */
+  /** A stable, machine-readable code: either the operation's own (`insufficient-funds`) or one of the protocol's (`budget-spent`). */
   readonly code: string
   /** A human-readable explanation. */
   readonly message: string
@@ -164,7 +164,7 @@ export interface Reason {
    * @since 0.2
    */
   readonly operation?: string
-  /** The holders of the lock that the branch waited for in vain, as far as its resource knows them. */
+  /** The holders of the lock that the branch failed to get, as far as its resource knows them. */
   readonly heldBy?: readonly LockHolder[]
 }
 

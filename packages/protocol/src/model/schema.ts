@@ -60,7 +60,7 @@ export const durationMs: z.ZodType<number> = z.custom<number>(
   { error: 'expected a number of milliseconds, at least 0' },
 )
 
-/** A reading of a clock, of which only differences have a meaning. Any number will do: no vote may be lost for a clock that is wrong. */
+/** A clock reading. Only differences between readings are meaningful. Any number is accepted, so that a wrong clock cannot cause a vote to be lost. */
 export const clockMs: z.ZodType<number> = z.custom<number>((value) => Number.isFinite(value), {
   error: 'expected a number of milliseconds',
 })

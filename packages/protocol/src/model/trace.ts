@@ -12,7 +12,7 @@ function isTraceparent(text: string): boolean {
 
 /** W3C trace context, as it travels with each message and is stored in records. */
 export interface TraceContext {
-  /** The span that sends the message, as W3C Trace Context has it. */
+  /** The span that sends the message, in the format of W3C Trace Context. */
   readonly traceparent: string
   readonly tracestate?: string
 }

@@ -15,7 +15,7 @@ export interface CastVote {
 export type Durability = 'full' | 'weak'
 
 /**
- * The vote of a participant on its branch. `prepared` is a durable promise to the group. `read-only` and `refused` end the branch. `busy` is no vote:
+ * A participant's vote on its branch. `prepared` is a durable promise to the group. `read-only` and `refused` end the branch. `busy` is not a vote, and
  * the leader retries.
  */
 export type Vote =
@@ -30,7 +30,7 @@ export type Vote =
        * @since 0.2
        */
       readonly locksOnly?: boolean
-      /** Values of a one-shot's operations; absent when the instance that ran them has died. */
+      /** The return values of a one-shot transaction's operations. Absent if the instance that ran them has died. */
       readonly results?: readonly Payload[]
     }
   | {
@@ -38,19 +38,16 @@ export type Vote =
       readonly instance: InstanceId
       readonly token: Token
       readonly results?: readonly Payload[]
-      /** Of a one-shot: its operations are declared read-only, so that another execution writes nothing either. */
+      /** For a one-shot transaction: its operations are declared read-only, so running them again would not write anything either. */
       readonly declared?: boolean
     }
   | { readonly kind: 'refused'; readonly instance: InstanceId; readonly reason: Reason }
   | {
       readonly kind: 'busy'
       readonly instance: InstanceId
-      /** No branch and no row, or a row that is being written. */
+      /** `nothing`: there is no branch and no journal row. `underway`: a row is being written. */
       readonly found: 'nothing' | 'underway'
-      /**
-       * Reply to a question to all instances: this one runs the one-shot, and its vote will follow.
-       * @since 0.2
-       */
+      /** A reply to a request that was sent to all instances. This instance is running the one-shot transaction, and will send its vote. */
       readonly atWork?: boolean
     }
 

@@ -81,16 +81,13 @@ export interface ReplicaOptions<Result> {
 /** The leader's view of another replica. */
 export interface FollowerStatus {
   readonly replica: ReplicaId
-  /** Its disk is known to have the log up to here. */
+  /** The last log index that the follower is known to have on disk. */
   readonly matchIndex: LogIndex
-  /** Time since its last message, without announced pauses. */
+  /** The time since the follower's last message, not counting announced pauses. */
   readonly silentMs: number
   /** Whether it has been silent for `silentFollowerMs`. */
   readonly isSilent: boolean
-  /**
-   * Why it has stopped by itself, if it said so and has sent nothing since.
-   * @since 0.3
-   */
+  /** Why the follower stopped itself, if it reported a reason and has sent nothing since. */
   readonly stopped?: StoreErrorCode | 'other'
 }
 
