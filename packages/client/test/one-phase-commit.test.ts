@@ -366,7 +366,7 @@ describe('a transaction in doubt', () => {
       return verdict.outcome({ id: makeId(parts, new Uint8Array(12)) }, { budgetMs: 100 })
     })
     expect(inDoubt(error)).toMatchObject({ retryable: false })
-    expect(inDoubt(error).message).toContain('could do it twice')
+    expect(inDoubt(error).message).toContain('could apply the changes twice')
   })
 
   test('is refused if another owner began it, or if it names several branches for one participant', async () => {

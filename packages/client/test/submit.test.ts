@@ -114,7 +114,7 @@ describe('a one-shot', () => {
       await expect(verdict.submit(Array.from({ length: 9 }, () => large ?? audit))).rejects.toMatchObject({
         code: 'payload-too-large',
       })
-      expect(() => verdict.call('payments')['store']?.('x'.repeat(70_000))).toThrow('at most 65536')
+      expect(() => verdict.call('payments')['store']?.('x'.repeat(70_000))).toThrow('the limit is 65536')
       expect(() => verdict.call('Payments')).toThrow('cannot be the name')
     })
     expect(peers.asked.map(({ type }) => type)).toEqual(['hello'])

@@ -328,11 +328,11 @@ describe('metrics', () => {
       const audit = verdict.call<Payments>('payments').audit()
       const half = verdict.call('payments')['store']?.('x'.repeat(60_000)) ?? audit
       const everybody = Array.from({ length: 129 }, (_, nth) => ({ ...audit, participant: `p${nth}` as never }))
-      expect(() => verdict.call('payments')['store']?.(large)).toThrow('at most')
-      await expect(verdict.transaction((tx) => tx.on('payments')['store']?.(large))).rejects.toThrow('at most')
+      expect(() => verdict.call('payments')['store']?.(large)).toThrow('the limit is 65536')
+      await expect(verdict.transaction((tx) => tx.on('payments')['store']?.(large))).rejects.toThrow('the limit is 65536')
       await expect(verdict.submit(Array.from({ length: 65 }, () => audit))).rejects.toThrow('at most')
       await expect(verdict.submit(everybody)).rejects.toThrow('at most')
-      await expect(verdict.submit(Array.from({ length: 9 }, () => half))).rejects.toThrow('at most')
+      await expect(verdict.submit(Array.from({ length: 9 }, () => half))).rejects.toThrow('the limit for one submit is')
     })
     const refusals = await recorded.points('verdict.limit.refusals')
     expect(Object.fromEntries(refusals.map(({ attributes, value }) => [attributes['verdict.limit'], value]))).toEqual({

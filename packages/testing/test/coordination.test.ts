@@ -286,7 +286,7 @@ describe('a setting', () => {
     const whole = verdict.transaction(async (tx) => {
       for (const name of ['a', 'b', 'c']) await tx.set(verdict.setting<string>(name), 'x'.repeat(50 * 1024))
     })
-    await expect(whole).rejects.toThrow('have at most 131072 bytes in all')
+    await expect(whole).rejects.toThrow('have at most 131072 bytes in total')
   })
 
   test('gives its values to loops until the watch ends', async () => {

@@ -379,7 +379,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await value.pay()
     },
     cause: 'bank was called after the transaction callback had returned',
-    cure: 'Await every call inside the function',
+    cure: 'Await every call inside the callback',
     code: 'transaction-over',
   },
   'a call in `forEach` fails': {
@@ -392,7 +392,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       await item // without an `await`, this ends the Node process
     },
     cause: 'The transaction callback did not await this call',
-    cure: 'use for … of, or Promise.all with map, not forEach',
+    cure: 'Use for … of, or Promise.all with map, not forEach',
     code: 'invalid-input',
   },
   'a transaction is begun in a transaction': {
