@@ -68,8 +68,8 @@ test('the HTTP reply to a request in doubt advises to look first, and names no s
 test('a text that customers are not shown is told of, with the cure', () => {
   const thrownBy = (cause: object, message = reason.message) =>
     new TransactionAborted(id, { ...reason, message, code: 'client-aborted' }, false, { cause }).message
-  expect(thrownBy({ status: 404 })).toMatch(/ has nothing\. Customers .*set expose = true/)
-  expect(thrownBy({ status: 404 }, 'Error: too late')).toContain(' too late. Customers ')
+  expect(thrownBy({ status: 404 })).toMatch(/ has nothing\. This text is hidden .*set expose = true/)
+  expect(thrownBy({ status: 404 }, 'Error: too late')).toContain(' too late. This text is hidden ')
   for (const cause of [{ status: 404, expose: true, message: 'No tea.' }, notFound('No tea.'), new Error('a fault')])
     expect(thrownBy(cause)).not.toContain('expose')
 })

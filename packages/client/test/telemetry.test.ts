@@ -329,7 +329,9 @@ describe('metrics', () => {
       const half = verdict.call('payments')['store']?.('x'.repeat(60_000)) ?? audit
       const everybody = Array.from({ length: 129 }, (_, nth) => ({ ...audit, participant: `p${nth}` as never }))
       expect(() => verdict.call('payments')['store']?.(large)).toThrow('the limit is 65536')
-      await expect(verdict.transaction((tx) => tx.on('payments')['store']?.(large))).rejects.toThrow('the limit is 65536')
+      await expect(verdict.transaction((tx) => tx.on('payments')['store']?.(large))).rejects.toThrow(
+        'the limit is 65536',
+      )
       await expect(verdict.submit(Array.from({ length: 65 }, () => audit))).rejects.toThrow('at most')
       await expect(verdict.submit(everybody)).rejects.toThrow('at most')
       await expect(verdict.submit(Array.from({ length: 9 }, () => half))).rejects.toThrow('the limit for one submit is')

@@ -49,7 +49,7 @@ async function goesOn(harness: LeaderHarness, count = 10): Promise<void> {
 
 describe('only a sender with more than its share is refused', () => {
   test.each<[string, HarnessSettings, string, typeof strangers?]>([
-    ['of all transactions', { maxUnderway: 5 }, 'importer has 5 transactions under way'],
+    ['of all transactions', { maxUnderway: 5 }, 'importer has 5 transactions in progress'],
     ['of the memory that they take', { maxUnderwayBytes: 4_000 }, 'maxUnderwayBytes: 4000', strangers],
     [
       'of those that wait for one participant',
