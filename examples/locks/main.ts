@@ -4,9 +4,9 @@ import { run, start } from './processes.ts'
 
 /** Starts a program that keeps running, and prints its first line. */
 function startCopy(file: string, copy: number) {
-  const { output, stop } = start(file)
-  const printed = once(output, 'line').then(([line]) => console.log(`  ${file} #${copy}: ${line}`))
-  return { printed, stop }
+  const program = start(file)
+  const printed = once(program.output, 'line').then(([line]) => console.log(`  ${file} #${copy}: ${line}`))
+  return { ...program, printed }
 }
 
 const inventory = start('inventory.ts')
