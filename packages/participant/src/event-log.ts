@@ -89,7 +89,10 @@ class EventLog {
     switch (event.kind) {
       case 'hazard':
         this.#waiting.delete(event.id)
-        this.#log.error({ transaction: event.id, hazard: event.hazard }, 'hazard: an outcome could not be applied')
+        this.#log.error(
+          { transaction: event.id, hazard: event.hazard },
+          'hazard: a branch contradicts the outcome of its transaction',
+        )
         return
       case 'quarantined':
         if (!isPowerOfTwo(this.#wait(event.id))) return

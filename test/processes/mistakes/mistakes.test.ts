@@ -573,7 +573,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'a module is given that has the database in it, in a service without types': {
     make: () => postgres(loosely({ Order: class {}, orders: new pg.Pool() })),
-    cause: 'an object that has the database in its orders',
+    cause: 'an object that has the database in its property orders',
     cure: 'as in postgres(orders)',
     code: 'resource-unfit',
   },
