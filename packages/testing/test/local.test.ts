@@ -304,7 +304,7 @@ describe('is refused', () => {
       /given undefined: expected a participant from defineParticipant/,
       (tx) => tx.local(undefined as never, () => 1),
     ],
-    ['without work', /given undefined: expected a function/, (tx) => tx.local(shop, undefined as never)],
+    ['without work', /given undefined: expected a callback/, (tx) => tx.local(shop, undefined as never)],
     [
       'after calls that may have gone to another process',
       /Call tx\.local first/,

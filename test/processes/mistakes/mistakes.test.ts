@@ -482,7 +482,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'an option of another library is used': {
     make: () => withOptions({ timeout: 5_000 }),
     cause: 'transaction has no option timeout',
-    cure: 'expected budgetMs, wait, ',
+    cure: 'The valid options are budgetMs, wait, ',
     code: 'VERDICT_UNKNOWN_OPTION',
   },
   "`wait` is 'apply'": {
@@ -506,7 +506,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'an option of `connect` is misspelt': {
     make: () => connecting({ gruop: 'main' }),
     cause: 'connect has no option gruop',
-    cure: 'expected owner, servers, ',
+    cure: 'The valid options are owner, servers, ',
     code: 'VERDICT_UNKNOWN_OPTION',
   },
   'a setting of a participant is misspelt': {
@@ -562,7 +562,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'the connection string has another name': {
     make: () => postgres(loosely({ url: server.url })),
     cause: 'postgres has no option url',
-    cure: 'expected connectionString, ',
+    cure: 'The valid options are connectionString, ',
     code: 'VERDICT_UNKNOWN_OPTION',
   },
   'the library of the service is given as its pool': {
