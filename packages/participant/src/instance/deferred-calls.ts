@@ -284,7 +284,8 @@ export class DeferredCalls {
       const error = new Error(
         `${JSON.stringify(after.reason.code)}. Run \`verdict call list ${participant}\` to see the reason, and \`verdict call retry ${participant} ${of.key}\` to retry the call.`,
       )
-      this.#context.emit({ kind: 'failed', id: transactionOfCall(of.key), what: 'a deferred call, permanently', error })
+      // The manual of 0.3.0 told operators to watch their logs for these exact words.
+      this.#context.emit({ kind: 'failed', id: transactionOfCall(of.key), what: 'a deferred call, for good', error })
     }
     return true
   }
