@@ -6,53 +6,71 @@ interface Command {
 }
 
 const lab: Readonly<Record<string, readonly Command[]>> = {
-  'Histories on virtual time; a seed that fails replays exactly': [
-    { run: 'simulate -- --seeds 5000 --from 1', what: 'of the whole system' },
-    { run: 'simulate:raft -- --seeds 5000 --from 1', what: 'of the consensus log alone' },
+  'Deterministic simulations in virtual time (a failing seed replays exactly)': [
+    { run: 'simulate -- --seeds 5000 --from 1', what: 'simulates the whole system' },
+    { run: 'simulate:raft -- --seeds 5000 --from 1', what: 'simulates only the consensus log' },
   ],
-  'Whether the rules are enough, and whether each is needed': [
-    { run: 'model -- --large', what: "every state of small worlds, larger than the tests' own" },
-    { run: 'model:raft', what: 'every state of a small group on the log, by Raft and by Paxos' },
+  'Model checking and mutation testing': [
+    { run: 'model -- --large', what: 'explores every state of larger models than the tests use' },
+    { run: 'model:raft', what: 'explores every state of a small group, with Raft and with Paxos' },
     {
       run: 'mutants -- raft snapshot',
-      what: 'takes rules out of the sources, and sees that a test misses each; some, or all',
+      what: 'removes rules from the sources and checks that a test fails for each; omit the names to run all',
     },
   ],
-  'Whether code in a transaction behaves as it does on a pool': [
+  'Differential testing (does code behave the same in a transaction as on a pool?)': [
     {
       run: 'differential -- --seeds 870',
       what: '20,000 generated programs for all libraries and servers, each compared with a plain pool',
     },
   ],
   'Real processes under load': [
-    { run: 'chaos -- --calls 10', what: 'everything killed, paused, filled and cut off at random, then an audit' },
+    {
+      run: 'chaos -- --calls 10',
+      what: 'kills, pauses and disconnects processes and fills disks at random, then audits the data',
+    },
     {
       run: 'chaos -- --locks --minutes 2',
-      what: 'holders of a lock are stopped or killed: whether a write under the lock is lost',
+      what: 'pauses or kills lock holders and checks that no write under the lock is lost',
     },
-    { run: 'kills -- --kills 100', what: 'leaders killed: nothing aborted, nothing run twice; the longest pause' },
-    { run: 'endurance:raft -- --seconds 120', what: 'replicas of the log killed' },
+    {
+      run: 'kills -- --kills 100',
+      what: 'kills leaders, checks that nothing aborts or runs twice, and reports the longest pause',
+    },
+    { run: 'endurance:raft -- --seconds 120', what: 'kills replicas of the consensus log repeatedly' },
     {
       run: 'joining -- --megabytes 60',
-      what: 'a replica that joins the log over a link of 250 KB/s, while others write',
+      what: 'adds a replica over a 250 KB/s link while the group is writing',
     },
-    { run: 'soak -- --minutes 30', what: 'no faults: whether memory, files or rows grow' },
+    { run: 'soak -- --minutes 30', what: 'runs without faults and checks whether memory, files or rows grow' },
   ],
-  'Figures; the first three take --before FOLDER: an older checkout, measured in turns with this one': [
-    { run: 'bench', what: 'a transfer over two services, beside its floor' },
-    { run: 'bench:telemetry', what: 'the same with and without telemetry' },
-    { run: 'bench:raft', what: 'the consensus log alone, beside etcd where that is on PATH' },
-    { run: 'compare', what: 'Raft and Paxos in the same scenes: the figures of docs/internals/consensus.md' },
-    { run: 'bench:branches', what: 'what 2 to 128 branches, and many in doubt, cost a leader' },
-    { run: 'bench:growth', what: 'what a transaction costs as branches, doubts, journals and values grow' },
-    { run: 'bench:failover', what: 'how soon another replica leads after kill -9' },
-    { run: 'bench:coordination', what: 'locks and settings, and how soon the next one holds after kill -9' },
-    { run: 'bench:rest', what: 'what a group costs that has nothing to do' },
+  'Benchmarks (the first three accept --before FOLDER to alternate with an older checkout)': [
+    { run: 'bench', what: 'measures a transfer across two services and compares it with a baseline' },
+    { run: 'bench:telemetry', what: 'measures the same transfer with and without telemetry' },
+    { run: 'bench:raft', what: 'measures only the consensus log, and compares it with etcd if etcd is on PATH' },
+    { run: 'compare', what: 'compares Raft and Paxos in the same scenarios, for docs/internals/consensus.md' },
+    {
+      run: 'bench:branches',
+      what: "measures the leader's cost for 2 to 128 branches and for many in-doubt transactions",
+    },
+    {
+      run: 'bench:growth',
+      what: "measures a transaction's cost as branches, in-doubt transactions, journals and values grow",
+    },
+    { run: 'bench:failover', what: 'measures how soon a new leader is elected after kill -9' },
+    {
+      run: 'bench:coordination',
+      what: 'measures locks and settings, and how soon a lock is handed over after kill -9',
+    },
+    { run: 'bench:rest', what: 'measures the resource use of an idle group' },
   ],
-  And: [
-    { run: 'build', what: '`dist/` of each package of packages/, as before there was one package' },
-    { run: 'coordinator', what: 'one replica, from source: docs/operate/configuration.md#running-a-replica' },
-    { run: 'pictures', what: 'the pictures of docs/guides/tracing.md anew, by the Chromium on PATH or in CHROMIUM' },
+  Other: [
+    { run: 'build', what: 'builds a separate `dist/` for each package in packages/' },
+    { run: 'coordinator', what: 'runs one replica from source; see docs/operate/configuration.md#running-a-replica' },
+    {
+      run: 'pictures',
+      what: 'regenerates the pictures of docs/guides/tracing.md, using Chromium from PATH or CHROMIUM',
+    },
   ],
 }
 
@@ -61,4 +79,4 @@ for (const [purpose, commands] of Object.entries(lab)) {
   console.log(`\n${purpose}`)
   for (const { run, what } of commands) console.log(`  npm run ${run.padEnd(width)}  ${what}`)
 }
-console.log('\nMost of them say more with -- --help.')
+console.log('\nMost commands describe their options if you add -- --help.')

@@ -94,7 +94,7 @@ async function audit(): Promise<Finding[]> {
         .map((id) => `${id} is only in ${storesWith(id).join(' and ')}`),
     },
     {
-      what: `the ${all} stores tell the same of each order`,
+      what: `the ${all} stores agree on the details of each order`,
       problems: complete.filter((id) => {
         const order = placed.get(id)
         const payment = payments.get(id)
@@ -146,16 +146,16 @@ async function audit(): Promise<Finding[]> {
       ],
     },
     {
-      what: `what ${entries.length} customers were told is what the stores hold`,
+      what: `the outcomes that ${entries.length} customers received match the stores`,
       problems: entries
         .filter(({ order, outcome }) => (outcome === 'committed') !== ids.has(order.orderId))
         .map(
           ({ order, outcome }) =>
-            `${order.orderId} was told ${outcome}, the stores ${ids.has(order.orderId) ? 'have' : 'do not have'} it`,
+            `${order.orderId} was reported as ${outcome}, but the stores ${ids.has(order.orderId) ? 'have' : 'do not have'} it`,
         ),
     },
     {
-      what: 'the stores hold no order that nobody was told of',
+      what: 'the stores contain no order that is unknown to the customers',
       problems: [...ids].filter((id) => !entries.some(({ order }) => order.orderId === id)),
     },
   ]

@@ -45,12 +45,12 @@ const allDisasters: readonly PlannedDisaster[] = [
 
 const usage = `npm run demo -- [--orders FILE] [--consensus raft|paxos] [--no-loyalty] [--traces] [--keep]
 
-  --orders FILE  orders of your own, one JSON object a line: orderId, customer, sku, quantity, cents
-  --consensus    the algorithm by which the coordinators agree: raft, the default, or paxos
-  --no-loyalty   leave out the service loyalty, and with it the MariaDB server
-  --traces       send every trace, metric and log to an OpenTelemetry backend that is started too, print where to look, and, on a
-                 terminal, leave all running until Ctrl-C; places the first ${tracedOrders} orders unless there are orders of your own
-  --keep         leave everything running afterwards, to be explored, until Ctrl-C
+  --orders FILE  custom orders, one JSON object per line: orderId, customer, sku, quantity, cents
+  --consensus    the coordinators' consensus algorithm: raft (default) or paxos
+  --no-loyalty   skip the loyalty service and its MariaDB server
+  --traces       also start an OpenTelemetry backend, send it all traces, metrics and logs, and print links to it; on a
+                 terminal, keep everything running until Ctrl-C; places only the first ${tracedOrders} orders unless --orders is set
+  --keep         keep everything running until Ctrl-C, so that you can explore it
 `
 
 interface Options {
@@ -72,15 +72,16 @@ async function main(): Promise<number> {
   let backend: TraceBackend | undefined
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => interrupted.abort())
   try {
-    screen.title('Verdict: a shop over several services, each with a database of its own')
+    screen.title('Verdict demo: a shop made of several services, each with its own database')
     const onProgress = (what: string): void => screen.say(`${what} …`)
     if (options.traces) {
-      onProgress('starting a backend for traces')
+      onProgress('starting a tracing backend')
       backend = await TraceBackend.start()
     }
     const { consensus, loyalty } = options
     const loyaltyServer = loyalty ? await findLoyaltyServer() : undefined
-    if (loyalty && loyaltyServer === undefined) screen.say('without the service loyalty: MariaDB and MySQL are missing')
+    if (loyalty && loyaltyServer === undefined)
+      screen.say('skipping the loyalty service, because neither MariaDB nor MySQL was found')
     shop = await Shop.start({
       consensus,
       loyaltyServer,
@@ -125,7 +126,7 @@ function readOptions(): Options | number {
     const { loyalty, traces, keep } = values
     const consensus = values.consensus.toLowerCase()
     if (consensus !== 'raft' && consensus !== 'paxos')
-      throw new TypeError(`--consensus is raft or paxos, not ${values.consensus}.`)
+      throw new TypeError(`--consensus must be raft or paxos, not ${values.consensus}.`)
     const orders = readOrders(values.orders ?? join(services, 'checkout', 'orders.jsonl'))
     const few = traces && values.orders === undefined
     return { orders: few ? orders.slice(0, tracedOrders) : orders, consensus, loyalty, traces, keep }
@@ -141,9 +142,11 @@ async function runShop(shop: Shop, { orders, keep }: Options, backend: TraceBack
   screen.title(`Placing ${orders.length} orders through checkout, ${inFlight} in flight`)
   const { loyaltyDatabase } = shop
   const [last, all] = loyaltyDatabase
-    ? [`, is written down (another PostgreSQL) and earns points (${loyaltyDatabase.kind})`, 'four']
-    : [' and is written down (another PostgreSQL)', 'three']
-  screen.say(`Each order reserves stock (LMDB), charges an account (PostgreSQL)${last}: all ${all} or none.`)
+    ? [`, is recorded (another PostgreSQL) and earns points (${loyaltyDatabase.kind})`, 'four']
+    : [' and is recorded (another PostgreSQL)', 'three']
+  screen.say(
+    `Each order reserves stock (LMDB), charges an account (PostgreSQL)${last}. Either all ${all} commit or none does.`,
+  )
   screen.follow(ledger, orders.length)
   const startedAtMs = performance.now()
   const gate = new Gate()
@@ -176,7 +179,7 @@ async function strikeAll(shop: Shop, ledger: Ledger, gate: Gate, total: number):
     screen.title(what)
     const happened = await strike({ shop, ledger, signal: interrupted.signal })
     if (happened === undefined) {
-      screen.say('nothing was killed: all orders were over before (it takes some hundreds of them)')
+      screen.say('nothing was killed, because all orders had already finished (this step needs several hundred orders)')
       continue
     }
     screen.say(`kill -9: ${happened.killed}`)
@@ -187,7 +190,7 @@ async function strikeAll(shop: Shop, ledger: Ledger, gate: Gate, total: number):
 }
 
 function report(ledger: Ledger, seconds: number): void {
-  screen.title('What the customers were told')
+  screen.title('Results that the customers received')
   screen.say(`${ledger.committed} orders committed, ${ledger.refused} refused, none left in doubt`)
   for (const [code, count] of [...ledger.refusals].sort((a, b) => b[1] - a[1]))
     screen.say(`  refused ${code}: ${count}`)
@@ -207,20 +210,19 @@ async function audit(shop: Shop, ledger: Ledger): Promise<number> {
   child.stdout?.pipe(process.stdout, { end: false })
   child.stderr?.pipe(process.stderr, { end: false })
   const [code] = (await once(child, 'close')) as [number | null]
-  screen.say('(kill -9 proves the crash of a process; a power cut is proven in the simulation: npm run simulate)')
+  screen.say('(kill -9 tests process crashes. Power failures are tested in the simulation: npm run simulate)')
   return code ?? 1
 }
 
 async function showTraces(backend: TraceBackend): Promise<void> {
-  screen.title('The traces of three transactions (docs/guides/tracing.md says how to read them)')
+  screen.title('Traces of three transactions (docs/guides/tracing.md explains how to read them)')
   const examples = await findExamples(backend, interrupted.signal)
   for (const { what, traceId } of examples) screen.say(`${what.padEnd(24)} ${backend.pageOf(traceId)}`)
-  if (!examples.some(({ what }) => what === 'recovered'))
-    screen.say('nobody had to finish a transaction for another, this time')
+  if (!examples.some(({ what }) => what === 'recovered')) screen.say('no transaction needed recovery in this run')
 }
 
 async function leaveRunning(shop: Shop, backend: TraceBackend | undefined): Promise<void> {
-  screen.title('Left running; Ctrl-C stops everything')
+  screen.title('The shop is still running. Press Ctrl-C to stop everything')
   screen.say(`checkout          ${shop.checkoutUrl}   (POST /keys, then POST /orders with the header Idempotency-Key)`)
   screen.say(`NATS              ${shop.nats.url}`)
   screen.say(`payments database ${shop.paymentsDatabase.url}`)

@@ -29,11 +29,11 @@ export function readOrders(path: string): Order[] {
     .split('\n')
     .flatMap((line, position) => (line.trim() === '' ? [] : [parseOrder(line, `${path}, line ${position + 1}`)]))
   if (orders.length === 0)
-    throw new OrderFileError(`The order file ${path} has no orders: expected one JSON object a line.`)
+    throw new OrderFileError(`The order file ${path} has no orders: expected one JSON object per line.`)
   const ids = new Set<string>()
   for (const { orderId } of orders) {
     if (ids.has(orderId))
-      throw new OrderFileError(`${path} has the order ${orderId} twice: each needs an orderId of its own.`)
+      throw new OrderFileError(`${path} has the order ${orderId} twice. Each order needs a unique orderId.`)
     ids.add(orderId)
   }
   return orders

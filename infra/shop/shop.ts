@@ -125,7 +125,7 @@ export class Shop implements AsyncDisposable {
     const shop = new Shop(folder, servers, options)
     try {
       signal?.throwIfAborted()
-      onProgress('making the coordinator group')
+      onProgress('creating the coordinator group')
       await shop.#initialiseGroup(options.consensus)
       signal?.throwIfAborted()
       onProgress(`starting three coordinators and the ${shop.loyalty ? 'five' : 'four'} services of the shop`)
@@ -234,7 +234,7 @@ async function startLoyaltyDatabase(
   try {
     return await startMysqlDatabase(programs, 'loyalty')
   } catch {
-    onProgress(`${programs.kind} does not start here: going on without the service loyalty`)
+    onProgress(`skipping the loyalty service, because ${programs.kind} failed to start`)
     return undefined
   }
 }

@@ -5,7 +5,7 @@ const args = process.argv.slice(2)
 
 // Without top-level await: the program is packed as CommonJS, which has none.
 if (!('withResolvers' in Promise)) {
-  process.stderr.write(`verdict: This is Node ${process.versions.node}, and Node ${neededNode} is needed.\n`)
+  process.stderr.write(`verdict: Node ${neededNode} is required, but this is Node ${process.versions.node}.\n`)
   process.exitCode = 1
 }
 // Telemetry has to start before any module of the coordinator is loaded.

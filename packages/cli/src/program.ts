@@ -26,7 +26,7 @@ export function makeProgram(args: readonly string[], version: string, context: C
   const { out, err } = context.terminal
   const runOther: RunProgram = (others, other) => runProgram(others, version, other)
   const program = new Command('verdict')
-    .description('Shows the state of a Verdict group and of its transactions, and decides by hand what has to be.')
+    .description('Run, inspect and repair a Verdict coordinator group and its transactions.')
     .version(version)
     .exitOverride()
     .configureOutput({
@@ -93,7 +93,8 @@ function withoutValues(said: string): string {
 /** Advice for a command line that cannot be parsed, if commander has none. */
 function wayOut(program: Command, said: string, args: readonly string[]): string {
   const dashed = args.find((arg) => /^[\u2010-\u2015\u2212]/.test(arg))
-  if (dashed !== undefined) return `${dashed} begins with a dash that an editor has made of two hyphens: type --.\n`
+  if (dashed !== undefined)
+    return `${dashed} begins with a typographic dash, probably inserted by an editor. Type two hyphens (--) instead.\n`
   if (said.includes('Did you mean')) return ''
   const known = [program.name()]
   let commands = program.commands

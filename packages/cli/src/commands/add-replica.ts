@@ -63,8 +63,9 @@ async function admit(client: GroupClient, wanted: WantedChange): Promise<Accepte
     const { group, replica } = wanted
     throw new CommandError(
       'unknown',
-      `No leader of ${group} answered. It may have taken ${replica} in, which has no store now: if \`verdict status\` shows it, take it out by ` +
-        `\`verdict group remove ${replica}\`. If there is no reply again, check whether NATS lets this owner publish on the subject for operators.`,
+      `No leader of ${group} answered. The group may have added ${replica}, but no store was created for it. If \`verdict status\` lists it, ` +
+        `remove it with \`verdict group remove ${replica}\`. If there is still no reply, ` +
+        'check whether NATS lets this owner publish on the subject for operators.',
       { cause },
     )
   }
@@ -74,8 +75,8 @@ async function admit(client: GroupClient, wanted: WantedChange): Promise<Accepte
 function homeless(replica: string, { dataFolder }: StoreLocation, cause: unknown): CommandError {
   return new CommandError(
     'failure',
-    `${replica} has joined, but its store could not be put into place: ${describeDiskError(cause, dataFolder)}. ` +
-      `Take it out by \`verdict group remove ${replica}\`, correct that, and add another.`,
+    `${replica} has joined, but its store could not be moved into place: ${describeDiskError(cause, dataFolder)}. ` +
+      `Remove it with \`verdict group remove ${replica}\`, fix the cause, and add a new replica.`,
     { cause },
   )
 }

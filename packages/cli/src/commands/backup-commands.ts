@@ -39,11 +39,15 @@ const doubtfulMs = 5 * 60_000
 export function addBackupCommands(groups: Command, context: CommandContext): void {
   groups
     .command('save')
-    .description("copy what a group has decided, from a replica's store on this machine, while it runs")
-    .requiredOption('--to <dir>', 'where to: a folder that is empty or does not exist')
-    .option('--data-folder <dir>', `the replica's store; ${settings.dataFolder.variable} unless said`)
-    .option('--group-file <file>', `the group's manifest; ${settings.groupFile.variable} unless said`)
-    .option('--max-age <minutes>', 'refuse where the last decision is older: the replica may lag', minutes)
+    .description('back up a group by copying the store of a replica on this machine; the replica can keep running')
+    .requiredOption('--to <dir>', 'folder for the backup; must be empty or not exist yet')
+    .option('--data-folder <dir>', `the replica's data folder (env: ${settings.dataFolder.variable})`)
+    .option('--group-file <file>', `the group's manifest (env: ${settings.groupFile.variable})`)
+    .option(
+      '--max-age <minutes>',
+      'fail if the last decision is older than this, which can mean that the replica lags',
+      minutes,
+    )
     .addOption(jsonOption())
     .addHelpText(
       'after',
@@ -55,7 +59,7 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
       if (dataFolder === undefined || groupFile === undefined)
         throw new CommandError(
           'usage',
-          'Say where the replica is: --data-folder DIR and --group-file FILE, as it was started.',
+          'Pass --data-folder DIR and --group-file FILE, with the values that the replica was started with.',
         )
       const sinceMs = options.maxAge === undefined ? undefined : context.wallMs() - options.maxAge * 60_000
       const saved = await saveGroup({ dataFolder, groupFile }, to, sinceMs)
@@ -63,30 +67,32 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
       const ageMs = context.wallMs() - Date.parse(saved.lastDecision ?? '')
       if (ageMs > doubtfulMs) {
         context.terminal.err(
-          `The last decision in it is ${describeAge(ageMs)} old. If the group has decided since, ${saved.replica} lags behind: save from another replica.\n`,
+          `The last decision in the backup is ${describeAge(ageMs)} old. If the group has decided transactions since then, ` +
+            `${saved.replica} lags behind, and you should save from another replica.\n`,
         )
       }
     })
   groups
     .command('restore <name>')
-    .description('begin a lost group again with one replica, from a backup or from the store of a replica that is left')
-    .requiredOption('--from <dir>', "what `verdict group save` wrote, or a replica's data folder")
-    .requiredOption('--folder <dir>', "where the group's manifest and the store shall be")
-    .option('--yes', 'no replica of the old group runs, and none ever will')
+    .description('recreate a lost group with one replica, from a backup or from the store of a surviving replica')
+    .requiredOption('--from <dir>', "a backup made by `verdict group save`, or a replica's data folder")
+    .requiredOption('--folder <dir>', "folder in which to create the manifest and the replica's store")
+    .option('--yes', 'confirm that no replica of the old group is running or will ever run again')
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  verdict group restore n1 --from /backup/main --folder /var/lib/verdict --yes')
     .action(async (text: string, { from, folder, yes, json }: RestoreOptions) => {
       if (yes !== true) {
         throw new CommandError(
           'unsafe',
-          'Nothing was done. Two groups of one name would decide against each other: see that no replica of the old one runs or ever will, and say --yes.',
+          'Nothing was done. Two groups with the same name would make conflicting decisions. ' +
+            'Make sure that no replica of the old group is running or will ever run again, then add --yes.',
         )
       }
       const name = replicaName(text)
       print(context, json, await restoreReplica(from, { name, folder }, context), describeRestored)
     })
   withGroupOptions(groups.command('reconcile'))
-    .description('show transactions that participants hold and a restored group has no outcome of')
+    .description('after a restore, list the transactions that participants hold but the group has no outcome for')
     .addHelpText('after', '\nExample:\n  verdict group reconcile')
     .action(async (options: GroupOptions) => {
       const shown = await context.withGroupClient(options, async (client): Promise<UnaccountedTransactions> => {
@@ -99,20 +105,20 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
 
 function describeSaved({ group, replica, folder, lastDecision }: SavedGroup): string {
   const until = lastDecision === null ? '' : `up to    ${lastDecision}, its last decision\n`
-  return `saved what ${replica} knows of ${group}\nfolder   ${folder}\n${until}`
+  return `saved the state of ${group} from replica ${replica}\nfolder   ${folder}\n${until}`
 }
 
 function describeRestored({ group, replica, manifest, dataFolder, start, lastDecision }: RestoredReplica): string {
-  const until = lastDecision === null ? '' : `Its last decision is of ${lastDecision}. `
+  const until = lastDecision === null ? '' : `Its last decision was made at ${lastDecision}. `
   return `${group} has one replica, ${replica}, and is on Raft
 manifest  ${manifest}
 store     ${dataFolder}
 
-${until}What was decided afterwards is not in it.
+${until}The restored group does not contain later decisions.
 
 ${describeRights({ manifest, replica })}Start it:
   ${start}
-Start all services that take part, and list transactions without an outcome:
+Start all participants, then list the transactions that have no outcome:
   ${program()} group reconcile
 Then add replicas:
   ${program()} group add NAME --folder DIR
@@ -120,26 +126,30 @@ Then add replicas:
 }
 
 function describeOthers(missing: Unaccounted['missing']): string {
-  if (missing === undefined) return ', perhaps not by all who took part'
-  return missing.length === 0 ? '' : `, not by ${missing.join(', ')} (rolled back, or does not run)`
+  if (missing === undefined) return ', possibly not by all its participants'
+  return missing.length === 0 ? '' : `, not by ${missing.join(', ')} (rolled back, or not running)`
 }
 
 function describeUnaccounted({ group, unaccounted }: UnaccountedTransactions): string {
   if (unaccounted.length === 0) {
-    return `${group} has an outcome of all that is held, as far as participants have told. After a restore ask again once all have run for two minutes.\n`
+    return (
+      `${group} has an outcome for every transaction that participants have reported. After a restore, ` +
+      'run this command again once all participants have been running for two minutes.\n'
+    )
   }
   const lines = unaccounted.map(({ id, heldBy, missing, mayBeForgotten, inLog, ageMs }) => {
     const others = describeOthers(missing)
-    const old = mayBeForgotten ? '; may be committed, and forgotten since' : ''
-    const logged = inLog === undefined ? '' : `; ${inLog} in the old log: its client may have been told so`
+    const old = mayBeForgotten ? '; may have been committed before its record expired' : ''
+    const logged = inLog === undefined ? '' : `; ${inLog} in the old log, and its client may have received that outcome`
     return `${id}  held by ${heldBy.join(', ')}${others} for ${describeAge(ageMs)}${old}${logged}\n`
   })
   return `${lines.join('')}
-1. Start every participant that does not run: from here it looks like one that has rolled back.
-2. Wait for two minutes. What a participant knows to be committed ends by itself.
-3. Decide what stays. Commit what is committed in the old log, unless its client knows better. Of the rest one that runs and does not hold it has
-   rolled back, unless it had only read: then abort. But of what may be forgotten look into the data of the others first: they may have applied it before
-   a database was put back.
+1. Start every participant that is not running. A stopped participant looks the same as one that has rolled back.
+2. Wait two minutes. Transactions that a participant knows to be committed finish automatically.
+3. Decide the remaining transactions:
+   - If a transaction is committed in the old log, commit it, unless its client received a different outcome.
+   - Otherwise, if a running participant does not hold it, that participant has rolled back (unless it only read). Abort the transaction.
+   - If its record may have expired, first check the data of the other participants. They may have applied it before a database was restored.
   ${program()} txn commit ID --by NAME --because TEXT --yes
   ${program()} txn abort ID --by NAME --because TEXT --yes
 `

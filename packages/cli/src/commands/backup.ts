@@ -56,7 +56,7 @@ export async function saveGroup(
   if (`${target}${sep}`.startsWith(`${resolve(dataFolder)}${sep}`)) {
     throw new CommandError(
       'usage',
-      `${target} lies in the replica's own folder, and would be lost with it. Choose another one.`,
+      `${target} is inside the replica's data folder, so the backup would be lost with it. Choose another folder.`,
     )
   }
   const draft = await draftBeside(target)
@@ -68,15 +68,14 @@ export async function saveGroup(
     if (identity?.group !== group) {
       throw new CommandError(
         'failure',
-        `${dataFolder} is of the group ${identity?.group}, and ${groupFile} of ${group}. Name two that belong together.`,
+        `${dataFolder} belongs to the group ${identity?.group}, but ${groupFile} belongs to ${group}. Pass a data folder and a manifest of the same group.`,
       )
     }
     const lastDecision = await lastDecisionIn(store, identity)
     if (Date.parse(lastDecision ?? '1970-01-01') < sinceMs) {
       throw new CommandError(
         'unsafe',
-        `Nothing was saved: the last decision that ${identity.replica} knows of is of ${lastDecision ?? 'a time that it has forgotten'}. See by ` +
-          '`verdict status` whether it lags behind its group, and save from another replica.',
+        `Nothing was saved, because the last decision that ${identity.replica} knows of was made at ${lastDecision ?? 'an unknown time'}. Check with \`verdict status\` whether it lags behind its group, and save from another replica.`,
       )
     }
     await writeFile(join(draft, manifestFile), await readFile(groupFile), { flush: true })
@@ -93,7 +92,7 @@ async function draftBeside(target: string): Promise<string> {
     if (found !== undefined) {
       throw new CommandError(
         'failure',
-        `${target} is not empty: ${found} is in it. Choose a folder that is empty or does not exist.`,
+        `${target} is not empty: it contains ${found}. Choose a folder that is empty or does not exist.`,
       )
     }
     await mkdir(around, { recursive: true })
@@ -102,7 +101,7 @@ async function draftBeside(target: string): Promise<string> {
     if (cause instanceof CommandError) throw cause
     throw new CommandError(
       'failure',
-      `No backup can be made in ${around}: ${describeDiskError(cause, around)}. Let this user write there, or choose another folder.`,
+      `Cannot create a backup in ${around}: ${describeDiskError(cause, around)}. Give this user write access, or choose another folder.`,
       { cause },
     )
   }
@@ -116,7 +115,7 @@ async function copyStore(from: string, to: string): Promise<void> {
     if (!(cause instanceof StoreError && cause.code === 'uninitialised')) throw cause
     throw new CommandError(
       'failure',
-      `${from} holds no store of a replica. Name the folder that the replica was started with, as ${join(from, 'n1')}.`,
+      `${from} does not contain a replica's store. Pass the data folder that the replica was started with, such as ${join(from, 'n1')}.`,
       { cause },
     )
   }
@@ -130,7 +129,10 @@ async function lastDecisionIn(path: string, identity: StoreIdentity): Promise<st
   } finally {
     await store.close()
   }
-  throw new CommandError('failure', `${identity.replica} has nothing of its group yet. Save from another replica.`)
+  throw new CommandError(
+    'failure',
+    `${identity.replica} has not received any data from its group yet. Save from another replica.`,
+  )
 }
 
 function described(wallMs: number | undefined): string | null {
@@ -193,7 +195,7 @@ async function restoreStore(
   if (identity.group !== group) {
     throw new CommandError(
       'failure',
-      `${store} is of the group ${identity.group}, and its manifest of ${group}. Name two that belong together.`,
+      `${store} belongs to the group ${identity.group}, but its manifest belongs to ${group}. Use a store and a manifest of the same group.`,
     )
   }
   const opened = await openLmdbStore({ path, ...identity })
@@ -216,8 +218,8 @@ async function sourceIn(folder: string): Promise<Source> {
   }
   throw new CommandError(
     'usage',
-    `${folder} is neither a backup nor the store of a replica: expected what \`verdict group save\` wrote, or a data folder with its group's ` +
-      `${manifestFile} beside it.`,
+    `${folder} is neither a backup nor the store of a replica. Pass a folder written by \`verdict group save\`, ` +
+      `or a data folder with its group's ${manifestFile} next to it.`,
   )
 }
 

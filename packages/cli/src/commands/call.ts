@@ -84,31 +84,29 @@ interface RetryOptions extends GroupOptions {
 
 /** Adds `verdict call list`, `show`, `retry`, `stop`, `undo` and `discard`. */
 export function addCallCommand(commands: Command, context: CommandContext): void {
-  const calls = commands.command('call').description('calls that services make after a commit (tx.after)')
+  const calls = commands.command('call').description('inspect and manage deferred calls (tx.after)')
   withGroupOptions(calls.command('list <participant>'))
-    .description('list the calls that a service has not made yet, and those that have failed')
+    .description("list the waiting and failed calls in a service's outbox")
     .action((participant: string, options: GroupOptions) => list(context, participant, options))
   withGroupOptions(calls.command('retry <participant> [keys...]'))
-    .description('have calls tried again, now or at their own time')
-    .option('--all', 'all that wait or have failed')
-    .option('--failed', 'all that have failed')
-    .option('--foreign', 'all that other groups have deferred: this group makes them from now on')
+    .description('retry deferred calls now; a call that is scheduled for later keeps its time')
+    .option('--all', 'retry all waiting and failed calls')
+    .option('--failed', 'retry all failed calls')
+    .option('--foreign', 'take over all calls that were deferred under another group')
     .addHelpText('after', '\nExample:\n  verdict call retry orders --failed')
     .action((participant: string, keys: string[], options: RetryOptions) => retry(context, participant, keys, options))
   withGroupOptions(calls.command('show <participant> <key>'))
-    .description('show one call: its tries, the last reason and its undo')
+    .description("show a call's attempts, its last error and its compensation")
     .action((participant: string, key: string, options: GroupOptions) => show(context, participant, key, options))
   withDecisionOptions(calls.command('stop <participant> <key>'))
-    .description('have no instance try a call any more, until it is tried again by hand')
+    .description('stop all attempts of a call until you retry it manually')
     .addOption(groupOption())
     .addHelpText('after', '\nExample:\n  verdict call stop cards KEY --by alice --because "was it charged?" --yes')
     .action((participant: string, key: string, options: EndOptions) =>
       end(context, participant, key, 'stopped', options),
     )
   withDecisionOptions(calls.command('undo <participant> <key>'))
-    .description(
-      'end a call that has failed or was stopped as if its service had refused it: its undo (otherwise) begins',
-    )
+    .description('give up a failed or stopped call and run its compensation (otherwise)')
     .addOption(groupOption())
     .addHelpText(
       'after',
@@ -118,7 +116,7 @@ export function addCallCommand(commands: Command, context: CommandContext): void
       end(context, participant, key, 'undone', options),
     )
   withDecisionOptions(calls.command('discard <participant> <key>'))
-    .description('end a call that has failed or was stopped, and its undo with it')
+    .description('give up a failed or stopped call without running its compensation')
     .addOption(groupOption())
     .addHelpText(
       'after',
@@ -134,9 +132,10 @@ async function list(context: CommandContext, participant: string, options: Group
   print(context, options.json, listed, (data) => describeCalls(data, context.wallMs(), context.terminal.paint))
   if (options.json) return
   const advice = [
-    listed.failed > 0 ? `To have those that failed tried again: ${program()} call retry ${participant} --failed\n` : '',
+    listed.failed > 0 ? `To retry the failed calls: ${program()} call retry ${participant} --failed\n` : '',
     listed.foreign > 0
-      ? `Calls of other groups wait until the service hears from these. If there is no such group any more: ${program()} call retry ${participant} --foreign\n`
+      ? 'Calls that were deferred under another group wait until the service hears from that group. If the group no longer exists, ' +
+        `run: ${program()} call retry ${participant} --foreign\n`
       : '',
   ].join('')
   context.terminal.err(advice && `\n${advice}`)
@@ -154,15 +153,18 @@ async function retry(
     ...(foreign ? ['foreign' as const] : []),
   ]
   if (meant.length + Math.min(keys.length, 1) !== 1)
-    throw new CommandError('usage', 'Say which calls to try again: their keys, or --all, --failed or --foreign.')
+    throw new CommandError(
+      'usage',
+      'Specify which calls to retry: pass either their keys or one of --all, --failed and --foreign.',
+    )
   const [which = keys.map(typedCallKey)] = meant
   const { retried = 0 } = await request(context, participant, { retry: which }, options)
   if (retried === 0)
     throw new CommandError(
       'notFound',
-      `${participant} has no such call that waits or has failed. It may be made just now.`,
+      `${participant} has no waiting or failed call that matches. The call may be running right now.`,
     )
-  print(context, options.json, { participant, retried }, () => `${participant}: ${retried} to be tried again\n`)
+  print(context, options.json, { participant, retried }, () => `${participant}: ${retried} to be retried\n`)
 }
 
 async function show(context: CommandContext, participant: string, key: string, options: GroupOptions): Promise<void> {
@@ -190,18 +192,18 @@ async function end(
 
 /** Why the state of a call does not allow this. Undefined if it does. */
 function whyNotEndable(participant: string, { key, state, undo }: ShownCall, how: CallEnd['how']): string | undefined {
-  if (state === 'discarded') return 'The call was discarded before.'
-  if (how === 'stopped') return state === 'failed' ? 'The call has failed or was stopped before.' : undefined
+  if (state === 'discarded') return 'The call has already been discarded.'
+  if (how === 'stopped') return state === 'failed' ? 'The call has already failed or been stopped.' : undefined
   if (how === 'undone' && undo.length === 0)
-    return 'The call was deferred without an undo (otherwise): it can only be discarded.'
+    return 'The call has no compensation (otherwise), so it can only be discarded.'
   return state === 'waiting'
-    ? `An instance may try the call while you look whether it had its effect elsewhere. So stop it first: ${program()} call stop ${participant} ${key}`
+    ? `An instance could run the call while you check whether it has taken effect. Stop it first: ${program()} call stop ${participant} ${key}`
     : undefined
 }
 
 function whatFirst(participant: string, { key, operation }: ShownCall, how: CallEnd['how']): string {
-  if (how === 'stopped') return 'Say --yes to stop the call.'
-  const advice = `A try may have had its effect elsewhere, without a record here: look there for the key ${key} first, then say --yes.`
+  if (how === 'stopped') return 'Add --yes to stop the call.'
+  const advice = `An attempt may have taken effect in an external system without being recorded here. Search that system for the key ${key} first, then add --yes.`
   // The name of a call that is stored for another participant begins with that participant's name.
   if (!operation.includes('.')) return advice
   const [called] = operation.split('.')
@@ -212,16 +214,18 @@ function whatFirst(participant: string, { key, operation }: ShownCall, how: Call
 }
 
 const done: Readonly<Record<CallEnd['how'], string>> = {
-  stopped: 'The call is stopped: no instance tries it.\n',
-  undone: 'The call is ended, and its undo begins.\n',
+  stopped: 'The call is stopped. No instance will attempt it until you retry it.\n',
+  undone: 'The call was given up, and its compensation will now run.\n',
   discarded: 'The call is discarded.\n',
 }
 
 /** What is said if a call was in the right state, and its service did not confirm the end. */
 const notKnown: typeof done = {
-  stopped: 'The call was not stopped: an instance is making it, or has just tried it. Look again.',
-  undone: 'It is not known whether the call was ended: look again.',
-  discarded: 'The call was not discarded: another command has changed it just now. Look again.',
+  stopped:
+    'The call was not stopped, because an instance is running it or has just attempted it. Check it with `verdict call show`.',
+  undone: 'It is not known whether the call was given up. Check it with `verdict call show`.',
+  discarded:
+    'The call was not discarded, because another command has just changed it. Check it with `verdict call show`.',
 }
 
 function printCall(
@@ -233,7 +237,7 @@ function printCall(
   if (shown === undefined)
     throw new CommandError(
       'notFound',
-      `${participant} has no such call. It is done, was undone, or was passed on to another service.`,
+      `${participant} has no such call. It may have completed, been compensated, or been forwarded to another service.`,
     )
   const { due, reason = null, refusal = null, traceparent = null, ...call } = shown
   const details = { participant, ...call, due: due.toISOString(), reason, refusal, traceparent }
@@ -243,10 +247,10 @@ function printCall(
 function describeCall({ participant, key, operation, state, tries, ...call }: CallDetails): string {
   const lines = [
     `${key}: ${operation}, ${state} at ${participant}`,
-    `tries: ${tries}${call.isBegun ? ', the last one without an end' : ''}`,
+    `tries: ${tries}${call.isBegun ? ', the last one has not finished' : ''}`,
     state === 'waiting' ? `due: ${call.due}` : undefined,
     call.reason === null ? undefined : `last reason: ${call.reason}`,
-    call.refusal === null ? undefined : `undoes a call that was refused: ${call.refusal}`,
+    call.refusal === null ? undefined : `compensates for a refused call: ${call.refusal}`,
     `undo: ${call.undo.length === 0 ? 'none' : call.undo.join(', ')}`,
     `transaction: ${transactionOfCall(key as CallKey)}`,
     call.traceparent === null ? undefined : `trace: ${call.traceparent.split('-')[1]}`,
@@ -267,7 +271,7 @@ async function sendOrder(
     const order = { type: 'endCall', participant, key, ...(end && { end }) } as const
     const answered = await client.sendOrder(group, order, 'callEnded')
     if (answered === undefined) {
-      const advice = `An instance of ${participant} may be at work on it, or runs a release that knows no deferred calls. Look again.`
+      const advice = `An instance of ${participant} may still be processing the request, or may run a release that does not support deferred calls. Check the call again.`
       throw noReplyError(client, group, end === undefined ? 'unavailable' : 'unknown', advice)
     }
     const { shown, ended, refused } = answered.message
@@ -312,7 +316,10 @@ function commandError(
   participant: string,
 ): Error {
   if (code === reasonCodes.unknownOperation)
-    return new CommandError('failure', `An instance of ${participant} runs a release that knows no deferred calls.`)
+    return new CommandError(
+      'failure',
+      `An instance of ${participant} runs a release that does not support deferred calls. Upgrade it.`,
+    )
   return new CommandError(code === reasonCodes.unreachable ? 'unavailable' : 'failure', message)
 }
 

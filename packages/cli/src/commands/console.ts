@@ -21,10 +21,14 @@ const reconnectMs = 1_000
 /** Adds `verdict console`. */
 export function addConsoleCommand(commands: Command, context: CommandContext, runProgram: RunProgram): void {
   withGroupOptions(commands.command('console'))
-    .description('show in a browser whether data are at risk, what blocks, and what to do: prints a link')
-    .option('--port <n>', 'port on 127.0.0.1 (default: 7070, or a free one)', port)
-    .option('--services <names>', 'services whose failed calls after a commit are shown with their reasons', list)
-    .option('--manifest <file>', "the group's manifest: names its replicas if none has led since the start")
+    .description("start a web console that shows the group's problems and how to fix them, and print its link")
+    .option('--port <n>', 'port on 127.0.0.1 (default: 7070, or a free port if 7070 is in use)', port)
+    .option(
+      '--services <names>',
+      'comma-separated services whose failed deferred calls are shown with their errors',
+      list,
+    )
+    .option('--manifest <file>', "the group's manifest, used to find the replicas if no leader has been seen yet")
     .addHelpText('after', '\nExample:\n  verdict console')
     .action((options: ConsoleOptions) => serveConsole(context, options, runProgram))
 }
@@ -52,7 +56,9 @@ async function serveConsole(context: CommandContext, options: ConsoleOptions, ru
     throw new CommandError('failure', why, { cause })
   })
   if (!options.json)
-    out('Open this link in a browser on this machine. It works once: then the next one is printed. Ctrl-C stops.\n')
+    out(
+      'Open this link in a browser on this machine. Each link works once, and a new one is printed after you use it. Press Ctrl-C to stop.\n',
+    )
   print(served.link)
   await stayConnected(context, options, served, stopped)
 }

@@ -31,7 +31,10 @@ export async function currentMembers(context: CommandContext, options: MemberOpt
   try {
     const { group, replicas } = await membersOf(context, options, founded?.name ?? groupName(options.group))
     if (founded !== undefined && groupIdOf(founded) !== group)
-      throw new CommandError('unavailable', `${group} has the name of ${groupIdOf(founded)}.`)
+      throw new CommandError(
+        'unavailable',
+        `The running group ${group} has the same name as ${groupIdOf(founded)}, the group in the manifest. Pass the manifest of the running group.`,
+      )
     const founders = replicas.filter((id) => nameOf(id) === id)
     const cut = replicas.find((id) => isNameCut(id) && !founders.some((founder) => hasName(id, founder)))
     if (founded === undefined && cut !== undefined) throw nameless(cut)
@@ -42,7 +45,8 @@ export async function currentMembers(context: CommandContext, options: MemberOpt
   } catch (error) {
     if (founded === undefined || !(error instanceof CommandError)) throw error
     context.terminal.err(
-      `No replica of ${founded.name} was reached: these are the replicas that it began with. If others have joined, name all of now by --replicas.\n`,
+      `No replica of ${founded.name} was reached, so the group's original replicas are used. If the members have changed, ` +
+        'list all current replicas with --replicas.\n',
     )
     return { founded, replicas: founded.replicas }
   }
@@ -52,7 +56,8 @@ export async function currentMembers(context: CommandContext, options: MemberOpt
 function nameless(replica: string): CommandError {
   return new CommandError(
     'usage',
-    `${replica} has the end of a longer name, and the user that it logs in as has all of it. Say --manifest FILE, which has the first names.`,
+    `The id ${replica} contains only the end of a longer name, but its NATS user needs the full name. Pass --manifest FILE, ` +
+      'which lists the original names.',
   )
 }
 

@@ -37,41 +37,44 @@ interface ResolveOptions extends DecisionOptions {
 /** Adds `verdict txn abort`, `commit`, `resolve` and `retry`. */
 export function addDecisionCommands(transactions: Command, context: CommandContext): void {
   withDecisionOptions(transactions.command('abort <id>'))
-    .description('abort what is not decided; an outcome that is recorded stands')
+    .description('abort an undecided transaction; a recorded outcome is never changed')
     .addHelpText('after', '\nExample:\n  verdict txn abort ID --by alice --because "orders is down for good" --yes')
     .action((id: string, options: DecisionOptions) => abort(context, id, options))
   withDecisionOptions(transactions.command('commit <id>'))
-    .description('commit what a restored group has no outcome of, and every participant that holds it has voted for')
-    .option('--partly', 'although some participants do not hold it, or are not known: they may lack their part')
+    .description('after a restore, commit a transaction that has no outcome and that its participants have prepared')
+    .option(
+      '--partly',
+      'commit even if some participants are unknown or no longer hold it; their changes may be missing',
+    )
     .addHelpText(
       'after',
       '\nExample:\n  verdict txn commit ID --by alice --because "the customer has the receipt" --yes',
     )
     .action((id: string, options: CommitOptions) => commit(context, id, options))
   withDecisionOptions(transactions.command('resolve <id>'))
-    .description("record that a participant's branch was repaired by hand: ends the alarm, never changes the outcome")
-    .requiredOption('--participant <name>', 'whose branch')
-    .option('--gone', 'the branch will never be back: the group may delete its record')
+    .description('record that you repaired a branch manually; clears the alert and never changes the outcome')
+    .requiredOption('--participant <name>', 'the participant whose branch you repaired')
+    .option('--gone', 'the branch is permanently lost, so the group may delete its record')
     .addHelpText(
       'after',
       '\nExample:\n  verdict txn resolve ID --participant orders --by alice --because "wrote order 17 again" --yes',
     )
     .action((id: string, options: ResolveOptions) => resolve(context, id, options))
   withRequestOptions(transactions.command('retry <id>'))
-    .description('let the group repeat its requests to participants now; decides nothing')
+    .description('make the group resend its pending requests to the participants now; decides nothing')
     .action((id: string, options: RequestOptions) => retry(context, id, options))
 }
 
 async function abort(context: CommandContext, id: string, options: DecisionOptions): Promise<void> {
   const { by, because } = options
-  const what = 'An abort cannot be taken back'
+  const what = 'An abort cannot be undone'
   const wanted = (): Order => ({ kind: 'abort', by, because })
   await decide(context, id, options, wanted, what, (operated) => aborted(operated))
 }
 
 async function commit(context: CommandContext, id: string, options: CommitOptions): Promise<void> {
   const { by, because, partly } = options
-  const what = 'A commit cannot be taken back'
+  const what = 'A commit cannot be undone'
   const wanted = (): Order => ({ kind: 'commit', by, because, ...(partly && { partly }) })
   await decide(context, id, options, wanted, what, committed)
 }
@@ -79,7 +82,7 @@ async function commit(context: CommandContext, id: string, options: CommitOption
 async function resolve(context: CommandContext, id: string, options: ResolveOptions): Promise<void> {
   const { by, because, gone } = options
   const participant = participantName(typedName(options.participant))
-  const what = 'Afterwards the group no longer waits for this branch'
+  const what = 'After this command, the group no longer waits for this branch'
   // The command names the hazards that are open now. If it arrives again later, it resolves no newer ones.
   const wanted = async (client: GroupClient): Promise<Order> => {
     const found = await readRecord(client, typedId(id))
@@ -92,8 +95,10 @@ async function resolve(context: CommandContext, id: string, options: ResolveOpti
   await decide(context, id, options, wanted, what, (operated) => {
     resolved(operated, participant)
     if (operated.done === 'released') {
-      context.terminal.err(`${participant} rolls its branch back when it asks next, within seconds.\n`)
-    } else context.terminal.err(`The transaction waits for ${participant} no longer.\n`)
+      context.terminal.err(
+        `${participant} will roll back its branch when it next asks for the outcome, within seconds.\n`,
+      )
+    } else context.terminal.err(`The transaction no longer waits for ${participant}.\n`)
   })
 }
 
@@ -103,8 +108,8 @@ async function retry(context: CommandContext, id: string, options: RequestOption
   show(context, options, given)
   context.terminal.err(
     given.done === 'nothing'
-      ? 'It is settled: there is nothing to try.\n'
-      : 'The group asks all that it waits for now.\n',
+      ? 'The transaction is settled, so there is nothing to retry.\n'
+      : 'The group is resending its requests to all participants that it waits for.\n',
   )
 }
 
@@ -120,7 +125,7 @@ async function decide(
   const asked = typedId(id)
   if (options.yes !== true) {
     show(context, options, await context.withGroupClient(options, (client) => findTransaction(client, asked)))
-    throw new CommandError('unsafe', `Nothing was done. ${warning}: look at the above, and say --yes.`)
+    throw new CommandError('unsafe', `Nothing was done. ${warning}. Check the output above, then add --yes.`)
   }
   const given = await context.withGroupClient(options, async (client) => sendOrder(client, asked, await wanted(client)))
   show(context, options, given)
@@ -150,7 +155,7 @@ async function sendOrder(client: GroupClient, id: TransactionId, order: Order): 
     return { ...answered.message, ...(isRecorded ? {} : await findUndecided(client, id)) }
   }
   const advice =
-    'It may have taken the order: give it again, the same order twice is one. If there is no reply again, see with `verdict status` which replica leads.'
+    'The command may have taken effect, and it is safe to repeat. If there is still no reply, check with `verdict status` which replica leads.'
   throw noReplyError(client, group, 'unknown', advice)
 }
 
@@ -164,16 +169,14 @@ function aborted({ found, held }: OrderResult): RecordedTransaction {
   if (!shown.recorded) {
     throw new CommandError(
       'notFound',
-      `${shown.id}: nothing was aborted, and that is no outcome: the group has recorded nothing, and knows no participant. If a ` +
-        'participant holds a branch of it, the group hears of that within seconds: try again then, and after two minutes where the group was ' +
-        'restored. One that came to a single participant is decided there, and may be committed.',
+      `${shown.id}: nothing was aborted, and the outcome is unknown. ` +
+        'The group has no record of the transaction and knows none of its participants. If a participant holds a branch, ' +
+        'it reports the branch within seconds (two minutes after a restore), so try again then. ' +
+        'A transaction with a single participant is decided by that participant and may be committed.',
     )
   }
   if (shown.outcome === 'aborted') return shown
-  throw new CommandError(
-    'unsafe',
-    `${shown.id} is committed: an outcome that is recorded stands, and nothing was changed.`,
-  )
+  throw new CommandError('unsafe', `${shown.id} is committed. A recorded outcome is final, so nothing was changed.`)
 }
 
 /** A restored group decides only after participants had time to report outcomes. */
@@ -181,7 +184,7 @@ function tooEarly({ id, ageMs }: Unaccounted, outcome: Outcome): CommandError {
   const seconds = Math.max(1, Math.ceil((defaultSettings.evidenceMs - ageMs) / 1000))
   return new CommandError(
     'notFound',
-    `${id} is not ${outcome} yet: its group was restored, and participants may still tell what became of it. Give the order again in ${seconds} s.`,
+    `${id} is not ${outcome} yet, because its group was restored and participants may still report its outcome. Repeat the command in ${seconds} s.`,
   )
 }
 
@@ -192,8 +195,9 @@ function partial(id: string, held: Unaccounted | undefined): CommandError {
     missing === undefined ? 'the other participants are not known' : `${missing.join(', ')} took part as well`
   return new CommandError(
     'unsafe',
-    `Nothing was done. ${id} is held by ${heldBy.join(', ')} alone, and ${others}. A participant that has rolled back would lack its part, and no hazard would report it. ` +
-      'Look into the data of the others. If they need none, or you repair them by hand, say --partly.',
+    `Nothing was done. ${id} is held only by ${heldBy.join(', ')}, and ${others}. If a participant has rolled back, ` +
+      'its changes would be missing, and no hazard would report that. Check the data of the other participants. If they need no changes, ' +
+      'or you will repair them manually, add --partly.',
   )
 }
 
@@ -207,14 +211,11 @@ function committed({ done, found, held }: OrderResult): void {
   if (held !== undefined) throw tooEarly(held, 'committed')
   if (shown.recorded && shown.outcome === 'committed') return
   if (shown.recorded)
-    throw new CommandError(
-      'unsafe',
-      `${shown.id} is aborted: an outcome that is recorded stands, and nothing was changed.`,
-    )
+    throw new CommandError('unsafe', `${shown.id} is aborted. A recorded outcome is final, so nothing was changed.`)
   throw new CommandError(
     'notFound',
-    `${shown.id}: nothing was committed. That can be ordered only where a group was restored, of what \`verdict group reconcile\` has shown for ` +
-      'two minutes at least.',
+    `${shown.id}: nothing was committed. You can commit a transaction manually only after a restore, ` +
+      'and only once `verdict group reconcile` has listed it for at least two minutes.',
   )
 }
 
@@ -226,13 +227,13 @@ function resolved({ done, found }: Operated, participant: ParticipantName): void
   if (done === 'recorded' || done === 'released') return
   const others = found.kind === 'recorded' ? found.branches.map((branch) => branch.participant) : []
   if (others.length > 0 && !others.includes(participant)) {
-    const why = `${participant} took no part in ${found.id}: these did: ${others.join(', ')}. Nothing was changed.`
+    const why = `${participant} did not take part in ${found.id}. Its participants are ${others.join(', ')}. Nothing was changed.`
     throw new CommandError('notFound', why)
   }
-  const why = found.kind === 'recorded' ? `waits for nothing of ${participant}` : 'is not recorded'
+  const why = found.kind === 'recorded' ? `is not waiting for ${participant}` : 'is not recorded'
   throw new CommandError(
     'notFound',
-    `${found.id} ${why}, and ${participant} has not said lately that it holds a branch in quarantine. Nothing was changed. If ` +
-      '`verdict group reconcile` shows it, commit or abort it.',
+    `${found.id} ${why}, and ${participant} has not recently reported a branch in quarantine. Nothing was changed. ` +
+      'If `verdict group reconcile` lists the transaction, commit or abort it.',
   )
 }

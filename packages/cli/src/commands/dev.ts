@@ -8,37 +8,38 @@ import { groupOption, jsonOption, namespaceOption, port } from './options.ts'
 export function addDevCommand(program: Command, context: CommandContext, runProgram: RunProgram): void {
   program
     .command('dev')
-    .description(
-      'run what services need besides their databases, for development on this machine: a broker and a group',
-    )
+    .description('run a message broker and a coordinator group on this machine, for development')
     .addOption(
-      new Option('--servers <urls>', 'NATS servers that run already, instead of a broker').conflicts([
+      new Option('--servers <urls>', 'use these running NATS servers instead of starting a broker').conflicts([
         'broker',
         'port',
       ]),
     )
     .addOption(
-      new Option('--broker <kind>', 'which broker to start: nats-server if it is on PATH, else own').choices([
-        'own',
-        'nats-server',
-      ]),
+      new Option(
+        '--broker <kind>',
+        'broker to start (default: nats-server if it is on PATH, otherwise own, the built-in broker)',
+      ).choices(['own', 'nats-server']),
     )
     .addOption(
-      new Option('--port <n>', 'port of the broker on 127.0.0.1, or the next free one (default: 4222)').argParser(port),
+      new Option(
+        '--port <n>',
+        'port of the broker on 127.0.0.1; if it is in use, the next free port is used (default: 4222)',
+      ).argParser(port),
     )
     .option(
       '--console-port <n>',
-      'port of the console on 127.0.0.1 (default: any free one with --port, otherwise 7070 if it is free)',
+      'port of the console on 127.0.0.1 (default: 7070, or a free port if 7070 is in use or --port is set)',
       port,
     )
     .addOption(
-      new Option('--replicas <n>', 'how many replicas a new group has: 1, 3, 5 or 7 (default: 1)').argParser(replicas),
+      new Option('--replicas <n>', 'number of replicas in a new group: 1, 3, 5 or 7 (default: 1)').argParser(replicas),
     )
-    .option('--folder <dir>', "folder of the group's data, for one `verdict dev` at a time", '.verdict')
-    .option('--fresh', 'delete the group that is there, and begin with a new one')
+    .option('--folder <dir>', "folder for the group's data; only one `verdict dev` can use it at a time", '.verdict')
+    .option('--fresh', 'delete the existing group and create a new one')
     .addOption(namespaceOption())
     .addOption(groupOption())
-    .addOption(jsonOption('print one line of JSON once services can begin'))
+    .addOption(jsonOption('print one line of JSON when services can connect'))
     .addHelpText('after', '\nExample:\n  verdict dev')
     .action(async (options: DevOptions) => {
       const { runDev } = await import('../dev/run.ts')

@@ -40,17 +40,18 @@ export interface DoctorReport {
 /** Adds `verdict doctor`. */
 export function addDoctorCommand(commands: Command, context: CommandContext): void {
   withGroupOptions(commands.command('doctor'))
-    .description('look for what is wrong, or soon will be, and say what to do about it; changes nothing')
-    .option('--strict', 'exit with 1 also for what can wait')
+    .description('check for current and upcoming problems and suggest fixes; changes nothing')
+    .option('--strict', 'also exit with 1 if there are only findings that can wait')
     .option('--manifest <file>', "the group's manifest, instead of --group")
     .option(
       '--database <variables...>',
-      'variables with addresses of PostgreSQL databases to look at, too, as of services that do not start',
+      'environment variables with the URLs of more PostgreSQL databases to check, for example of a service that does not start',
       variableNames,
     )
     .addHelpText(
       'after',
-      '\nIt exits with 0 if nothing needs you, 1 if something does, and 4 if NATS or the group cannot be seen.\n\nExamples:\n  verdict doctor --strict\n  verdict doctor --database ORDERS_DATABASE_URL',
+      '\nExits with 0 if no action is needed, 1 if action is needed, ' +
+        'and 4 if NATS or the group is unreachable.\n\nExamples:\n  verdict doctor --strict\n  verdict doctor --database ORDERS_DATABASE_URL',
     )
     .action(async (options: DoctorOptions) => {
       const databases = await Promise.all((options.database ?? []).map(examineDatabase))
@@ -60,12 +61,12 @@ export function addDoctorCommand(commands: Command, context: CommandContext): vo
       const report = reportOf(seen, isUnseen ? unseen(group) : judge(seen).flatMap(fromJudge))
       print(context, options.json, report, (shown) => describe(shown, context.terminal.paint))
       if (seen.replicas.every((replica) => replica.report === undefined))
-        throw new CommandError('unavailable', 'Nothing is known of the group.')
+        throw new CommandError('unavailable', 'The state of the group is unknown.')
       const pressing = report.findings.filter(({ level }) => level === 'act' || options.strict)
       if (pressing.length > 0)
         throw new CommandError(
           'failure',
-          `${count(pressing.length, 'finding')} ${pressing.length === 1 ? 'needs' : 'need'} you.`,
+          `${count(pressing.length, 'finding')} ${pressing.length === 1 ? 'needs' : 'need'} action.`,
         )
     })
 }
@@ -128,14 +129,17 @@ function fromJudge({ key, level, sentence, said, you, command, never }: Finding)
 }
 
 function unseen({ message }: CommandError): readonly CheckFinding[] {
-  return [{ key: 'unseen', level: 'act', finding: 'The group cannot be seen from here.', cure: message }]
+  return [{ key: 'unseen', level: 'act', finding: 'The group is unreachable from this machine.', cure: message }]
 }
 
 /** Reads names of variables. An address may have a password, which the list of processes would show. */
 function variableNames(text: string, others: readonly string[] = []): readonly string[] {
   const names = list(text)
   if (names.every((name) => /^[a-z_]\w*$/i.test(name))) return [...others, ...names]
-  throw new CommandError('usage', '--database takes names of variables, as ORDERS_DATABASE_URL, and no address.')
+  throw new CommandError(
+    'usage',
+    '--database takes names of environment variables, such as ORDERS_DATABASE_URL, not URLs.',
+  )
 }
 
 const marks = { act: { style: 'red', mark: '✗' }, wait: { style: 'yellow', mark: '!' } } as const
@@ -149,6 +153,6 @@ function describe({ findings, passed, skipped }: DoctorReport, paint: Paint): st
   const open =
     skipped.length === 0 || passed.length === 0
       ? ''
-      : `- not looked at, since nothing is known of them: ${skipped.join(', ')}\n`
+      : `- skipped, because no data is available: ${skipped.join(', ')}\n`
   return `${lines.join('')}${good}${open}`
 }

@@ -19,9 +19,9 @@ export interface ElectionList {
 
 /** Adds `verdict election show` and `end`. */
 export function addElectionCommand(program: Command, context: CommandContext): void {
-  const elections = program.command('election').description('elections, and who leads')
+  const elections = program.command('election').description('inspect and end leader elections')
   withGroupOptions(elections.command('show [name]'))
-    .description('show who leads, and how many stand by')
+    .description('show the leader of each election and the number of processes on standby')
     .action((name: string | undefined, options: GroupOptions) => show(context, name, options))
   addEndCommand(elections, 'election', context)
 }

@@ -62,7 +62,8 @@ async function refuseNonEmpty(folder: string): Promise<void> {
   const found = (await readdir(folder).catch(ignoreMissing)) ?? []
   if (found.length === 0) return
   const why = found.includes(manifestFile)
-    ? `${folder} holds a group already: ${manifestFile} is there. A group is made once; made anew it is another group, and transactions of the old one stay in doubt`
-    : `${folder} is not empty: ${found[0]} is in it`
+    ? `${folder} already contains a group (${manifestFile} exists). Creating it again would produce a different group, ` +
+      'and the transactions of the old group would stay in doubt'
+    : `${folder} is not empty: it contains ${found[0]}`
   throw new CommandError('failure', `${why}. Choose a folder that is empty or does not exist.`)
 }

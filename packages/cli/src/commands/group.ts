@@ -38,17 +38,17 @@ interface PermissionOptions extends ServiceNames, GroupOptions {
 
 /** Adds `verdict group` with its subcommands. */
 export function addGroupCommand(program: Command, context: CommandContext): void {
-  const group = program.command('group').description('coordinator groups')
+  const group = program.command('group').description('create, change, back up and restore coordinator groups')
   group
     .command('init')
-    .description('make a new group: its manifest, and a store for each replica, to be moved to its machine')
+    .description("create a group: a manifest, and one store per replica that you then move to the replica's machine")
     .requiredOption('--name <name>', "the group's name")
-    .requiredOption('--replicas <ids>', 'ids of its 1, 3, 5 or 7 replicas, with commas between them', list)
-    .requiredOption('--folder <dir>', 'where to make it: a folder that is empty or does not exist')
-    .option('--retention-minutes <n>', 'how long settled transactions are kept, half a minute at least', minutes, 60)
+    .requiredOption('--replicas <ids>', "comma-separated ids of the group's 1, 3, 5 or 7 replicas", list)
+    .requiredOption('--folder <dir>', 'folder in which to create the group; must be empty or not exist yet')
+    .option('--retention-minutes <n>', 'how long to keep settled transactions; at least 0.5', minutes, 60)
     .option(
       '--consensus <name>',
-      'a group on paxos cannot change its members, nor replace a lost disk; one on raft can',
+      'raft or paxos; only a group on raft can change its members or replace a lost disk',
       consensusName,
       'raft',
     )
@@ -61,20 +61,27 @@ export function addGroupCommand(program: Command, context: CommandContext): void
   addMemberCommands(group, context)
   addBackupCommands(group, context)
   withGroupOptions(group.command('permissions'))
-    .description('print the users that NATS needs for a group, each with the subjects that it needs, and no others')
-    .option('--manifest <file>', "the group's manifest, instead of --group: works when no replica runs, too")
-    .option('--replicas <ids>', 'its replicas, where it cannot be asked for them', replicaIds)
-    .option('--participants <names>', 'services that take part in transactions, with commas between them', list)
-    .option('--clients <names>', 'those that begin transactions, by the `owner` of `connect`', list)
-    .option('--tools <names>', 'who may look with this command line, by `--owner`', list)
-    .option('--operators <names>', 'who may also decide with it', list)
+    .description('print the NATS users for a group, each limited to the subjects that it needs')
+    .option('--manifest <file>', "the group's manifest, instead of --group; also works when no replica is running")
+    .option('--replicas <ids>', 'comma-separated ids of the current replicas, if the group is unreachable', replicaIds)
+    .option('--participants <names>', 'comma-separated names of the services that take part in transactions', list)
+    .option(
+      '--clients <names>',
+      'names of the services that begin transactions (the `owner` option of `connect`)',
+      list,
+    )
+    .option('--tools <names>', '`--owner` names that may run read-only commands', list)
+    .option('--operators <names>', '`--owner` names that may also run commands that change state', list)
     .option('--no-replica-operator', "do not give each replica's login the rights of an operator")
     .addOption(
-      new Option('--for <what>', 'the configuration file of a server, or nsc for one in operator mode')
+      new Option('--for <what>', 'output format: a server configuration file, or nsc commands for operator mode')
         .choices(['server', 'nsc'])
         .default('server'),
     )
-    .option('--passwords <file>', 'define the passwords, too: those in this file, which keeps what it lacks')
+    .option(
+      '--passwords <file>',
+      'include the passwords from this file; missing passwords are generated and added to it',
+    )
     .addHelpText(
       'after',
       '\nExample:\n  verdict group permissions --manifest main/manifest.json --participants payments,stock --clients checkout --operators ops',
@@ -82,7 +89,7 @@ export function addGroupCommand(program: Command, context: CommandContext): void
     .action(async (options: PermissionOptions) => {
       const { passwords } = options
       if (passwords !== undefined && options.for === 'nsc')
-        throw new CommandError('usage', 'Users of nsc have keys, and no passwords: leave out --passwords.')
+        throw new CommandError('usage', 'nsc users have keys instead of passwords. Omit --passwords.')
       const { founded, replicas } = await currentMembers(context, options)
       const forServer = (all: GroupUsers): string => {
         if (passwords === undefined) return describeForServer(all)
@@ -90,7 +97,7 @@ export function addGroupCommand(program: Command, context: CommandContext): void
         if (added.length > 0) {
           const whose = added.join(', ')
           context.terminal.err(
-            `${passwords} has new passwords: ${whose}. Logins with old ones fail once a server has read this.\n`,
+            `${passwords} has new passwords: ${whose}. Any old passwords of these users stop working once a NATS server loads this configuration.\n`,
           )
         }
         return describeForServer(all, lines)
@@ -103,7 +110,7 @@ export function addGroupCommand(program: Command, context: CommandContext): void
       )
     })
   withGroupOptions(group.command('upgrade'))
-    .description('raise a group to the newest format that all its replicas read; it never goes down again')
+    .description('raise the group to the newest format that all its replicas support; cannot be undone')
     .addHelpText('after', '\nExample:\n  verdict group upgrade --group main')
     .action(async (options: GroupOptions) => {
       const upgraded = await context.withGroupClient(options, async (client) =>
@@ -126,10 +133,10 @@ function newManifest({ name, replicas, retentionMinutes }: InitOptions, random: 
 function describeMade({ group, manifest, replicas }: MadeGroup): string {
   const stores = replicas.map(({ replica, dataFolder }) => `store of ${replica}  ${dataFolder}\n`)
   const starts = replicas.map(({ start }) => `  ${start}\n`)
-  return `group ${group}\nmanifest  ${manifest}\n${stores.join('')}\nStart each replica by its command:\n${starts.join('')}`
+  return `group ${group}\nmanifest  ${manifest}\n${stores.join('')}\nStart each replica with its command:\n${starts.join('')}`
 }
 
 function describeUpgraded({ group, before, format }: UpgradedGroup): string {
-  if (format === before) return `group ${group} has format ${format} already: no replica reads a later one\n`
-  return `group ${group} has format ${format} now, it had ${before}\n`
+  if (format === before) return `group ${group} already has format ${format}, the newest that its replicas support\n`
+  return `group ${group} was upgraded from format ${before} to format ${format}\n`
 }

@@ -19,7 +19,7 @@ import { describeId, tooLarge } from './transaction-list.ts'
 /** Adds `verdict hazards`. */
 export function addHazardsCommand(commands: Command, context: CommandContext): void {
   withGroupOptions(commands.command('hazards'))
-    .description('list open hazards, and what is stuck: an operator has to look at them')
+    .description('list open hazards and stuck transactions, which need an operator')
     .action(async (options: GroupOptions) => {
       const name = groupName(options.group)
       const report = await context.withGroupClient(options, (client) => leaderStatus(client, name))
@@ -117,17 +117,19 @@ function describeHazards(list: HazardList, paint: Paint): string {
 
 const cures: Readonly<Record<TroubleKind, string>> = {
   quarantined:
-    'check whether other participants have applied it. If none has, `verdict txn resolve` lets it be rolled back',
-  failing: 'correct what the note says. It is tried once a minute',
-  overdue: 'see by `verdict status` whether a replica leads, and after a restore what `verdict group reconcile` lists',
-  poisoned: 'a fault of the program, whose log has the error. After an upgrade `verdict txn retry` tries it at once',
+    'check whether other participants have applied the transaction. If none has, allow the rollback with `verdict txn resolve`',
+  failing: 'fix the error in the note. The participant retries once a minute',
+  overdue:
+    'check with `verdict status` that the group has a leader. After a restore, also run `verdict group reconcile`',
+  poisoned:
+    "this is a bug, and the error is in the process's log. After you upgrade, `verdict txn retry` retries the transaction immediately",
 }
 
 /** Advice for each kind that is listed. */
 function adviseOn({ hazards, troubles }: HazardList): string {
   const kinds = [...new Set(troubles.map(({ kind }) => kind))]
-  const repairing = `To end a hazard, correct the address of a participant that runs on a wrong database: what is prepared there still commits.
-Otherwise repair its data by hand. In either case record what you did:
+  const repairing = `To resolve a hazard, first check whether the participant is connected to the wrong database. If so, correct its address, and the prepared branch will commit.
+Otherwise repair its data manually. In either case, record what you did:
   ${program()} txn resolve ID --participant NAME --by NAME --because TEXT --yes
 `
   const advice = [hazards.length === 0 ? '' : repairing, ...kinds.map((kind) => `${kind}: ${cures[kind]}\n`)].join('')

@@ -24,9 +24,9 @@ interface EndOptions extends DecisionOptions {
 
 /** Adds `verdict lock list` and `end`. */
 export function addLockCommand(program: Command, context: CommandContext): void {
-  const locks = program.command('lock').description('locks that processes hold')
+  const locks = program.command('lock').description('inspect and release distributed locks')
   withGroupOptions(locks.command('list [name]'))
-    .description('show who holds which lock, and how many wait for it')
+    .description('show the holders of each lock and the number of waiting processes')
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))
   addEndCommand(locks, 'lock', context)
 }
@@ -34,9 +34,11 @@ export function addLockCommand(program: Command, context: CommandContext): void 
 /** Adds the command that revokes a claim. Its holder is told within seconds, and cannot commit under it any more. */
 export function addEndCommand(to: Command, kind: 'lock' | 'election', context: CommandContext): void {
   withDecisionOptions(to.command('end <name>'))
-    .description(`end a ${kind === 'lock' ? kind : 'leadership'}: what is not committed under it by then never will be`)
+    .description(
+      `take a ${kind === 'lock' ? kind : 'leadership'} away from its holder; the holder's uncommitted work under it cannot commit`,
+    )
     .addOption(groupOption())
-    .option('--token <number>', 'whose claim, where several hold it', revision)
+    .option('--token <number>', 'fencing token of the holder, if there are several holders', revision)
     .addHelpText('after', `\nExample:\n  verdict ${kind} end NAME --by alice --because "its machine hangs" --yes`)
     .action((name: string, options: EndOptions) => end(context, kind, name, options))
 }
@@ -91,14 +93,14 @@ async function end(
     // The command names the claim that was shown. If it arrives again later, it revokes no newer one.
     const order = { type: 'dismiss', place, token, by, because } as const
     if (yes && (await client.sendOrder(group, order, 'dismissed')) === undefined) {
-      const advice = 'It may have taken the order: give it again, the same order twice is one.'
+      const advice = 'The command may have taken effect, and it is safe to repeat.'
       throw noReplyError(client, group, 'unknown', advice)
     }
     return { group, name, ...showClaims(viewed), ended: yes === true }
   })
   print(context, json, shown, (data) => describeEnd(data, kind, context.terminal.paint))
   if (!yes) {
-    const why = 'Its holder loses what is not committed yet: check the above, then add --yes.'
+    const why = 'The holder will lose its uncommitted work. Check the output above, then add --yes.'
     throw new CommandError('unsafe', `Nothing was done. ${why}`)
   }
 }
@@ -121,10 +123,10 @@ function meantToken({ occupants, place }: Viewed, token: Revision | undefined): 
   if (only === undefined)
     throw new CommandError(
       'notFound',
-      `No claim of ${nameOf(place)} has the token ${token}: it is held by ${tokens}. Nothing was changed.`,
+      `No holder of ${nameOf(place)} has the token ${token}. It is held by ${tokens}. Nothing was changed.`,
     )
   if (others.length === 0) return only.mark
-  throw new CommandError('usage', `${nameOf(place)} has several holders: say by --token which one is meant: ${tokens}.`)
+  throw new CommandError('usage', `${nameOf(place)} has several holders. Choose one with --token: ${tokens}.`)
 }
 
 function describeEnd(
@@ -133,6 +135,6 @@ function describeEnd(
   paint: Paint,
 ): string {
   const rows = claimRows(name, holders, waiting)
-  const said = ended ? `\n${paint('yellow', 'ended')}: its former holder is told within seconds.\n` : ''
+  const said = ended ? `\n${paint('yellow', 'ended')}: the former holder is notified within seconds.\n` : ''
   return `${table([{ title: kind.toUpperCase() }, ...claimColumns], rows, paint)}${said}`
 }

@@ -14,7 +14,7 @@ export function matchReplica(ids: readonly string[], text: string): string | und
   if (others.length === 0) return found
   throw new CommandError(
     'usage',
-    `${[found, ...others].join(' and ')} are both ${name}: say which. Nothing was changed.`,
+    `${[found, ...others].join(' and ')} are both named ${name}. Pass the full id. Nothing was changed.`,
   )
 }
 
@@ -61,7 +61,7 @@ export function matchReplacement(members: GroupMembers, text: string, successor:
   if (next === name) {
     throw new CommandError(
       'usage',
-      `${name} cannot take its own place. Name the new replica by the whole id that \`verdict group add\` printed. Nothing was changed.`,
+      `${name} cannot replace itself. Pass the full id of the new replica, as printed by \`verdict group add\`. Nothing was changed.`,
     )
   }
   const others = [...members.voters, ...members.learners].filter((id) => id !== next)
@@ -85,8 +85,8 @@ function successorOf(members: GroupMembers, name: string): string {
   if (only !== undefined) {
     throw new CommandError(
       'usage',
-      `Several replicas were added: ${[only, ...others].join(', ')}. Say by --with which one is meant, and take out by \`verdict group remove\` those ` +
-        'that have no store.',
+      `Several replicas were added: ${[only, ...others].join(', ')}. Choose one with --with, ` +
+        'and remove those that have no store with `verdict group remove`.',
     )
   }
   const heirs = voters.filter(
@@ -98,8 +98,10 @@ function successorOf(members: GroupMembers, name: string): string {
   if (!voters.some((id) => hasName(id, nameOf(name)))) throw noSuchReplica(members, name)
   throw new CommandError(
     'usage',
-    `No replica was added that could take the place of ${name}. Add one: \`verdict group add ${nameOf(name)} --folder DIR\`.` +
-      (heir === undefined || isId ? '' : ` If ${heir} is the new one, it has its vote, and nothing is left to do.`),
+    `No replica was added that could replace ${name}. Add one with \`verdict group add ${nameOf(name)} --folder DIR\`.` +
+      (heir === undefined || isId
+        ? ''
+        : ` If ${heir} is the new replica, it is already a voter and there is nothing left to do.`),
   )
 }
 
@@ -109,10 +111,10 @@ export function noSuchReplica({ group, voters, learners }: GroupMembers, text: s
   const rest =
     next === undefined || voters.includes(next)
       ? ''
-      : ` If it was taken out before, give ${next} its vote: \`verdict group promote ${next}\`.`
+      : ` If it has already been removed, make ${next} a voter with \`verdict group promote ${next}\`.`
   return new CommandError(
     'notFound',
-    `${typedName(text)} is none of the replicas of ${group}: ${all}. Nothing was changed.${rest}`,
+    `${typedName(text)} is not a replica of ${group}, whose replicas are ${all}. Nothing was changed.${rest}`,
   )
 }
 
@@ -120,6 +122,6 @@ function needsWholeId(namesakes: readonly string[], otherwise: CommandError): Co
   if (namesakes.length === 0) return otherwise
   return new CommandError(
     'usage',
-    `To remove a replica, give its whole id, since another replica may have the name by now: ${namesakes.join(' or ')}. Nothing was changed.`,
+    `To remove a replica, pass its full id, because its name may have been reused: ${namesakes.join(' or ')}. Nothing was changed.`,
   )
 }

@@ -54,13 +54,13 @@ export function addMemberCommands(groups: Command, context: CommandContext): voi
   const member = (usage: string, what: string): Command => withGroupOptions(groups.command(usage)).description(what)
   const waiting = (command: Command): Command =>
     command.addOption(
-      new Option('--wait <seconds>', 'how long the new replica may take to have the log')
+      new Option('--wait <seconds>', 'how long to wait for the new replica to catch up with the log')
         .argParser(seconds)
         .default(defaultWait),
     )
 
-  member('add <name>', 'let one more replica join a group, and make its store on this machine; it has no vote yet')
-    .requiredOption('--folder <dir>', "where the group's manifest and the store shall be")
+  member('add <name>', 'add a non-voting replica to the group and create its store on this machine')
+    .requiredOption('--folder <dir>', "folder in which to create the manifest and the replica's store")
     .addHelpText('after', '\nExample:\n  verdict group add n2 --folder /var/lib/verdict')
     .action((name: string, { folder, ...options }: AddOptions) =>
       withMembers(context, options, async (client, members) => {
@@ -70,14 +70,14 @@ export function addMemberCommands(groups: Command, context: CommandContext): voi
       }),
     )
 
-  waiting(member('promote <replica>', 'give a replica that was added its vote, as soon as it runs and has the log'))
+  waiting(member('promote <replica>', 'make an added replica a voter as soon as it is running and has caught up'))
     .addHelpText('after', '\nExample:\n  verdict group promote n4')
     .action((text: string, { wait, ...options }: PromoteOptions) =>
       changeMembers(context, options, ({ order }, members) => order('promote', matchAddedReplica(members, text), wait)),
     )
 
-  waiting(member('replace <replica>', 'give the vote to the replica that was added last, and take another one out'))
-    .option('--with <replica>', 'which of the added ones, where there are several')
+  waiting(member('replace <replica>', 'remove a replica and make the newly added replica a voter in its place'))
+    .option('--with <replica>', 'the new replica, if several were added')
     .addHelpText('after', '\nExample:\n  verdict group add n2 --folder /var/lib/verdict\n  verdict group replace n2')
     .action((text: string, { wait, with: successor, ...options }: ReplaceOptions) =>
       changeMembers(context, options, (orders, members) =>
@@ -85,13 +85,13 @@ export function addMemberCommands(groups: Command, context: CommandContext): voi
       ),
     )
 
-  member('remove <id>', 'take a replica out of a group for good')
+  member('remove <id>', 'permanently remove a replica from the group')
     .addHelpText('after', '\nExample:\n  verdict group remove n5-4kq7xzd')
     .action((text: string, options: GroupOptions) =>
       changeMembers(context, options, ({ order }, members) => order('remove', matchLeavingReplica(members, text))),
     )
 
-  member('transfer [replica]', 'let another replica lead: the one named, or any')
+  member('transfer [replica]', 'transfer leadership to the given replica, or to any other replica')
     .addHelpText('after', '\nExample:\n  verdict group transfer n1')
     .action((text: string | undefined, options: GroupOptions) =>
       changeMembers(context, options, async ({ order, leader }, members) => {
@@ -144,8 +144,7 @@ async function withMembers(
     if (outdated !== undefined) {
       throw new CommandError(
         'unsafe',
-        `${leader}, which leads ${group}, runs the release ${outdated}, which cannot change the members. Nothing was changed. Start the newer release ` +
-          'there first.',
+        `${leader}, the leader of ${group}, runs release ${outdated}, which cannot change the members. Nothing was changed. Upgrade that replica first.`,
       )
     }
     await use(client, members)
@@ -161,7 +160,7 @@ async function changeMembers(
     const { group } = members
     const patience = (seconds: number): RetryOptions => ({
       retryForMs: seconds * 1000,
-      waits: (why) => context.terminal.err(`Trying again for up to ${seconds} s: ${why}\n`),
+      waits: (why) => context.terminal.err(`Retrying for up to ${seconds} s: ${why}\n`),
     })
     const orders: Orders = {
       order: (change, replica, waitSeconds = options.timeout) =>
@@ -182,7 +181,7 @@ async function changeMembers(
 function successorOf({ leader, voters, silent }: GroupMembers): string {
   const next = voters.find((id) => id !== leader && !silent.includes(id))
   if (next !== undefined) return next
-  throw new CommandError('unsafe', `No other replica than ${leader} votes and answers: it leads on.`)
+  throw new CommandError('unsafe', `${leader} remains the leader, because no other voting replica answers.`)
 }
 
 function describeAdded(
@@ -193,8 +192,8 @@ function describeAdded(
   const old = before.voters.find((id) => hasName(id, name))
   const next =
     old === undefined
-      ? `let it vote:\n  ${program()} group promote ${replica}`
-      : `put it in the place of ${old}:\n  ${program()} group replace ${old} --with ${replica}`
+      ? `make it a voter:\n  ${program()} group promote ${replica}`
+      : `let it replace ${old}:\n  ${program()} group replace ${old} --with ${replica}`
   return `${replica} has joined ${group}, without a vote yet\nmanifest  ${manifest}\nstore     ${dataFolder}\n\n${describeRights()}Start it:\n  ${start}\nThen ${next}\n`
 }
 
@@ -203,7 +202,8 @@ function describeChanged({ group, voters, learners, leader }: ChangedGroup): str
   const joining = learners.length === 0 ? '' : `; without a vote: ${learners.join(', ')}`
   const even =
     voters.length % 2 === 0
-      ? `${voters.length} replicas may lose ${voters.length / 2 - 1 || 'none'} of them, as ${voters.length - 1} may: add one, or remove one.\n`
+      ? `A group of ${voters.length} replicas tolerates the failure of ${voters.length / 2 - 1 || 'none'} of them, ` +
+        `the same as a group of ${voters.length - 1}. Add or remove one replica.\n`
       : ''
   return `group ${group}${led} has ${voters.length === 1 ? 'the replica' : 'the replicas'} ${voters.join(', ')}${joining}\n${even}`
 }

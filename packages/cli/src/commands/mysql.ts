@@ -6,13 +6,10 @@ import type { CommandContext } from '../command-context.ts'
 export function addMysqlCommand(program: Command, { terminal }: CommandContext): void {
   program
     .command('mysql')
-    .description('what services on MySQL and MariaDB need')
+    .description('set up MySQL or MariaDB for Verdict')
     .command('schema')
-    .description('print the SQL that makes the tables of Verdict, for services whose user may not create any')
-    .option(
-      '--user <name>',
-      'user that the service connects with, with or without a host: adds the rights that it needs',
-    )
+    .description("print the SQL that creates Verdict's tables, for services whose user may not create tables")
+    .option('--user <name>', 'also grant the required privileges to this user (a name, with or without a host)')
     .addHelpText(
       'after',
       '\nRun it in the database of the service.\n\nExample:\n  verdict mysql schema --user payments > migrations/0007_verdict.sql',

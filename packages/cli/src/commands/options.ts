@@ -27,25 +27,25 @@ export interface DecisionOptions extends RequestOptions {
 export function withRequestOptions(command: Command): Command {
   return command
     .addOption(
-      new Option('--servers <urls>', 'addresses of NATS servers, with commas between them')
+      new Option('--servers <urls>', 'comma-separated URLs of NATS servers')
         .env('VERDICT_NATS_URL')
         .default('nats://127.0.0.1:4222'),
     )
-    .option('--user <name>', `user of NATS, whose password is in ${natsVariables.pass}`)
-    .option('--creds <file>', "a user's credentials file for NATS")
-    .option('--nkey <file>', "file with the seed of a user's nkey for NATS")
-    .option('--tls-ca <file>', 'certificate of the authority that signed that of the NATS servers')
-    .option('--tls-cert <file>', 'certificate to show to NATS')
-    .option('--tls-key <file>', 'key of that certificate')
+    .option('--user <name>', `NATS user; the password is read from ${natsVariables.pass}`)
+    .option('--creds <file>', 'NATS credentials file')
+    .option('--nkey <file>', 'file with the NKey seed of a NATS user')
+    .option('--tls-ca <file>', 'CA certificate used to verify the NATS servers')
+    .option('--tls-cert <file>', 'client certificate for NATS')
+    .option('--tls-key <file>', 'private key of the client certificate')
     .addOption(namespaceOption())
     .addOption(
-      new Option('--owner <name>', 'name to send requests under, as NATS permissions have it')
+      new Option('--owner <name>', 'owner name to send requests as; must match the NATS permissions of the login')
         .env('VERDICT_OWNER')
         .argParser(typedName)
         .default('cli'),
     )
     .addOption(
-      new Option('--timeout <seconds>', 'longest wait for one reply')
+      new Option('--timeout <seconds>', 'how long to wait for each reply')
         .argParser(seconds)
         .default(defaultTimeoutMs / 1000),
     )
@@ -62,7 +62,7 @@ export function withDecisionOptions(command: Command): Command {
   return withRequestOptions(command)
     .addOption(byOption())
     .addOption(becauseOption())
-    .option('--yes', 'do it: without it, only what is recorded now is shown')
+    .option('--yes', 'confirm the change; without it, the command only shows the current state')
     .hook('preAction', (_, decision) => checkReasons(decision.opts<Partial<DecisionOptions>>()))
 }
 
@@ -70,20 +70,21 @@ export function withDecisionOptions(command: Command): Command {
 function checkReasons({ by, because }: Partial<DecisionOptions>): void {
   const missing = [...(by === undefined ? ['--by NAME'] : []), ...(because === undefined ? ['--because TEXT'] : [])]
   if (missing.length === 0) return
-  throw new CommandError(
-    'usage',
-    `Who decides, and why, is recorded for those who look later: add ${missing.join(' ')}.`,
-  )
+  throw new CommandError('usage', `This command records who ran it and why. Add ${missing.join(' ')}.`)
 }
 
 /** The option that names a person, for those who look later. */
 export function byOption(): Option {
-  return new Option('--by <name>', 'who decides; must be said, but for a setting').argParser(textUpTo(maxLabelLength))
+  return new Option('--by <name>', 'your name, which is recorded; required except for settings').argParser(
+    textUpTo(maxLabelLength),
+  )
 }
 
 /** The option that says why. */
 export function becauseOption(): Option {
-  return new Option('--because <text>', 'why; must be said with --by').argParser(textUpTo(maxTextLength))
+  return new Option('--because <text>', 'your reason, which is recorded; required with --by').argParser(
+    textUpTo(maxTextLength),
+  )
 }
 
 function textUpTo(most: number): (given: string) => string {
@@ -96,7 +97,7 @@ function textUpTo(most: number): (given: string) => string {
 
 /** The option that names the first token of all subjects. */
 export function namespaceOption(): Option {
-  return new Option('--namespace <name>', 'first token of every subject')
+  return new Option('--namespace <name>', 'prefix of all NATS subjects')
     .env('VERDICT_NAMESPACE')
     .argParser(typedName)
     .default('verdict')
@@ -107,7 +108,7 @@ export function groupOption(): Option {
   return new Option('--group <name>', "the group's name").env('VERDICT_GROUP').argParser(typedName).default('main')
 }
 
-export function jsonOption(what = 'print JSON and nothing else'): Option {
+export function jsonOption(what = 'print only JSON'): Option {
   return new Option('--json', what)
 }
 
@@ -127,32 +128,32 @@ export function list(text: string): string[] {
 export function replicaIds(text: string): string[] {
   const ids = list(text).map(typedName)
   if (ids.every((id) => /^[a-z0-9-]{1,32}$/.test(id))) return ids
-  throw new InvalidArgumentError('Expected ids of replicas, as n1,n2-4kq7xzd.')
+  throw new InvalidArgumentError('Expected replica ids, such as n1,n2-4kq7xzd.')
 }
 
 /** Reads a revision or a token. */
 export function revision(text: string): Revision {
   if (/^\s*[1-9]\d{0,15}\s*$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text) as Revision
-  throw new InvalidArgumentError('Expected a whole number from 1 on, as the group has given it.')
+  throw new InvalidArgumentError('Expected a positive integer, as reported by the group.')
 }
 
 /** Reads minutes, also fractions. */
 export function minutes(text: string): number {
   const value = Number(text)
   if (text.trim() !== '' && value > 0 && Number.isFinite(value)) return value
-  throw new InvalidArgumentError('Expected minutes, more than 0.')
+  throw new InvalidArgumentError('Expected a number of minutes greater than 0.')
 }
 
 /** Reads seconds, also fractions. */
 export function seconds(text: string): number {
   const value = Number(text)
   if (text.trim() !== '' && value > 0 && value <= 3600) return value
-  throw new InvalidArgumentError('Expected seconds, more than 0 and at most 3600.')
+  throw new InvalidArgumentError('Expected a number of seconds greater than 0 and at most 3600.')
 }
 
 /** Reads a TCP port. */
 export function port(text: string): number {
   const value = /^\d{1,5}$/.test(text.trim()) ? Number(text) : 0
   if (value > 0 && value <= 65_535) return value
-  throw new InvalidArgumentError('Expected a port, 1 to 65535.')
+  throw new InvalidArgumentError('Expected a port from 1 to 65535.')
 }

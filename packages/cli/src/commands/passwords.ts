@@ -29,7 +29,7 @@ export function passwordLines(file: string, variables: readonly string[], random
     return { lines: linesOf(variables), added }
   } catch (cause) {
     const why = messageOf(cause)
-    throw new CommandError('failure', `The passwords in ${file} cannot be read or kept: ${why}.`, { cause })
+    throw new CommandError('failure', `The password file ${file} cannot be read or written: ${why}.`, { cause })
   }
 }
 

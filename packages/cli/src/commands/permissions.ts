@@ -102,9 +102,9 @@ ${listOf(each.subscribe)}        ]
     }
 `,
   )
-  return `# What each part of Verdict has to say and to hear on NATS, for the group ${group}.
+  return `# NATS users and their permissions for the Verdict group ${group}.
 ${passwords?.join('\n') ?? describeVariables(users)}
-# Each replica has rights of its own: print this again when one joins.
+# Each replica has its own permissions, so generate this again when a replica joins.
 authorization {
   users: [
 ${blocks.join('')}  ]
@@ -113,8 +113,8 @@ ${blocks.join('')}  ]
 }
 
 function describeVariables([first]: readonly NatsUser[]): string {
-  return `# Define each password above this, as in ${passwordOf(first ?? { user: '' })}: "…"; with --passwords FILE all of them are defined here.
-# What a server finds in its environment instead it reads as configuration: without quotes of its own it,em is it, and 12e4 no text at all.`
+  return `# Define each password above this block, for example ${passwordOf(first ?? { user: '' })}: "…". With --passwords FILE, all passwords are defined here.
+# NATS parses environment variables as configuration, so a password set there must contain quotes: otherwise it,em is read as it, and 12e4 not as a string.`
 }
 
 /** Prints the commands that create the users with nsc, for a server in operator mode. */

@@ -12,14 +12,15 @@ interface SchemaOptions {
 export function addPostgresCommand(program: Command, { terminal }: CommandContext): void {
   program
     .command('postgres')
-    .description('what services on PostgreSQL need')
+    .description('set up PostgreSQL for Verdict')
     .command('schema')
-    .description('print the SQL that makes the tables of Verdict, for services whose role may not create any')
-    .option('--from <version>', 'version of the tables that are there; 0 for none', versionNumber, 0)
-    .option('--role <name>', 'role that the service connects with: adds the rights that it needs')
+    .description("print the SQL that creates Verdict's tables, for services whose role may not create tables")
+    .option('--from <version>', 'schema version of the existing tables; 0 if there are none', versionNumber, 0)
+    .option('--role <name>', 'also grant the required privileges to this role')
     .addHelpText(
       'after',
-      '\nRun it whole, in one transaction, as the role that shall own the tables.\n\nExample:\n  verdict postgres schema --role payments > migrations/0007_verdict.sql',
+      '\nRun the whole script in one transaction, ' +
+        'as the role that should own the tables.\n\nExample:\n  verdict postgres schema --role payments > migrations/0007_verdict.sql',
     )
     .action((options: SchemaOptions) => {
       try {

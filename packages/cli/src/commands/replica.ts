@@ -5,12 +5,13 @@ import { type ConfigurationOptions, configurationFile, settings } from '../repli
 export function addReplicaCommand(program: Command): void {
   const command = program
     .command('replica')
-    .description('run one replica of a group, until a signal asks it to stop')
+    .description('run one replica of a coordinator group until it receives a stop signal')
     .addHelpText(
       'after',
       `
-The first three it needs. An option goes before its variable, and that before the file. ${settings.natsPassword.variable} and
-${settings.natsToken.variable} have no option: others on the machine could see them.
+--replica, --group-file and --data-folder are required. An option overrides its environment variable, which overrides
+the configuration file. ${settings.natsPassword.variable} and
+${settings.natsToken.variable} have no option, because other users of the machine could see the command line.
 
 Example:
   verdict replica --replica n1 --group-file main/manifest.json --data-folder main/n1`,

@@ -13,9 +13,9 @@ export interface ServiceList {
 
 /** Adds `verdict service list`. */
 export function addServiceCommand(program: Command, context: CommandContext): void {
-  const services = program.command('service').description('instances that have registered')
+  const services = program.command('service').description('inspect the service registry')
   withGroupOptions(services.command('list [name]'))
-    .description('show the running instances, and the values that they publish')
+    .description('list the registered instances and the values that they publish')
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))
 }
 

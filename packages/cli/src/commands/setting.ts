@@ -43,7 +43,7 @@ const watchingMs = 30_000
 
 /** Adds `verdict setting list`, `get`, `set`, `delete` and `watch`. */
 export function addSettingCommand(program: Command, context: CommandContext): void {
-  const settings = program.command('setting').description('values that all processes see')
+  const settings = program.command('setting').description('read and change settings that all processes share')
   withGroupOptions(settings.command('list'))
     .description('show all settings')
     .action((options: GroupOptions) => list(context, options))
@@ -51,8 +51,8 @@ export function addSettingCommand(program: Command, context: CommandContext): vo
     .description('print the value of a setting')
     .action((name: string, options: GroupOptions) => get(context, name, options))
   withGroupOptions(settings.command('set <name> [value]'))
-    .description('set one to a value that is JSON, if it still is as this command saw it')
-    .option('--file <file>', 'file that has the value')
+    .description('set a setting to a JSON value; fails if the setting changes concurrently')
+    .option('--file <file>', 'read the value from this file')
     .addOption(expectOption())
     .addOption(byOption())
     .addOption(becauseOption())
@@ -66,7 +66,7 @@ export function addSettingCommand(program: Command, context: CommandContext): vo
     .addOption(expectOption())
     .action((name: string, options: ChangeOptions) => change(context, name, {}, options))
   withGroupOptions(settings.command('watch <name>'))
-    .description('print the value of a setting, and each one that follows, until it is interrupted')
+    .description('print the value of a setting and every later value, until interrupted')
     .action((name: string, options: GroupOptions) => watch(context, name, options))
 }
 
@@ -74,7 +74,7 @@ function expectOption(): Option {
   const none = 0 as Revision
   return new Option(
     '--expect <revision>',
-    'change it only if this was its last change; absent where it has no value',
+    'change the setting only if it has this revision; use absent to require that it has no value',
   ).argParser((text) => (['absent', '0'].includes(text.trim()) ? none : revision(text)))
 }
 
@@ -109,10 +109,10 @@ async function set(
   options: SetOptions,
 ): Promise<void> {
   if ((value === undefined) === (options.file === undefined))
-    throw new CommandError('usage', 'Say the value, as JSON, or by --file where it is: one of both.')
+    throw new CommandError('usage', 'Pass either a JSON value or --file, but not both.')
   const { by, because } = options
   if ((by === undefined) !== (because === undefined))
-    throw new CommandError('usage', 'Say both who changes the setting, and why: --by NAME --because TEXT.')
+    throw new CommandError('usage', 'Pass --by NAME and --because TEXT together, or omit both.')
   const order = by !== undefined && because !== undefined && { by, because }
   const given = value === undefined ? storedValue(options.file ?? '') : typedValue(value)
   await change(context, name, { value: given, ...(order && { order }) }, options)
@@ -150,7 +150,7 @@ async function assign(
   const act = { type: 'act', session, n: 1, deeds: [{ kind: 'set', place, ...wanted }] } as const
   const acted = await client.sendOrder(group, act, 'acted')
   if (acted === undefined) {
-    const advice = 'It may have taken the order: see with `verdict setting get`.'
+    const advice = 'The change may have been applied. Check with `verdict setting get`.'
     throw noReplyError(client, group, 'unknown', advice)
   }
   await client.sendOrder(group, { type: 'stay', session, leaves: true }, 'stayed')
@@ -194,14 +194,14 @@ function storedValue(file: string): Payload {
     const why = messageOf(cause)
     throw new CommandError('usage', `${file} cannot be read: ${why}.`, { cause })
   }
-  return read(text, () => `${file} ${text.trim() === '' ? 'is empty: expected JSON' : 'is no JSON'}.`)
+  return read(text, () => `${file} ${text.trim() === '' ? 'is empty: expected JSON' : 'is not valid JSON'}.`)
 }
 
 function typedValue(text: string): Payload {
   const said = text.length > 60 ? `${text.slice(0, 60)}…` : text
   return read(
     text,
-    (why) => `${said} is no JSON: ${why}. A text has quotes of its own, which the shell has to leave: '"eu"'.`,
+    (why) => `${said} is not valid JSON: ${why}. A string needs double quotes, protected from the shell: '"eu"'.`,
   )
 }
 
@@ -214,12 +214,12 @@ function read(text: string, describe: (why: string) => string): Payload {
   }
   const lost = lostNumber(text)
   if (lost !== undefined)
-    throw new CommandError('usage', `${lost} is too large for a number, and would become another one: make it a text.`)
+    throw new CommandError('usage', `${lost} is too large to be stored exactly as a number. Pass it as a string.`)
   const payload = encodePayload(value, 'The value')
   if (payload.length <= maxSettingBytes) return payload
   throw new CommandError(
     'usage',
-    `The value has ${payload.length} bytes, at most ${maxSettingBytes} are allowed (fixed). Keep the data elsewhere, and here where it is.`,
+    `The value has ${payload.length} bytes, but the fixed limit is ${maxSettingBytes}. Store the data elsewhere, and put its location in the setting.`,
   )
 }
 

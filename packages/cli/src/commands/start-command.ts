@@ -24,7 +24,7 @@ export function startCommand({ replica, manifest, dataFolder, nth = 0 }: Started
  */
 export function describeRights(alone?: { readonly manifest: string; readonly replica: string }): string {
   const members = alone && ` --manifest ${shellWord(alone.manifest)} --replicas ${alone.replica}`
-  return `Where NATS has a user for each replica, first let its servers read what this prints, with all names that you use:
+  return `If NATS has a user for each replica, first run this command with all your service and operator names, and load its output into the NATS servers:
   ${program()} group permissions${members ?? ''} --participants NAMES --clients NAMES --operators NAMES
 `
 }

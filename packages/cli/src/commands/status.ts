@@ -25,9 +25,16 @@ interface StatusOptions extends GroupOptions {
 /** Adds `verdict status`. */
 export function addStatusCommand(commands: Command, context: CommandContext): void {
   withGroupOptions(commands.command('status'))
-    .description('show every replica of a group in one table')
-    .option('--manifest <file>', "the group's manifest, instead of --group: names replicas of 0.2 when none leads")
-    .option('--replicas <ids>', 'whom to ask besides: those that joined later, where no replica leads', replicaIds)
+    .description("show the group's health and the state of each replica")
+    .option(
+      '--manifest <file>',
+      "the group's manifest, instead of --group; finds replicas of release 0.2 when there is no leader",
+    )
+    .option(
+      '--replicas <ids>',
+      'more replicas to query when there is no leader, such as those added after `group init`',
+      replicaIds,
+    )
     .addHelpText(
       'after',
       '\nExamples:\n  verdict status\n  verdict status --manifest main/manifest.json --replicas n1-4kq7xzd,n2-3bcdfgh',
@@ -68,11 +75,12 @@ function describeLeaderless({ replicas }: GroupStatus): string {
   const voters = replicas.filter(({ standing }) => standing === 'voter')
   const isMajority = 2 * voters.filter(({ answered }) => answered).length > voters.length
   if (isMajority)
-    return 'No replica leads: nothing can be decided until a majority of the replicas runs and reaches each other over NATS.'
+    return 'No replica leads. Nothing can be decided until a majority of the replicas are running and can reach each other over NATS.'
   return (
-    'No leader replied, nor did most of these replicas. That does not mean that the group is lost: others may have taken their places since. ' +
-    `On the machine of any replica \`curl http://127.0.0.1:${defaultHttpPort}/status\` names all, as "voters": ask these by --replicas, with --manifest. ` +
-    'If the group has no others, start these.'
+    'Neither a leader nor a majority of these replicas replied. The group is not necessarily lost, ' +
+    'because these replicas may have been replaced. On the machine of any replica, ' +
+    `\`curl http://127.0.0.1:${defaultHttpPort}/status\` lists the current replicas as "voters". Pass them with --replicas, ` +
+    'together with --manifest. If there are no other replicas, start these.'
   )
 }
 
@@ -225,7 +233,7 @@ function describeStatus({ group, leader, replicas }: GroupStatus, paint: Paint):
 function describeClaims(leader: string | null, replicas: readonly ReplicaStatus[]): string {
   const leading = replicas.find(({ replica }) => replica === leader)
   if (leading?.answered !== true || leading.claims === 0) return ''
-  return `\n${leading.sessions} processes have, or wait for, ${leading.claims} locks, offices and registrations\n`
+  return `\n${leading.sessions} processes hold or wait for ${leading.claims} locks, leaderships and registrations\n`
 }
 
 /** Lists the replies that could not be used. */
@@ -251,8 +259,8 @@ function adviseOnSilent({ leader, replicas }: GroupStatus): string {
   const [voters, learners] = [of('voter'), of('learner')]
   const lost =
     voters &&
-    `See that ${voters} runs on its own store, and reaches NATS. Where a store is lost, another takes its place: \`${program()} group add --help\`.\n`
-  const unused = learners && `${learners} has no vote. Start it, or take it out: \`${program()} group remove ID\`.\n`
+    `Check that ${voters} is running on its own store and can reach NATS. If a store is lost, replace the replica: \`${program()} group add --help\`.\n`
+  const unused = learners && `${learners} has no vote. Start it, or remove it with \`${program()} group remove ID\`.\n`
   return lost + unused && `\n${lost}${unused}`
 }
 
@@ -260,8 +268,8 @@ function describeSilent(leader: string | null, replicas: readonly ReplicaStatus[
   const silent = silentTo(leader, replicas)
   if (silent.length === 0) return ''
   const lines = silent.map(({ replica, silentMs, farewell }) => {
-    const why = farewell === undefined ? '' : `: it has stopped by itself (${farewell}), and its log says why`
-    return paint('red', `${leader} has not heard ${replica} for ${describeAge(silentMs)}${why}`)
+    const why = farewell === undefined ? '' : `: it shut itself down (${farewell}), and its log has the reason`
+    return paint('red', `${leader} has not heard from ${replica} for ${describeAge(silentMs)}${why}`)
   })
   return `\n${lines.join('\n')}\n`
 }

@@ -34,7 +34,7 @@ export async function checkLocation(group: GroupId, { manifest, dataFolder }: St
   if (owner !== group) {
     throw new CommandError(
       'failure',
-      `${manifest} is that of the group ${owner}, not of ${group}. Choose another folder.`,
+      `${manifest} belongs to the group ${owner}, not to ${group}. Choose another folder.`,
     )
   }
   const inside = await readdir(dataFolder).catch((error: unknown) => {
@@ -45,7 +45,7 @@ export async function checkLocation(group: GroupId, { manifest, dataFolder }: St
   if (found === undefined) return
   throw new CommandError(
     'failure',
-    `${dataFolder} is not empty: ${found} is in it. If it holds the store of a replica that is lost, move it away first; else choose another name.`,
+    `${dataFolder} is not empty: it contains ${found}. If it holds the store of a lost replica, move it away first. Otherwise choose another name.`,
   )
 }
 
@@ -107,8 +107,8 @@ async function ownLike(folder: string, path: string): Promise<void> {
 function unusable(dataFolder: string, cause: unknown): CommandError {
   return new CommandError(
     'failure',
-    `No store can be made in ${dataFolder}: ${describeDiskError(cause, dataFolder)}. Nothing was changed. Let this user write there, or choose ` +
-      'another folder.',
+    `Cannot create a store in ${dataFolder}: ${describeDiskError(cause, dataFolder)}. Nothing was changed. Give this user write access, ` +
+      'or choose another folder.',
     { cause },
   )
 }

@@ -14,9 +14,9 @@ interface MovedOptions extends DecisionOptions {
 
 /** Adds `verdict store moved`. */
 export function addStoreCommand(program: Command, context: CommandContext): void {
-  const store = program.command('store').description('the stores that participants use')
+  const store = program.command('store').description('manage which database (store) each participant uses')
   withDecisionOptions(store.command('moved <participant>'))
-    .description('record that a participant has left its store, so that it may start on another one')
+    .description('record that a participant has moved, so that it may start on a different database')
     .addOption(groupOption())
     .addHelpText(
       'after',
@@ -37,7 +37,7 @@ async function moved(context: CommandContext, name: string, options: MovedOption
   })
   print(context, json, shown, (data) => describeStore(data, context.terminal.paint))
   if (!yes) {
-    const why = `Afterwards ${participant} may start on any store once: look at the above, and say --yes.`
+    const why = `This command allows ${participant} to start once on any store. Check the output above, then add --yes.`
     throw new CommandError('unsafe', `Nothing was done. ${why}`)
   }
 }
@@ -65,14 +65,14 @@ async function askStore(
   const answered = await client.sendOrder(group, { type: 'move', participant, ...(order && { order }) }, 'moved')
   if (answered === undefined) {
     const advice =
-      'Ask again: the same order twice is one. If there is no reply again, see with `verdict status` who leads.'
+      'The command is safe to repeat. If there is still no reply, check with `verdict status` which replica leads.'
     throw noReplyError(client, group, order === undefined ? 'unavailable' : 'unknown', advice)
   }
   const { store } = answered.message
   if (store !== undefined) return store
   throw new CommandError(
     'notFound',
-    `${group} remembers no store of ${participant}: its instances may start on any. Nothing was changed.`,
+    `${group} has no store recorded for ${participant}, so its instances may start on any store. Nothing was changed.`,
   )
 }
 
@@ -86,7 +86,7 @@ function describeStore({ participant, store, left }: ShownStore, paint: Paint): 
     ['store', store],
     [
       'left',
-      left === null ? 'no' : paint('yellow', `yes: the next store that ${participant} starts on takes its place`),
+      left === null ? 'no' : paint('yellow', `yes: the next store that ${participant} starts on replaces this one`),
     ],
     ...(left === null ? [] : [['by', `${left.by} (as ${left.as}) at ${left.at}: ${left.because}`]]),
   ]

@@ -7,7 +7,7 @@ import { program } from './start-command.ts'
 
 /** Shown when the leader reports only the number of transactions, and no list. */
 export const tooLarge =
-  'Their list is larger than a message of NATS may be: raise max_payload of its servers, or look for the ids in the logs.'
+  'The list is too large for a NATS message. Raise max_payload on the NATS servers, or search the logs for the ids.'
 
 /** After this time a participant that has not acknowledged an outcome is probably down. */
 const lateMs = 30_000
@@ -60,7 +60,7 @@ export function inDoubtList({ group, unsettled, inDoubt }: StatusReport, nowMs: 
 export function describeInDoubt({ group, unsettled, transactions }: InDoubtList, paint: Paint): string {
   if (unsettled === 0) return `group ${group}: no transaction is in doubt\n`
   if (transactions.length === 0) return `group ${group}: ${unsettled} unsettled. ${tooLarge}\n`
-  const shown = transactions.length < unsettled ? `, the ${transactions.length} oldest of them` : ''
+  const shown = transactions.length < unsettled ? `, showing the ${transactions.length} oldest` : ''
   const rows = transactions.map(({ id, about, outcome, ageMs, waitingFor, hazards }) => [
     describeId(id, about),
     outcome,
@@ -83,9 +83,9 @@ export function adviseOnInDoubt({ transactions }: InDoubtList): string {
   const late = transactions.filter(({ ageMs, hazards }) => ageMs > lateMs && hazards === 0)
   const awaited = [...new Set(late.flatMap(({ waitingFor }) => waitingFor))].join(', ')
   if (awaited === '') return ''
-  return `\nSee that ${awaited} runs, and its database. The group repeats the outcomes every few seconds, and nothing else is needed.
+  return `\nCheck that these services and their databases are running: ${awaited}. The group resends the outcomes every few seconds, so nothing else is needed.
 ${neverByHand}
-If a database is gone for good, do by hand what is missing of its work, and record that:
+If a database is permanently lost, apply its missing changes manually, then record the repair:
   ${program()} txn resolve ID --participant NAME --gone --by NAME --because TEXT --yes
 `
 }
@@ -116,12 +116,12 @@ export function underWayList({ group, underway, collecting = [] }: StatusReport)
 
 export function describeUnderWay({ group, underway, transactions }: UnderWayList, paint: Paint): string {
   if (underway === 0)
-    return `group ${group}: no transaction is under way to its votes. One whose calls still run is not known here yet\n`
-  if (transactions.length === 0) return `group ${group}: ${underway} under way. ${tooLarge}\n`
-  const shown = transactions.length < underway ? `, the ${transactions.length} oldest of them` : ''
+    return `group ${group}: no transaction is collecting votes. Transactions that are still making calls are not listed\n`
+  if (transactions.length === 0) return `group ${group}: ${underway} collecting votes. ${tooLarge}\n`
+  const shown = transactions.length < underway ? `, showing the ${transactions.length} oldest` : ''
   const rows = transactions.map(({ id, about, ageMs, waitingFor }) => {
     return [describeId(id, about), describeAge(ageMs), waitingFor.join(', ') || '-']
   })
   const columns = [{ title: 'TRANSACTION' }, { title: 'AGE', align: 'right' }, { title: 'WAITING FOR' }] as const
-  return `group ${group}: ${underway} under way${shown}\n\n${table(columns, rows, paint)}`
+  return `group ${group}: ${underway} collecting votes${shown}\n\n${table(columns, rows, paint)}`
 }

@@ -36,18 +36,18 @@ interface ListOptions extends GroupOptions {
 
 /** Adds `verdict txn show` and `list`. Returns `verdict txn`, to which other commands are added. */
 export function addTransactionCommand(program: Command, context: CommandContext): Command {
-  const transactions = program.command('txn').description('transactions')
+  const transactions = program.command('txn').description('inspect transactions, and decide them manually')
   withRequestOptions(transactions.command('show <id>'))
-    .description('show what is recorded of a transaction; its id names its group')
-    .option('--picture', "draw what happened, by the leader's notes")
-    .option('--svg <file>', 'write that picture into a file')
+    .description('show the record of a transaction; the group is taken from the id')
+    .option('--picture', "draw a timeline of the transaction from the leader's notes")
+    .option('--svg <file>', 'write the timeline to an SVG file')
     .action((id: string, options: ShowOptions) =>
       options.picture || options.svg !== undefined ? draw(context, id, options) : show(context, id, options),
     )
   withGroupOptions(transactions.command('list'))
     .description('list transactions, oldest first')
-    .option('--in-doubt', 'those that are decided and not yet acknowledged by every branch')
-    .option('--under-way', 'those that votes are collected for')
+    .option('--in-doubt', 'list decided transactions that some branch has not acknowledged yet')
+    .option('--under-way', 'list transactions that are still collecting votes')
     .addHelpText('after', '\nExamples:\n  verdict txn list --in-doubt\n  verdict txn list --under-way')
     .action((options: ListOptions) => list(context, options))
   return transactions
@@ -73,8 +73,9 @@ async function draw(context: CommandContext, id: string, options: ShowOptions): 
 }
 
 const noNotes =
-  'its leader has no notes of it. A leader notes the transactions that it decides itself. It keeps the last 1,000 that were slow, aborted or resumed, or had a hazard, and some of ' +
-  'the others. `verdict txn show` without --picture shows what is recorded.'
+  'the leader has no notes on this transaction. A leader takes notes only on transactions that it decides itself. ' +
+  'It keeps the last 1,000 that were slow, aborted or resumed, or had a hazard, and a sample of the rest. ' +
+  'Run `verdict txn show` without --picture to see the record.'
 
 async function list(context: CommandContext, options: ListOptions): Promise<void> {
   const { group, inDoubt, underWay, json } = options
@@ -82,7 +83,8 @@ async function list(context: CommandContext, options: ListOptions): Promise<void
   if (inDoubt === underWay) {
     throw new CommandError(
       'usage',
-      'Say which transactions to list: --in-doubt for those that are decided and not yet acknowledged, or --under-way for those that still collect votes.',
+      'Specify which transactions to list: --in-doubt for those that are decided but not yet acknowledged, ' +
+        'or --under-way for those that are still collecting votes.',
     )
   }
   const report = await context.withGroupClient(options, (client) => leaderStatus(client, name))
@@ -191,16 +193,18 @@ export function showResolution({ by, as, because, atMs }: Resolution): ShownReso
 
 const nothingRecorded = {
   kept:
-    'nothing is recorded. That does not mean aborted: it may be under way, or its commit was never asked for. Its client may run ' +
-    'it again under this id, and under no other: so it takes effect at most once.',
+    'nothing is recorded. That does not mean aborted: the transaction may be in progress, or its commit was never requested. ' +
+    'Its client may retry it, but only with this id, so that it takes effect at most once.',
   once:
-    'nothing is recorded. That does not mean aborted: it may be under way, or committed. A transaction that a service refused before the commit also leaves no record. If only one participant has written, it ' +
-    'decides, and the group has no record. No participant has reported such a commit, but one that is down or slow, or runs 0.3.0 or older, cannot. ' +
-    "Check that participant's own data, or let its client ask with the doubt that it was given; to do its " +
-    'work anew without knowing could do it twice.',
+    'nothing is recorded. That does not mean aborted: the transaction may be in progress, or committed. ' +
+    'A transaction that a service refused before the commit also leaves no record. If only one participant has written, ' +
+    'that participant decides, and the group has no record. No participant has reported such a commit, but one that is down or slow, ' +
+    "or runs 0.3.0 or older, cannot report it. Check that participant's own data, " +
+    'or let the client ask for the outcome with the `doubt` that it received. ' +
+    'Repeating the work without knowing the outcome could apply it twice.',
   expired:
-    'nothing is recorded, and nothing of its epoch is kept any more. It may have been committed; what became of it cannot be told here: ' +
-    "see the participants' own data.",
+    'nothing is recorded, and the records of its epoch have expired. The transaction may have been committed, but the group no longer knows. ' +
+    "Check the participants' own data.",
 } as const
 
 /** Explains why there is no record, and what to do. An idempotency key can be run again without harm. */
@@ -210,12 +214,15 @@ export function describeNothing(
 ): string {
   if (held !== undefined) {
     const logged =
-      held.inLog === undefined ? '' : ` In the old log it is ${held.inLog}, and its client may have been told so.`
-    return `${id}: its group was restored, and has no outcome of it. It is held by ${held.heldBy.join(', ')}: see \`verdict group reconcile\`.${logged}`
+      held.inLog === undefined
+        ? ''
+        : ` In the old log it is ${held.inLog}, and its client may have received that outcome.`
+    return `${id}: its group was restored and has no outcome for it. It is held by ${held.heldBy.join(', ')}. See \`verdict group reconcile\`.${logged}`
   }
   if (awaited !== undefined) {
-    const whose = awaited.length === 0 ? 'All have voted' : `It waits for the vote of ${awaited.join(', ')}`
-    return `${id} is under way, and nothing is decided yet. ${whose}.`
+    const whose =
+      awaited.length === 0 ? 'All participants have voted' : `It waits for the vote of ${awaited.join(', ')}`
+    return `${id} is in progress and has not been decided yet. ${whose}.`
   }
   return `${id}: ${nothingRecorded[found === 'expired' ? found : parseId(id).mark]}`
 }
@@ -265,7 +272,7 @@ export function describeOnePhase({
 function describeUnsettled(hazards: RecordedTransaction['hazards']): string {
   if (hazards.some(({ resolved }) => resolved === null)) return 'no: a hazard is open'
   // A transaction that an operator decided in a restored group is never recorded as settled.
-  return 'no: not every branch is known to have ended. `verdict txn list --in-doubt` names those that are waited for'
+  return 'no: not every branch is known to have finished. `verdict txn list --in-doubt` lists the missing branches'
 }
 
 function describeActor({ kind, name, as }: RecordedTransaction['actor']): string {
@@ -282,5 +289,5 @@ const voteStyles: Readonly<Record<DecidedBranch['vote'], Style>> = {
 
 function describeReason({ code, message, participant, retryable }: Reason, isHarmless: boolean): string {
   const said = participant === undefined ? '' : `${participant}: `
-  return `${said}${message} (${code}${retryable && isHarmless ? ', may succeed when tried again' : ''})`
+  return `${said}${message} (${code}${retryable && isHarmless ? ', a retry may succeed' : ''})`
 }

@@ -31,14 +31,13 @@ export async function upgradeGroup(
     const behind = reports.filter((report) => !ahead.includes(report))
     throw new CommandError(
       'unsafe',
-      `${describe(behind)} would stop if the format was raised, so that nothing was changed. Start the release of ` +
-        `${describe(ahead)} there, too.`,
+      `Nothing was changed, because ${describe(behind)} would stop if the format were raised. First upgrade to the release of ${describe(ahead)}.`,
     )
   }
   if (to <= before) return { group, before, format: before }
   const answered = await client.sendOrder(group, { type: 'upgrade', to }, 'upgraded')
   if (answered !== undefined) return { group, before, format: answered.message.format }
-  const advice = 'It may have raised the format: see with `verdict status`, or ask again.'
+  const advice = 'The format may have been raised. Check with `verdict status`, or repeat the command.'
   throw noReplyError(client, group, 'unknown', advice)
 }
 
@@ -48,8 +47,8 @@ async function askAll(client: GroupClient, { group, replicas }: KnownGroup): Pro
   if (silent.length === 0) return reports.filter((report) => report !== undefined)
   throw new CommandError(
     'unsafe',
-    `${silent.join(', ')} did not answer within ${client.timeoutMs / 1000} s, so it is not known which formats they read, and nothing was ` +
-      'changed. Start every replica of the group, each with the new release, and remove those that will never be back by `verdict group remove`.',
+    `${silent.join(', ')} did not answer within ${client.timeoutMs / 1000} s, so the supported formats are unknown and nothing was changed. ` +
+      'Start every replica of the group with the new release. If a replica is permanently lost, remove it with `verdict group remove`.',
   )
 }
 

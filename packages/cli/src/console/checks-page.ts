@@ -11,7 +11,7 @@ export async function checksPage(run: RunCommand, group: string): Promise<Page> 
   return { title: 'Checks', at: '/checks', main: markup`<main class="subject"><h1>Checks</h1>${body}</main>` }
 }
 
-const levels = { act: 'Needs you', wait: 'Can wait' } as const
+const levels = { act: 'Action needed', wait: 'Can wait' } as const
 
 function writeReport({ findings, passed, skipped }: DoctorReport): Markup {
   const rows = findings.map(
@@ -19,6 +19,6 @@ function writeReport({ findings, passed, skipped }: DoctorReport): Markup {
       markup`<div data-level="${level}"><dt>${levels[level]}</dt><dd>${writeText(finding)}<p class="effect">${writeText(cure)}</p></dd></div>`,
   )
   return markup`<dl class="checks">${rows}</dl>
-${passed.length > 0 && markup`<p class="counts">Nothing is wrong with: ${passed.join(', ')}</p>`}
-${skipped.length > 0 && markup`<p class="counts">Not looked at, since nothing is known of them: ${skipped.join(', ')}</p>`}`
+${passed.length > 0 && markup`<p class="counts">Checks passed: ${passed.join(', ')}</p>`}
+${skipped.length > 0 && markup`<p class="counts">Skipped, because no data is available: ${skipped.join(', ')}</p>`}`
 }

@@ -91,7 +91,7 @@ export class Console implements AsyncDisposable {
     const url = new URL(request.url ?? '/', 'http://127.0.0.1')
     if (url.pathname === '/enter') return this.#enter(response, url.searchParams.get('key'))
     if (!this.#session.isOpenTo(cookieOf(request, this.#cookieName)))
-      return send(response, 401, 'text/plain', 'Open the link that `verdict console` has printed last.')
+      return send(response, 401, 'text/plain', 'Open the most recent link that `verdict console` printed.')
     const file = Object.entries(this.#files).find(([path]) => path === url.pathname)?.[1]
     if (file !== undefined) return send(response, 200, file.type, file.text)
     if (url.pathname === '/' || url.pathname === '/live') return this.#now(response, url.pathname === '/live')
@@ -132,7 +132,7 @@ export class Console implements AsyncDisposable {
   #enter(response: ServerResponse, key: string | null): void {
     const cookie = this.#session.enter(key)
     if (cookie === undefined) {
-      send(response, 403, 'text/plain', 'This link was used before. `verdict console` has printed the next one.')
+      send(response, 403, 'text/plain', 'This link has already been used. `verdict console` has printed a new one.')
       return
     }
     this.#options.onLink(this.link)

@@ -36,7 +36,7 @@ export class GroupWatch {
   readonly #lastReplyMs = new Map<string, number>()
   #client: GroupClient | undefined
   #group: KnownGroup | undefined
-  #disconnected = 'The connection to NATS is not made yet.'
+  #disconnected = 'Not connected to NATS yet.'
   #unseenSinceMs: number | undefined
   #ledMs: number | undefined
   readonly #calls = new Map<string, ObservedCalls>()

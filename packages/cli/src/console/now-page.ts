@@ -12,7 +12,7 @@ export function nowPage(name: string, observed: Observation): Page {
   const main = markup`<main data-live data-level="${first.level}" data-key="${first.key}" data-title="${first.sentence}">
 <section aria-labelledby="first"><p class="since">${describeSince(first, observed.atMs)}</p>
 <h1 id="first">${first.sentence}</h1>${writeAnswers(first)}</section>
-${others.length > 0 && markup`<section aria-labelledby="also"><h2 id="also">Also</h2>${others.slice(0, maxRows).map(writeClosed)}</section>`}
+${others.length > 0 && markup`<section aria-labelledby="also"><h2 id="also">Other findings</h2>${others.slice(0, maxRows).map(writeClosed)}</section>`}
 ${writeGroup(name, observed)}</main>`
   return { title: first.sentence, at: '/', main }
 }
@@ -25,7 +25,7 @@ function age(ms: number): string {
   return describeAge(ms).replace(' ', '\u00a0')
 }
 
-const states = { act: 'Needs you', wait: 'Waiting', well: 'Now' } as const
+const states = { act: 'Action needed', wait: 'Waiting', well: 'Now' } as const
 
 function describeSince({ sinceMs, level }: Finding, atMs: number): string {
   if (sinceMs === undefined) return `${states[level]} · ${clockTime(atMs)}`
@@ -39,16 +39,16 @@ function clockTime(ms: number): string {
 
 function writeAnswers({ data, blocked, itself, you, command, never, said, manual }: Finding): Markup {
   return markup`${said && markup`<blockquote><cite>${said.by}</cite> ${said.text}</blockquote>`}
-<dl><div><dt>Data</dt><dd>${data}</dd></div>
-<div><dt>Blocked</dt><dd>${blocked}</dd></div>
-<div><dt>By itself</dt><dd>${itself}</dd></div>
-<div><dt>You</dt><dd>${writeText(you)}${command && writeCommand(command)}${never !== undefined && markup`<p class="never">${never}</p>`}${manual !== undefined && markup`<p class="effect">See the manual: <i>${manual}</i></p>`}</dd></div></dl>`
+<dl><div><dt>Data safety</dt><dd>${data}</dd></div>
+<div><dt>Impact</dt><dd>${blocked}</dd></div>
+<div><dt>Automatic recovery</dt><dd>${itself}</dd></div>
+<div><dt>Action needed</dt><dd>${writeText(you)}${command && writeCommand(command)}${never !== undefined && markup`<p class="never">${never}</p>`}${manual !== undefined && markup`<p class="effect">See the manual: <i>${manual}</i></p>`}</dd></div></dl>`
 }
 
 function writeCommand({ text, effect, about }: SuggestedCommand): Markup {
   const words = text.split(' ').map((word) => markup`<span>${word}</span> `)
   return markup`<div class="command"><code>${words}</code><button type="button" data-copy="${text}">Copy</button></div>
-<p class="effect">${writeText(effect)}${about && markup` <a href="${pathOf(about)}">Do it from here</a>`}</p>`
+<p class="effect">${writeText(effect)}${about && markup` <a href="${pathOf(about)}">Run it in the console</a>`}</p>`
 }
 
 function writeClosed(finding: Finding): Markup {
@@ -65,18 +65,18 @@ function writeGroup(name: string, observed: Observation): Markup {
 
 function describeCounts({ underway, unsettled, hazardous }: StatusReport): string {
   const numbers = [underway, unsettled].map((each) => each.toLocaleString('en'))
-  return `${numbers[0]} under way · ${numbers[1]} decided, not yet applied everywhere · ${count(hazardous, 'hazard')}`
+  return `${numbers[0]} in progress · ${numbers[1]} decided, not yet applied everywhere · ${count(hazardous, 'hazard')}`
 }
 
 const roles = {
   leader: 'leads',
   follower: 'follows',
-  candidate: 'seeks a leader',
-  'pre-candidate': 'seeks a leader',
+  candidate: 'looking for a leader',
+  'pre-candidate': 'looking for a leader',
 } as const
 
 function writeReplica({ replica, isLearner, report, silentMs }: ObservedReplica, wasAsked: boolean): Markup {
   const silent = silentMs === undefined ? (wasAsked ? 'no answer' : 'not known') : `silent for ${age(silentMs)}`
-  const state = report === undefined ? silent : isLearner ? 'learns, has no vote' : roles[report.role]
+  const state = report === undefined ? silent : isLearner ? 'learner, has no vote' : roles[report.role]
   return markup`<li data-role="${report?.role ?? 'silent'}"><b>${replica}</b> <span>${state}</span></li>`
 }

@@ -21,50 +21,54 @@ const orders: Readonly<Record<OrderName, Order>> = {
   resolve: {
     kind: 'transaction',
     words: ['txn', 'resolve'],
-    title: 'Record that a service is corrected',
-    effect: 'Ends the alarm, and lets a service in quarantine roll back. It changes no other data and no outcome.',
+    title: 'Record a manual repair',
+    effect:
+      'Clears the alert, and lets a service roll back a quarantined branch. It changes no other data and never changes the outcome.',
     isRecorded: true,
   },
   retry: {
     kind: 'transaction',
     words: ['txn', 'retry'],
-    title: 'Ask all services again',
-    effect: 'Repeats now what the group repeats by itself. Decides nothing.',
+    title: 'Resend to all services',
+    effect: 'Resends the pending requests now instead of at the next automatic retry. Decides nothing.',
     isRecorded: false,
   },
   abort: {
     kind: 'transaction',
     words: ['txn', 'abort'],
     title: 'Abort',
-    effect: 'Rolls it back everywhere. If it is decided meanwhile, that stands. An abort cannot be taken back.',
+    effect:
+      'Rolls the transaction back in every service, unless it has been decided in the meantime. An abort cannot be undone.',
     isRecorded: true,
   },
   moved: {
     kind: 'store',
     words: ['store', 'moved'],
-    title: 'Record that it has moved',
-    effect: 'Lets the service start on another database once. What is still prepared in the old one stays there.',
+    title: 'Record a move to another database',
+    effect: 'Lets the service start once on a different database. Prepared transactions stay in the old database.',
     isRecorded: true,
   },
   'try-failed': {
     kind: 'calls',
     words: ['call', 'retry', '--failed'],
-    title: 'Try all again that have failed',
-    effect: 'Under the same keys. A failed try may have had its effect elsewhere: look there first.',
+    title: 'Retry all failed calls',
+    effect:
+      'Retries with the same keys. A failed attempt may have taken effect in an external system, so check there first.',
     isRecorded: false,
   },
   try: {
     kind: 'calls',
     words: ['call', 'retry'],
-    title: 'Try again',
-    effect: 'Under the same key. A failed try may have had its effect elsewhere: look there first.',
+    title: 'Retry',
+    effect:
+      'Retries with the same key. A failed attempt may have taken effect in an external system, so check there first.',
     isRecorded: false,
   },
   stop: {
     kind: 'calls',
     words: ['call', 'stop'],
     title: 'Stop',
-    effect: 'No instance tries it any more, until it is tried again by hand.',
+    effect: 'Stops all attempts of the call until you retry it manually.',
     isRecorded: true,
   },
   undo: {
@@ -72,14 +76,14 @@ const orders: Readonly<Record<OrderName, Order>> = {
     words: ['call', 'undo'],
     title: 'Undo',
     effect:
-      'Ends it as if its service had refused it, and begins its undo. Look elsewhere first that it had no effect.',
+      'Gives up the call and runs its compensation. First check that the call had no effect in an external system.',
     isRecorded: true,
   },
   discard: {
     kind: 'calls',
     words: ['call', 'discard'],
     title: 'Discard',
-    effect: 'Ends it, and its undo with it. The row keeps your name and reason.',
+    effect: 'Gives up the call without running its compensation. Your name and reason are stored with the call.',
     isRecorded: true,
   },
 }
@@ -131,7 +135,7 @@ export function writeResult(result: CommandResult): Markup {
   if (code === exitCodes.ok) return markup`<p class="result" role="status" data-level="well">Done. ${why}</p>`
   const what =
     code === exitCodes.unknown
-      ? 'Nobody answered, and it may have been taken: send it again, the same command twice is one.'
+      ? 'There was no reply, so the command may have taken effect. It is safe to send it again.'
       : 'Not done.'
   return markup`<p class="result" role="status" data-level="act">${what} ${why}</p>`
 }

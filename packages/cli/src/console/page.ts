@@ -38,7 +38,7 @@ export function writePage({ title, at, main }: Page): string {
 <meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,"><link rel="stylesheet" href="/console.css"><script type="module" src="/live.js"></script></head>
 <body><header><b>Verdict</b><nav aria-label="Pages">${links}</nav></header>
-<p id="lost" role="alert" hidden>The console has stopped, or its connection is cut. What you see is old. Start <code>verdict console</code> again, and open its link.</p>
+<p id="lost" role="alert" hidden>The console has stopped, or the connection to it was lost. This page is out of date. Start <code>verdict console</code> again, and open its link.</p>
 <p id="spoken" role="status" class="unseen"></p>
 ${main}</body></html>`.text
 }

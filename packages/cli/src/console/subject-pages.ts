@@ -57,19 +57,19 @@ interface SubjectKind {
 
 const subjects: Readonly<Record<Subject['kind'], SubjectKind>> = {
   transaction: {
-    title: { page: 'Transactions', label: 'Id of a transaction', of: () => 'Transaction' },
+    title: { page: 'Transactions', label: 'Transaction id', of: () => 'Transaction' },
     at: '/transaction',
     write: writeTransaction,
     writeAll: writeOldest,
   },
   calls: {
-    title: { page: 'Calls after the commit', label: 'Name of a service', of: (name) => `Calls from ${name}` },
+    title: { page: 'Deferred calls', label: 'Service name', of: (name) => `Calls from ${name}` },
     at: '/calls',
     write: writeCalls,
     writeAll: writeServicesWithCalls,
   },
   store: {
-    title: { page: 'Stores', label: 'Name of a service', of: (name) => `The store of ${name}` },
+    title: { page: 'Stores', label: 'Service name', of: (name) => `The store of ${name}` },
     at: '/store',
     write: writeStore,
     writeAll: writeInstances,
@@ -79,7 +79,8 @@ const subjects: Readonly<Record<Subject['kind'], SubjectKind>> = {
 /** The transactions that have waited for longest, of which a report has 50 of each kind, and those that were decided last. */
 function writeOldest({ observed, latest }: SubjectOptions): Markup {
   const leader = leaderReport(observed)
-  if (leader === undefined) return markup`<p>Nothing is known of them, since no replica leads, or none answers.</p>`
+  if (leader === undefined)
+    return markup`<p>Transactions cannot be listed, because the group has no leader or does not answer.</p>`
   const { inDoubt, collecting = [], unsettled, underway } = leader
   const link = (id: string): Markup => markup`<a href="${pathOf({ kind: 'transaction', name: id })}">${id}</a>`
   const decided = inDoubt.map(({ id, about = '', outcome, decidedAtMs, waitingFor }) => [
@@ -98,14 +99,14 @@ function writeOldest({ observed, latest }: SubjectOptions): Markup {
   ])
   const rows = [...decided, ...voting]
   const done = latest.map(({ id, outcome }) => [outcome, link(id)])
-  return markup`<p class="counts">${underway.toLocaleString('en')} under way · ${unsettled.toLocaleString('en')} decided, not yet applied everywhere</p>
-${rows.length > 0 && writeTable(['Age', 'Outcome', 'Waits for', 'About', 'Transaction'], rows)}
-${latest.length > 0 && markup`<h2>Decided last</h2>${writeTable(['Outcome', 'Transaction'], done)}`}`
+  return markup`<p class="counts">${underway.toLocaleString('en')} in progress · ${unsettled.toLocaleString('en')} decided, not yet applied everywhere</p>
+${rows.length > 0 && writeTable(['Age', 'Outcome', 'Waiting for', 'About', 'Transaction'], rows)}
+${latest.length > 0 && markup`<h2>Recently decided</h2>${writeTable(['Outcome', 'Transaction'], done)}`}`
 }
 
 /** Links to the services whose calls the console watches. */
 function writeServicesWithCalls({ observed: { calls = [] } }: SubjectOptions): Markup {
-  if (calls.length === 0) return markup`<p>No service has told yet how many of its calls have failed.</p>`
+  if (calls.length === 0) return markup`<p>No service has reported on its deferred calls yet.</p>`
   const rows = calls.map(({ participant, failed }) => [
     markup`<a href="${pathOf({ kind: 'calls', name: participant })}">${participant}</a>`,
     failed.toLocaleString('en'),
@@ -116,7 +117,7 @@ function writeServicesWithCalls({ observed: { calls = [] } }: SubjectOptions): M
 /** The stores that services use now. The group remembers the one of each. */
 async function writeInstances({ listInstances }: SubjectOptions): Promise<Markup> {
   const instances = await listInstances()
-  if (instances.length === 0) return markup`<p>No service runs, or none has told which store it uses.</p>`
+  if (instances.length === 0) return markup`<p>No service is running, or none has reported which store it uses.</p>`
   const rows = instances
     .toSorted((one, other) => one.participant.localeCompare(other.participant))
     .map(({ participant, version, store = 'not known', prepared }) => [
@@ -129,7 +130,7 @@ async function writeInstances({ listInstances }: SubjectOptions): Promise<Markup
 }
 
 /** Stands where commands would be. */
-const noCommands: Markup = markup`<p class="effect">There are no commands here: the login of this console may not decide, or no replica leads.</p>`
+const noCommands: Markup = markup`<p class="effect">Commands are unavailable, because the login of this console lacks operator permissions or the group has no leader.</p>`
 
 async function writeTransaction(id: string, { run, maySendOrders }: SubjectOptions): Promise<Markup> {
   const found = await run('txn', 'show', '--json', '--', id)
@@ -141,7 +142,7 @@ async function writeTransaction(id: string, { run, maySendOrders }: SubjectOptio
   const hazardous = shown.hazards.find(({ resolved }) => resolved === null)?.participant
   const options = participants.map((each) => markup`<option${each === hazardous && markup` selected`}>${each}</option>`)
   const choice = markup`<label>Service <select name="participant">${options}</select></label>
-<label class="check"><input type="checkbox" name="gone"> Its database will never be back: the group may delete its record.</label>`
+<label class="check"><input type="checkbox" name="gone"> Its database is permanently lost, so the group may delete its record.</label>`
   return markup`${writeRecord(shown)}${picture}
 ${!shown.settled && markup`<h2>Commands</h2>${maySendOrders ? [writeOrder('resolve', {}, choice), writeOrder('retry')] : noCommands}`}`
 }
@@ -216,7 +217,7 @@ ${failed > 0 && writeOrder('try-failed')}${calls.map((call) => writeCall(call, m
 function writeCall({ key, operation, state, tries, reason }: CallList['calls'][number], mayEnd: boolean): Markup {
   const ends: readonly OrderName[] = state === 'failed' ? ['undo', 'discard'] : ['stop']
   const ways = ['try' as const, ...(mayEnd ? ends : [])]
-  return markup`<section><h2>${operation}</h2><p>${state === 'failed' ? 'Failed' : 'Waits'} after ${tries} ${tries === 1 ? 'try' : 'tries'}. <code>${key}</code></p>
+  return markup`<section><h2>${operation}</h2><p>${state === 'failed' ? 'Failed' : 'Waiting'} after ${tries} ${tries === 1 ? 'attempt' : 'attempts'}. <code>${key}</code></p>
 ${reason !== null && markup`<blockquote><cite>${operation}</cite> ${reason}</blockquote>`}${ways.map((way) => writeOrder(way, { key }))}</section>`
 }
 
@@ -237,7 +238,7 @@ async function writeStore(participant: string, { run, group, maySendOrders }: Su
   const { store, left } = JSON.parse(found.out) as ShownStore
   return markup`${writeFacts({
     Store: store,
-    Left: left === null ? 'No' : `Recorded by ${left.by} at ${left.at}: ${left.because}`,
+    Moved: left === null ? 'No' : `Recorded by ${left.by} at ${left.at}: ${left.because}`,
   })}${left === null && markup`<h2>Commands</h2>${writeOrder('moved')}`}`
 }
 

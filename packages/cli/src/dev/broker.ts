@@ -62,7 +62,7 @@ async function begin(chosen: BrokerOptions['broker'], wantedPort: number): Promi
   if (chosen === 'nats-server' && program === undefined) {
     throw new CommandError(
       'failure',
-      'No nats-server is on PATH. Install it, or leave --broker out: verdict brings a small one.',
+      'nats-server was not found on PATH. Install it, or omit --broker to use the built-in broker.',
     )
   }
   const port = await freePort(wantedPort)
@@ -82,7 +82,7 @@ async function freePort(from: number): Promise<number> {
   for (let port = from; port <= last; port += 1) if (await isFree(port)) return port
   throw new CommandError(
     'failure',
-    `The ports ${from} to ${last} of 127.0.0.1 are all taken. Let --port name another one.`,
+    `The ports ${from} to ${last} of 127.0.0.1 are all in use. Choose another port with --port.`,
   )
 }
 
@@ -120,7 +120,7 @@ async function startProgram(
     })
   })
   const lost = once(log, 'close').then(() => {
-    throw new CommandError('failure', `${program} has ended. Its last words: ${lastWords}`)
+    throw new CommandError('failure', `${program} has exited. Its last log line was: ${lastWords}`)
   })
   lost.catch(() => {}) // avoids an unhandled rejection
   await Promise.race([ready, lost])

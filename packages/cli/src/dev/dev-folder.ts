@@ -80,7 +80,10 @@ export class DevFolder implements Disposable {
         : [`has ${count(found.replicas.length)}, not ${replicas}`]),
     ]
     if (differences.length === 0) return found
-    throw new CommandError('usage', `The group in ${this.folder} ${differences.join(' and ')}. Ask for it as it is.`)
+    throw new CommandError(
+      'usage',
+      `The group in ${this.folder} ${differences.join(' and ')}. Use options that match the existing group.`,
+    )
   }
 
   /** Deletes the group, if there is one. */
@@ -109,8 +112,8 @@ export class DevFolder implements Disposable {
       const url = this.#urlOfOther()
       throw new CommandError(
         'failure',
-        `\`verdict dev\` runs in ${this.folder} already: ${cause.holder}${url === undefined ? '' : `, at ${url}`}. ` +
-          'Use that one, stop it first, or let --folder name another place.',
+        `\`verdict dev\` is already running in ${this.folder}: ${cause.holder}${url === undefined ? '' : `, at ${url}`}. Use that process, ` +
+          'stop it first, or choose another folder with --folder.',
         { cause },
       )
     }

@@ -115,8 +115,8 @@ function forget(home: DevFolder, { err }: Terminal): void {
   const lost = home.describe()
   if (lost === undefined) return
   err(
-    `Beginning anew: the group ${lost} is deleted, with every outcome that it has recorded. A service that still has a branch prepared for ` +
-      'it keeps that, and its locks, until you end it by hand (in PostgreSQL by ROLLBACK PREPARED).\n',
+    `Starting fresh: the group ${lost} and all its recorded outcomes are deleted. If a service still has a branch prepared for that group, ` +
+      'the branch holds its locks until you finish it manually (in PostgreSQL, with ROLLBACK PREPARED).\n',
   )
   home.deleteGroup()
 }
@@ -133,9 +133,13 @@ async function openGroup(home: DevFolder, options: DevOptions, log: Log, bus: Wo
   } catch (cause) {
     const why = messageOf(cause)
     const failure = cause instanceof CommandError && cause.exitCode === exitCodes.usage ? 'usage' : 'failure'
-    throw new CommandError(failure, `${why} Or begin anew with --fresh, which forgets what the group has recorded.`, {
-      cause,
-    })
+    throw new CommandError(
+      failure,
+      `${why} You can also start over with --fresh, which deletes everything that the group has recorded.`,
+      {
+        cause,
+      },
+    )
   }
 }
 
@@ -143,9 +147,9 @@ async function openGroup(home: DevFolder, options: DevOptions, log: Log, bus: Wo
 function stopSignal({ err }: Terminal): Promise<'stopped'> {
   return new Promise((resolve) => {
     onStopSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], () => {
-      setTimeout(() => err('Stopping takes long: another Ctrl-C ends it at once.\n'), longStopMs).unref()
+      setTimeout(() => err('Still stopping. Press Ctrl-C again to exit immediately.\n'), longStopMs).unref()
       setTimeout(() => {
-        err('The stop took too long.\n')
+        err('Shutdown timed out.\n')
         process.exit(1)
       }, maxStopMs).unref()
       resolve('stopped')
@@ -164,8 +168,8 @@ async function refuseNamesake(bus: World['bus'], { group, namespace: of }: DevOp
   if (found === undefined) return
   throw new CommandError(
     'failure',
-    `The group ${found.group} answers at ${bus.address} already, from another \`verdict dev\` perhaps. Use that one; or let --broker own ` +
-      'begin a broker for this one, or --namespace keep the two apart.',
+    `The group ${found.group} is already running at ${bus.address}, possibly in another \`verdict dev\`. Use that group, ` +
+      'start a separate broker with --broker own, or keep the two groups apart with --namespace.',
   )
 }
 
@@ -197,22 +201,22 @@ function describe(
   ]
   const width = Math.max(...[asked, ...settings].map(({ length }) => length))
   const line = (what: string, why: string): string => `  ${paint('green', what.padEnd(width))}  ${why}\n`
-  const taken = takenPort === undefined ? '' : ` Port ${takenPort} is taken, this is the next free one.`
+  const taken = takenPort === undefined ? '' : ` Port ${takenPort} is in use, so the next free port was chosen.`
   const size = replicas.length === 1 ? 'one replica' : `${replicas.length} replicas`
   return (
-    `${paint('bold', `For development${kind === 'given' ? '' : ', on this machine alone'}.`)}${taken}\n\n` +
-    settings.map((setting) => line(setting, 'for the settings of your services')).join('') +
-    line(asked, `shows the group ${group}`) +
+    `${paint('bold', `Verdict is running for development${kind === 'given' ? '' : ', reachable only from this machine'}.`)}${taken}\n\n` +
+    settings.map((setting) => line(setting, 'set this in the environment of your services')).join('') +
+    line(asked, `shows the state of the group ${group}`) +
     `\nIn a browser: ${paint('green', link)}\n` +
-    `\nIt runs on ${brokers[kind]}, with ${size} and all data in ${options.folder}. Ctrl-C stops it.\n` +
-    'PostgreSQL is yours to run; it needs `alter system set max_prepared_transactions = 200`, and a restart after it.\n'
+    `\nIt uses ${brokers[kind]}, runs ${size} and stores its data in ${options.folder}. Press Ctrl-C to stop it.\n` +
+    'Start PostgreSQL yourself. To enable prepared transactions, run `alter system set max_prepared_transactions = 200` and restart it.\n'
   )
 }
 
 const usualUrl = 'nats://127.0.0.1:4222'
 
 const brokers: Readonly<Record<DevBroker['kind'], string>> = {
-  own: 'a small broker of its own',
-  'nats-server': 'the nats-server of this machine',
-  given: 'the NATS server that was there',
+  own: 'the built-in broker',
+  'nats-server': 'the nats-server installed on this machine',
+  given: 'an existing NATS server',
 }

@@ -48,7 +48,8 @@ export const blinkMs = 3_000
 export const lateMs = 30_000
 
 /** Never to be done while the group exists: docs/operate/monitoring.md. */
-export const neverByHand = 'Do not end prepared transactions by hand: each may be committed already.'
+export const neverByHand =
+  'Do not commit or roll back prepared transactions manually, because their outcome may already be decided.'
 
 /** `1 transaction`, `1,200 transactions`. */
 export function count(number: number, one: string): string {

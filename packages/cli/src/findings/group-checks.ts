@@ -26,14 +26,14 @@ export const natsCheck: Check = {
       ...finding(maxPayloadBytes < minPayloadBytes, {
         key: 'nats payload',
         level: 'act',
-        finding: `NATS takes messages of ${Math.floor(maxPayloadBytes / 1024)} KiB at most, expected 1 MiB: larger requests and results fail.`,
+        finding: `NATS limits messages to ${Math.floor(maxPayloadBytes / 1024)} KiB, but Verdict expects 1 MiB. Larger requests and results fail.`,
         cure: 'Set `max_payload: 1MB` in the configuration of all NATS servers, and reload them.',
       }),
       ...finding(certificateEndsMs - atMs < certificateMs, {
         key: 'nats certificate',
         level: 'act',
-        finding: `A certificate of the connection to NATS ends in ${count(days, 'day')}. Nobody can connect after that.`,
-        cure: 'Replace its file. Servers read it after `nats-server --signal reload`, processes of Verdict at the next connection.',
+        finding: `A TLS certificate of the NATS connection expires in ${count(days, 'day')}. After that, no process can connect.`,
+        cure: 'Replace the certificate file. NATS servers load it after `nats-server --signal reload`, and Verdict processes load it when they next connect.',
       }),
     ]
   },
@@ -51,20 +51,20 @@ export const memberCheck: Check = {
       ...finding(voters.length % 2 === 0, {
         key: 'even',
         level: 'wait',
-        finding: `${voters.length} replicas have a vote. No more of them may fail than of ${voters.length - 1}.`,
-        cure: 'Add one: `verdict group add --help`. Or take one out: `verdict group remove ID`.',
+        finding: `The group has ${voters.length} voting replicas, which tolerate no more failures than ${voters.length - 1} would.`,
+        cure: 'Add a replica (`verdict group add --help`), or remove one (`verdict group remove ID`).',
       }),
       ...learners.map(({ replica }) => ({
         key: `learner ${replica}`,
         level: 'wait' as const,
-        finding: `${replica} runs and has no vote yet.`,
-        cure: `Give it one: \`verdict group promote ${replica}\`. Or take it out: \`verdict group remove ${replica}\`.`,
+        finding: `${replica} is running but is not a voter yet.`,
+        cure: `Promote it with \`verdict group promote ${replica}\`, or remove it with \`verdict group remove ${replica}\`.`,
       })),
       ...removed.map((replica) => ({
         key: `removed ${replica}`,
         level: 'wait' as const,
-        finding: `${replica} runs, and is no member any more.`,
-        cure: 'Stop it for good, and remove its unit or pod. Its store is of no use.',
+        finding: `${replica} is running but is no longer a member of the group.`,
+        cure: 'Stop it permanently and remove its unit or pod. Its store is no longer needed.',
       })),
     ]
   },
@@ -98,8 +98,8 @@ function behind(
   return {
     key: `version ${version}`,
     level: 'wait',
-    finding: `${list(names, 'and')} ${names.length === 1 ? 'runs' : 'run'} release ${version}, others ${newest}.`,
-    cure: `Start ${names.length === 1 ? 'it' : 'them'} with ${newest}, replicas first and one after another.`,
+    finding: `${list(names, 'and')} ${names.length === 1 ? 'runs' : 'run'} release ${version}, while other processes run ${newest}.`,
+    cure: `Upgrade ${names.length === 1 ? 'it' : 'them'} to ${newest}. Upgrade replicas first, one at a time.`,
   }
 }
 
@@ -109,8 +109,8 @@ function formatFinding(reports: readonly StatusReport[]): readonly CheckFinding[
   return finding(readable > format, {
     key: 'format',
     level: 'wait',
-    finding: `The group uses format ${format}, and its replicas read ${readable}: some features are off.`,
-    cure: 'Once you will not go back to the release before: `verdict group upgrade`.',
+    finding: `The group uses format ${format}, but its replicas support format ${readable}. Some features are disabled until you raise the format.`,
+    cure: 'When you no longer need to roll back to the previous release, run `verdict group upgrade`.',
   })
 }
 
@@ -127,7 +127,7 @@ export const clockCheck: Check = {
         key: `clock ${replica}`,
         level: 'wait',
         finding: `The clock of ${replica} is ${(Math.abs(ms) / 1000).toFixed(1)} s ${ms > 0 ? 'ahead of' : 'behind'} ${clocks.length > 2 ? 'the others' : middle?.replica}.`,
-        cure: 'See that its machine runs NTP. No outcome rests on it, but the ids of a restored group do.',
+        cure: 'Check that its machine runs NTP. Outcomes do not depend on clocks, but the transaction ids of a restored group do.',
       })
     })
   },
@@ -145,14 +145,14 @@ export const diskCheck: Check = {
         ...finding(freeBytes < minFreeBytes || freeBytes / totalBytes < minFreeShare, {
           key: `disk ${replica}`,
           level: freeBytes < minFreeBytes ? 'act' : 'wait',
-          finding: `The disk of ${replica} has ${(freeBytes / 1e9).toFixed(1)} GB left of ${(totalBytes / 1e9).toFixed(1)}. Once it is full, ${replica} stops.`,
-          cure: 'Make room on it, or enlarge it.',
+          finding: `The disk of ${replica} has ${(freeBytes / 1e9).toFixed(1)} GB free of ${(totalBytes / 1e9).toFixed(1)} GB. When the disk is full, ${replica} stops.`,
+          cure: 'Free up space, or enlarge the disk.',
         }),
         ...finding(flushMs > maxFlushMs, {
           key: `flush ${replica}`,
           level: 'wait',
-          finding: `A flush to the disk of ${replica} takes ${Math.round(flushMs)} ms. Commits wait for most replicas' flushes.`,
-          cure: 'See what else writes to this disk, or use a faster one.',
+          finding: `A flush to the disk of ${replica} takes ${Math.round(flushMs)} ms. Commits wait until a majority of the replicas have flushed.`,
+          cure: 'Check what else writes to this disk, or use a faster disk.',
         }),
       ]
     })

@@ -45,7 +45,7 @@ function allIsWell(observed: Observation): Finding {
   const spare = Math.floor((voters - 1) / 2)
   const safety =
     voters === 1
-      ? 'It is the only replica: without it nothing can be decided.'
+      ? 'It is the only replica, so nothing can be decided while it is down.'
       : `Any ${spare} of the ${voters} replicas may fail.`
   return {
     key: 'well',
@@ -54,10 +54,10 @@ function allIsWell(observed: Observation): Finding {
     data: 'Safe.',
     blocked:
       waits === 0
-        ? 'Nothing.'
-        : `Nothing for longer than ${lateMs / 1_000} s. ${count(waits, 'transaction')} on the way.`,
+        ? 'None.'
+        : `Nothing has been blocked for longer than ${lateMs / 1_000} s. ${count(waits, 'transaction')} in progress.`,
     itself: `${leader.replica} leads. ${spare === 0 && voters > 1 ? 'Both replicas are needed.' : safety}`,
-    you: 'Nothing.',
+    you: 'None.',
   }
 }
 
@@ -73,33 +73,38 @@ function nothingKnown({ why, forMs, lostNats }: Unseen): Finding {
     return {
       key: 'connecting',
       level: 'wait',
-      sentence: 'Nothing is known of the group yet.',
+      sentence: 'The state of the group is not known yet.',
       said: common.said,
       data: 'Not known yet.',
       blocked: 'Not known yet.',
-      itself: 'It is asked every second.',
-      you: 'Nothing yet.',
+      itself: 'The console queries the group every second.',
+      you: 'None yet.',
     }
   if (lostNats === undefined)
     return {
       ...common,
       key: 'unseen',
-      sentence: 'The group does not answer. From here, nothing is known of it.',
-      data: 'Not known from here. What was reported as committed stays committed.',
-      blocked: 'If no replica leads: transactions over several services, and the rows that these have locked.',
-      itself: 'Once most replicas run, one of them leads within a second and everything goes on.',
-      you: 'Start the replicas. If they run, see whether the names of group and namespace are right:',
-      command: { text: 'verdict status', effect: 'Changes nothing. `--group` and `--namespace` name others.' },
+      sentence: 'The group does not answer, so its state is unknown.',
+      data: 'Unknown. Transactions that were reported as committed stay committed.',
+      blocked:
+        'If the group has no leader, transactions across several services are blocked, and their rows stay locked.',
+      itself:
+        'Once a majority of the replicas are running, they elect a leader within a second and transactions continue.',
+      you: 'Start the replicas. If they are running, check that the group name and the namespace are correct:',
+      command: {
+        text: 'verdict status',
+        effect: 'Changes nothing. Use `--group` and `--namespace` to try other names.',
+      },
     }
   return {
     ...common,
     key: 'nats',
     manual: 'docs/operate/runbooks/nats-unreachable.md',
-    sentence: 'There is no access to NATS. From here, nothing is known of the group.',
-    data: 'Not known from here. Without NATS nothing is decided, and nothing is lost.',
+    sentence: 'NATS is not accessible, so the state of the group is unknown.',
+    data: 'Unknown. While NATS is down, nothing is decided and nothing is lost.',
     blocked:
-      'Nothing, if services still reach NATS. Otherwise their transactions, and the rows that these have locked.',
-    itself: 'Replicas, services and this page connect again within a second once NATS answers and admits them.',
-    you: `If no server runs at ${lostNats}, start it: nothing has to be repaired afterwards. Otherwise correct what is said above.`,
+      'None, if services can still reach NATS. Otherwise their transactions are blocked, and their rows stay locked.',
+    itself: 'Replicas, services and this page reconnect within a second once NATS accepts their connections.',
+    you: `If no NATS server is running at ${lostNats}, start it. No repair is needed afterwards. Otherwise fix the error shown above.`,
   }
 }

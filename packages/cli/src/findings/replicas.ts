@@ -4,10 +4,10 @@ import { blinkMs, type Finding, list, neverByHand, type SuggestedCommand } from 
 import type { Observation, ObservedReplica } from './observation.ts'
 
 const blockedWithoutLeader =
-  'These transactions, and the rows that they have locked. Transactions of one service alone go on.'
+  'These transactions are blocked, and their rows stay locked. Transactions within a single service continue.'
 
 const ifMostAreLost =
-  'Only if the disks of most replicas are lost for good: `verdict group restore`, as docs/operate/monitoring.md says.'
+  'Use `verdict group restore` only if the disks of a majority of the replicas are permanently lost. See docs/operate/backup-and-restore.md.'
 
 /** No replica leads: too few reply, or they are electing. */
 export function leaderless({ replicas, leaderlessMs }: Observation): Finding {
@@ -21,17 +21,17 @@ export function leaderless({ replicas, leaderlessMs }: Observation): Finding {
   return {
     key: 'leaderless',
     level: 'act',
-    sentence: `Transactions over several services cannot commit: ${silent.length} of ${voters.length} replicas do not answer.`,
+    sentence: `Transactions across several services cannot commit: ${silent.length} of ${voters.length} replicas do not answer.`,
     ...(Number.isFinite(lostMs) && { sinceMs: lostMs }),
-    data: 'Safe. What was reported as committed stays committed.',
+    data: 'Safe. Transactions that were reported as committed stay committed.',
     blocked: blockedWithoutLeader,
-    itself: `Once ${describeMissing(missing, silent.length)}, a leader is elected within a second and everything goes on.`,
+    itself: `Once ${describeMissing(missing, silent.length)}, a leader is elected within a second and transactions continue.`,
     you: `Start ${list(
       silent.map(({ replica }) => replica),
       missing === silent.length ? 'and' : 'or',
     )}.`,
     ...(first && { command: startReplica(first.replica, supervisorOf(voters), ifMostAreLost) }),
-    never: `${neverByHand} Do not make a new group either.`,
+    never: `${neverByHand} Do not create a new group either.`,
     manual: 'docs/operate/runbooks/no-leader.md',
   }
 }
@@ -47,8 +47,8 @@ function describeMissing(missing: number, silent: number): string {
 function withoutLeader(voters: readonly ObservedReplica[], leaderlessMs = 0): Finding {
   const safe = {
     key: 'electing',
-    data: 'Safe. What was reported as committed stays committed.',
-    blocked: 'Commits over several services wait, and go on by themselves.',
+    data: 'Safe. Transactions that were reported as committed stay committed.',
+    blocked: 'Commits across several services wait, and continue automatically.',
   }
   const lacking = voters.find(({ report }) => report?.lacking !== undefined)
   if (leaderlessMs < blinkMs && lacking === undefined)
@@ -56,16 +56,16 @@ function withoutLeader(voters: readonly ObservedReplica[], leaderlessMs = 0): Fi
       ...safe,
       level: 'wait',
       sentence: 'The replicas are electing a leader.',
-      itself: 'It takes less than a second.',
-      you: 'Nothing.',
+      itself: 'An election takes less than a second.',
+      you: 'None.',
     }
   return {
     ...safe,
     level: 'act',
-    sentence: 'Transactions over several services cannot commit: the replicas elect no leader.',
+    sentence: 'Transactions across several services cannot commit: the replicas cannot elect a leader.',
     ...(leaderlessMs > 0 && { sinceMs: leaderlessMs }),
     blocked: blockedWithoutLeader,
-    itself: 'Once most replicas reach each other over NATS, one of them leads within a second.',
+    itself: 'Once a majority of the replicas can reach each other over NATS, they elect a leader within a second.',
     ...seeReadiness(lacking ?? voters[0]),
     never: neverByHand,
     manual: 'docs/operate/runbooks/no-leader.md',
@@ -78,18 +78,18 @@ function seeReadiness(replica: ObservedReplica | undefined): Pick<Finding, 'said
   if (report?.lacking !== undefined)
     return {
       said: { by: name, text: report.lacking },
-      you: `Give the login of ${name} these permissions of NATS. It then goes on by itself.`,
+      you: `Grant these NATS permissions to the login of ${name}. The replica then recovers automatically.`,
       command: {
         text: 'verdict group permissions --participants NAMES --clients NAMES --operators NAMES',
         effect:
-          'Changes nothing. Prints all users for the configuration of NATS: name every service, or its login is missing there.',
+          'Changes nothing. Prints all users for the NATS configuration. List every service, because a service that you omit gets no login.',
       },
     }
   return {
-    you: `See what ${name} lacks, on its machine:`,
+    you: `Run the readiness check on the machine of ${name}:`,
     command: {
       text: 'curl http://127.0.0.1:8081/readyz?verbose',
-      effect: 'Changes nothing. Names the permission or the connection that is missing.',
+      effect: 'Changes nothing. Reports which permission or connection is missing.',
     },
   }
 }
@@ -111,27 +111,27 @@ export function silentReplicas({ replicas }: Observation, leader: StatusReport):
   const lost = away.filter(({ isLearner }) => !isLearner).length + cutOff.length
   const blocked =
     Math.floor((voters - 1) / 2) > lost
-      ? 'Nothing.'
-      : 'Nothing. If one more replica fails, transactions over several services cannot commit.'
+      ? 'None.'
+      : 'None. If one more replica fails, transactions across several services cannot commit.'
   return [
     ...away.map((each) => silentReplica(each, blocked, supervisorOf(replicas))),
     ...cutOff.map(({ replica, silentMs }) => ({
       key: `cut off ${replica}`,
       level: 'act' as const,
-      sentence: `${leader.replica} does not hear ${replica}, though it runs. The group works without it.`,
+      sentence: `${leader.replica} receives no messages from ${replica}, although that replica is running. The group works without it.`,
       sinceMs: silentMs,
       data: 'Safe.',
       blocked,
-      itself: `Once ${leader.replica} hears ${replica}, that copies what it has missed.`,
+      itself: `Once its messages reach ${leader.replica} again, ${replica} catches up.`,
       ...seeReadiness(replicas.find((each) => each.replica === replica)),
     })),
     ...refused.map((each) => ({
       key: `permissions ${each.replica}`,
       level: 'act' as const,
-      sentence: `${each.replica} lacks a permission of NATS.`,
+      sentence: `${each.replica} lacks a NATS permission.`,
       data: 'Safe.',
-      blocked: `Transactions that need it${each.replica === leader.replica ? '' : `, once ${each.replica} leads`}.`,
-      itself: 'Nothing.',
+      blocked: `Transactions that need this permission are blocked${each.replica === leader.replica ? '' : `, once ${each.replica} leads`}.`,
+      itself: 'None.',
       ...seeReadiness(each),
     })),
   ]
@@ -140,7 +140,7 @@ export function silentReplicas({ replicas }: Observation, leader: StatusReport):
 /** Why a replica has stopped by itself, by the code of its farewell, and what an operator does before it is started again. */
 const stops: Readonly<Partial<Record<string, { readonly what: string; readonly you: string }>>> = {
   full: { what: 'its store is full', you: 'Raise its `--max-store-size` (VERDICT_MAX_STORE_SIZE).' },
-  failed: { what: 'its disk is full or broken', you: 'Make room on it, or repair what its log names.' },
+  failed: { what: 'its disk is full or broken', you: 'Free up disk space, or fix the error in its log.' },
 }
 
 /** A store that has lost data must not be used again, because others rely on what it promised. */
@@ -157,23 +157,23 @@ function silentReplica(
       level: 'act',
       sentence: `The answer of ${replica} cannot be read.`,
       said: { by: 'verdict', text: why },
-      data: 'Not known of this replica.',
-      blocked: 'Nothing, as long as the others work.',
-      itself: 'Nothing.',
-      you: `See which release ${replica} runs, and use this tool in the same one.`,
+      data: 'Unknown for this replica.',
+      blocked: 'None, as long as the other replicas work.',
+      itself: 'None.',
+      you: `Check which release ${replica} runs, and use the same release of this tool.`,
     }
   const common = {
     key: `silent ${replica}`,
     level: 'wait' as const,
     ...(silentMs !== undefined && { sinceMs: silentMs }),
     data: 'Safe.',
-    itself: `Once ${replica} is back, it copies what it has missed.`,
+    itself: `Once ${replica} is back, it catches up.`,
     you: `Start ${replica}.`,
     manual: 'docs/operate/runbooks/replica-silent.md',
     command: startReplica(
       replica,
       startedBy,
-      `If its disk is lost for good: \`verdict group add ${nameOf(replica)} --folder /var/lib/verdict\` says what to do next.`,
+      `If its disk is permanently lost, run \`verdict group add ${nameOf(replica)} --folder /var/lib/verdict\`, which prints the next steps.`,
     ),
   }
   if (lostStores.has(farewell))
@@ -182,16 +182,16 @@ function silentReplica(
       level: 'act',
       sentence: `${replica} has stopped: its store has lost data. The group works without it.`,
       blocked,
-      itself: 'Nothing.',
-      you: `Let another replica take its place, on an empty disk:`,
+      itself: 'None.',
+      you: 'Replace it with a new replica on an empty disk:',
       command: {
         text: `verdict group add ${nameOf(replica)} --help`,
-        effect: 'Changes nothing. Says how a replica is added, and then takes the place of the lost one.',
+        effect: 'Changes nothing. Explains how to add the replica that will replace the lost one.',
       },
-      never: `Do not start ${replica} on this store again, nor on an empty one.`,
+      never: `Do not restart ${replica} on this store or on an empty store.`,
     }
   if (farewell !== undefined) {
-    const { what, you } = stops[farewell] ?? { what: 'it met an error', you: 'Its log has the reason.' }
+    const { what, you } = stops[farewell] ?? { what: 'an error occurred', you: 'Check its log for the reason.' }
     return {
       ...common,
       level: 'act',
@@ -204,8 +204,8 @@ function silentReplica(
     ? {
         ...common,
         sentence: `${replica} does not answer. It has no vote yet.`,
-        blocked: 'Nothing.',
-        you: `Start ${replica}. If it is no longer wanted: \`verdict group remove ${replica}\`.`,
+        blocked: 'None.',
+        you: `Start ${replica}. If you no longer need it, run \`verdict group remove ${replica}\`.`,
       }
     : { ...common, sentence: `${replica} does not answer. The group works without it.`, blocked }
 }
@@ -220,10 +220,12 @@ function startReplica(replica: string, startedBy: string | undefined, ifLost: st
   if (startedBy === 'kubernetes')
     return {
       text: `kubectl logs ${name} --previous`,
-      effect: `Changes nothing. Says why it has stopped: Kubernetes starts it again by itself. ${ifLost}`,
+      effect: `Changes nothing. Shows why the replica stopped. Kubernetes restarts it automatically. ${ifLost}`,
     }
   return {
     text: `systemctl start verdict-replica@${name}`,
-    effect: `Safe at any time, on its own machine. ${startedBy === undefined ? `With Docker Compose: \`docker compose up -d ${name}\`. ` : ''}${ifLost}`,
+    effect:
+      "Run this on the replica's machine. It is safe at any time. " +
+      `${startedBy === undefined ? `With Docker Compose: \`docker compose up -d ${name}\`. ` : ''}${ifLost}`,
   }
 }

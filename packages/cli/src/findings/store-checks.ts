@@ -44,7 +44,9 @@ export const orphanCheck: Check = {
           key,
           level: 'wait',
           finding: `${name}: ${count(old.count, 'transaction')} of the group ${old.group} ${old.count === 1 ? 'has' : 'have'} been prepared for ${describeAge(old.oldestMs)}, and ${old.count === 1 ? 'locks' : 'lock'} rows. This group is ${group}.`,
-          cure: `Start that group, which ends ${old.count === 1 ? 'it' : 'them'}. If it is gone for good, see in the other databases whether they have committed their part, before you end ${old.name} in the same way.`,
+          cure:
+            `Start that group, so that it can finish ${old.count === 1 ? 'it' : 'them'}. If the group is permanently lost, ` +
+            `check whether the other databases have committed their part, then commit or roll back ${old.name} to match.`,
         })
       }
     return [...found.values()]
@@ -70,7 +72,7 @@ function longLock(lock: Parameters<typeof showClaims>[0]): readonly CheckFinding
       key: `lock ${name}`,
       level: 'wait',
       finding: `${holder.owner} has held the lock ${name} for ${describeAge(holder.ageMs)}, and ${waiting === 1 ? 'another process waits' : `${waiting} processes wait`} for it.`,
-      cure: `See what ${holder.process ?? 'it'} does. If it hangs, \`verdict lock end ${name} --by NAME --because TEXT\` passes the lock on.`,
+      cure: `Check what ${holder.process ?? 'it'} is doing. If it hangs, release the lock with \`verdict lock end ${name} --by NAME --because TEXT\`.`,
     },
   ]
 }
@@ -80,16 +82,16 @@ function lateCalls(instances: readonly RunningInstance[]): readonly CheckFinding
   for (const { participant, calls } of instances) {
     if (calls === undefined) continue
     const { failed, dueForMs } = calls
-    const cure = `\`verdict call list ${participant}\` says why.`
+    const cure = `Run \`verdict call list ${participant}\` to see why.`
     if (failed > 0)
       found.set(`failed ${participant}`, {
         ...{ key: `failed calls ${participant}`, level: 'act', cure },
-        finding: `${participant}: ${count(failed, 'call')} after a commit ${failed === 1 ? 'has' : 'have'} failed for good.`,
+        finding: `${participant}: ${count(failed, 'call')} after a commit ${failed === 1 ? 'has' : 'have'} failed permanently.`,
       })
     if (dueForMs > lateCallMs)
       found.set(`late ${participant}`, {
         ...{ key: `late calls ${participant}`, level: 'wait', cure },
-        finding: `${participant}: a call after a commit has been due for ${describeAge(dueForMs)}.`,
+        finding: `${participant}: a deferred call has been overdue for ${describeAge(dueForMs)}.`,
       })
   }
   return [...found.values()]

@@ -15,14 +15,14 @@ import type { Observation } from './observation.ts'
 const { maxUnacknowledged, deliveryWindow } = defaultSettings
 
 const contradictions: Readonly<Record<HazardKind, { readonly verb: string; readonly repair: string }>> = {
-  'effects-lost': { verb: 'has lost', repair: 'do its part by hand' },
-  'committed-met-aborted': { verb: 'has rolled back', repair: 'do its part by hand' },
-  'aborted-met-committed': { verb: 'has committed', repair: 'undo its part by hand' },
+  'effects-lost': { verb: 'has lost', repair: 'apply its changes manually' },
+  'committed-met-aborted': { verb: 'has rolled back', repair: 'apply its changes manually' },
+  'aborted-met-committed': { verb: 'has committed', repair: 'undo its changes manually' },
   'other-branch-prepared': {
     verb: 'has prepared another attempt of',
-    repair: 'roll back what is prepared there, and do its part by hand',
+    repair: 'roll back the prepared attempt and apply its changes manually',
   },
-  'never-acknowledged': { verb: 'has never confirmed', repair: 'look into its data' },
+  'never-acknowledged': { verb: 'has never confirmed', repair: 'check its data' },
 }
 
 /** Services whose data contradict an outcome: one finding for each and its kind of hazard, since a restored database causes hundreds at once. */
@@ -42,14 +42,14 @@ export function hazards({ withHazards, hazardous }: StatusReport, atMs: number):
       sentence: `The ${participant} service ${verb} its part of ${number === 1 && !isCut ? `${outcome === 'aborted' ? 'an' : 'a'} ${outcome} transaction` : `${isCut ? 'at least ' : ''}${count(number, `${outcome} transaction`)}`}.`,
       sinceMs: Math.max(0, atMs - Math.min(...[first, ...others].map(({ decidedAtMs }) => decidedAtMs))),
       ...labelOf(first),
-      data: `Wrong in ${participant}, until you correct it. The other services ${outcome === 'committed' ? 'commit' : 'roll back'}, as was decided.`,
-      blocked: 'Nothing.',
-      itself: `Nothing. Clients that ask for ${number === 1 ? 'this transaction' : 'one of these'} get an error, never success.`,
-      you: `${mayBeElsewhere ? `If ${participant} runs on a wrong database, correct its address: what is prepared there still commits. Otherwise ${repair}` : capitalized(repair)}${number === 1 ? '' : ', one transaction after another'}. ${mayBeElsewhere ? 'In either case record' : 'Then record'} what you did:`,
+      data: `The data in ${participant} is wrong until you correct it. The other services ${outcome === 'committed' ? 'commit' : 'roll back'}, as decided.`,
+      blocked: 'None.',
+      itself: `None. Clients that ask for the outcome of ${number === 1 ? 'this transaction' : 'these transactions'} get an error, never success.`,
+      you: `${mayBeElsewhere ? `If ${participant} is connected to the wrong database, correct its address, and the prepared branch will commit. Otherwise ${repair}` : capitalized(repair)}${number === 1 ? '' : ', one transaction at a time'}. ${mayBeElsewhere ? 'In either case, record' : 'Then record'} what you did:`,
       command: {
         text: resolveCommand(id, participant),
         effect:
-          'Ends the alarm, and keeps your name and reason. It changes no data and no outcome. Without `--yes` it only shows the transaction.',
+          'Clears the alert and records your name and reason. It changes neither data nor the outcome. Without `--yes` it only shows the transaction.',
         about: { kind: 'transaction', name: id },
       },
       manual: 'docs/operate/runbooks/hazard.md',
@@ -65,15 +65,15 @@ export function unaccounted({ unaccounted: branches = [] }: StatusReport): reado
     {
       key: 'unaccounted',
       level: 'act',
-      sentence: `The group was restored, and lacks the outcome of ${count(branches.length, 'transaction')}.`,
+      sentence: `The group was restored and has no outcome for ${count(branches.length, 'transaction')}.`,
       sinceMs: Math.max(...branches.map(({ ageMs }) => ageMs)),
-      data: 'At risk until you decide: clients may have been told an outcome.',
-      blocked: `Rows that these have changed in ${list(holders, 'and')}.`,
-      itself: 'Services that run report what they have committed, within two minutes.',
-      you: 'Start all services. Then see what is left, and decide it by what its clients know:',
+      data: 'At risk until you decide, because clients may already have received an outcome.',
+      blocked: `The rows that these transactions changed in ${list(holders, 'and')} stay locked.`,
+      itself: 'Running services report what they have committed within two minutes.',
+      you: 'Start all services. Then list the remaining transactions, and decide each to match what its client received:',
       command: {
         text: 'verdict group reconcile',
-        effect: 'Changes nothing. Lists these transactions, and says for each what speaks for which outcome.',
+        effect: 'Changes nothing. Lists these transactions with the evidence for each outcome.',
       },
       manual: 'docs/operate/backup-and-restore.md',
       never: neverByHand,
@@ -87,42 +87,44 @@ type Answers = Pick<Finding, 'level' | 'data' | 'itself' | 'you' | 'command' | '
 const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => Answers>> = {
   failing: () => ({
     level: 'act',
-    data: 'Safe. The outcome is decided, and waits in the database.',
-    itself: 'It is tried again once a minute.',
-    you: 'Correct what the database complains about. Nothing else is needed.',
+    data: 'Safe. The outcome is decided, and the changes wait in the database.',
+    itself: 'The service retries once a minute.',
+    you: 'Fix the error that the database reports. Nothing else is needed.',
     manual: 'docs/operate/runbooks/failing.md',
   }),
   quarantined: (participant, id) => ({
     level: 'act',
-    data: `Not known: the database of ${participant} was restored or replaced, and may have lost a commit.`,
-    itself: 'Nothing.',
-    you: `See whether the other services have done their part. If so, commit it in ${participant}, too (COMMIT PREPARED, in MySQL XA COMMIT). If not, let it roll back:`,
+    data: `Unknown. The database of ${participant} was restored or replaced, and may have lost a commit.`,
+    itself: 'None.',
+    you:
+      `Check whether the other services have committed their part. If they have, also commit it in ${participant} (COMMIT PREPARED, ` +
+      'or XA COMMIT in MySQL). If they have not, allow the rollback:',
     command: {
       text: resolveCommand(id, participant),
-      effect: `Lets ${participant} roll back its part, and keeps your name and reason. Without \`--yes\` it only shows the transaction.`,
+      effect: `Lets ${participant} roll back its part, and records your name and reason. Without \`--yes\` it only shows the transaction.`,
       about: { kind: 'transaction', name: id },
     },
     manual: 'docs/operate/runbooks/quarantined.md',
   }),
   overdue: () => ({
     level: 'wait',
-    data: 'Safe. Nothing is ended without its outcome.',
+    data: 'Safe. A branch is never finished until its outcome is known.',
     itself: 'The service asks for the outcome again every few seconds.',
-    you: 'If this stays, see whether the group was restored:',
+    you: 'If this persists, check whether the group was restored:',
     command: {
       text: 'verdict group reconcile',
-      effect: 'Changes nothing. Lists transactions that a restored group has no outcome of.',
+      effect: 'Changes nothing. Lists the transactions for which a restored group has no outcome.',
     },
     manual: 'docs/operate/runbooks/in-doubt.md',
   }),
   poisoned: (_, id) => ({
     level: 'act',
-    data: 'Safe. It is left as it is.',
-    itself: 'It is tried again every 30 s.',
-    you: 'Please report the error in the log: this is a fault of Verdict or of an operation. After an upgrade:',
+    data: 'Safe. The transaction is left unchanged.',
+    itself: 'It is retried every 30 s.',
+    you: 'This is a bug in Verdict or in an operation. Please report the error from the log. After you upgrade, run:',
     command: {
       text: `verdict txn retry ${id}`,
-      effect: 'Tries it at once. Decides nothing.',
+      effect: 'Retries the transaction immediately. Decides nothing.',
       about: { kind: 'transaction', name: id },
     },
     manual: 'docs/operate/runbooks/poisoned.md',
@@ -131,7 +133,7 @@ const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => A
 
 const verbs: Readonly<Record<TroubleKind, string>> = {
   failing: 'cannot finish',
-  quarantined: 'holds back',
+  quarantined: 'has quarantined',
   overdue: 'waits for the outcome of',
   poisoned: 'cannot process',
 }
@@ -148,7 +150,9 @@ export function stuck({ troubles }: StatusReport): readonly Finding[] {
         sentence: `${participant === undefined ? 'The group' : `The ${participant} service`} ${what}${cause ? `: ${cause.what}` : ''}.`,
         sinceMs: ageMs,
         said: { by: participant ?? 'coordinator', text: note },
-        blocked: `Rows that ${others.length === 0 ? 'it has' : 'they have'} changed${participant === undefined ? '' : ` in ${participant}`}. Other transactions go on.`,
+        blocked:
+          `The rows that ${others.length === 0 ? 'it has' : 'they have'} changed${participant === undefined ? '' : ` in ${participant}`} stay locked. ` +
+          'Other transactions continue.',
         ...cures[kind](participant ?? '', id),
         ...(cause && { you: cause.you }),
       }
@@ -158,14 +162,14 @@ export function stuck({ troubles }: StatusReport): readonly Finding[] {
 
 /** What the cause of a stuck transaction is called, and how an operator removes it. */
 const causes: Readonly<Record<TroubleCode, { readonly what: string; readonly you: string }>> = {
-  'disk-full': { what: 'its disk is full', you: 'Make room on the disk of its database. Nothing else is needed.' },
+  'disk-full': { what: 'its disk is full', you: 'Free up space on the disk of its database. Nothing else is needed.' },
   'no-right': {
-    what: 'its login lacks a right',
-    you: 'Grant its login what the database asks for. Nothing else is needed.',
+    what: 'its login lacks a privilege',
+    you: 'Grant its login the privilege named in the database error. Nothing else is needed.',
   },
   held: {
     what: 'another session holds what it needs',
-    you: 'End the session that the database names. Nothing else is needed.',
+    you: 'End the session named in the database error. Nothing else is needed.',
   },
   unreachable: { what: 'its database does not answer', you: 'Start its database. Nothing else is needed.' },
 }
@@ -192,11 +196,11 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
       sentence: `The ${participant} service ${runs ? 'is behind' : 'does not answer'}. ${what}`,
       sinceMs: runs ? oldestMs : (heardMs ?? oldestMs),
       data: `Safe. ${isOne ? 'It is' : 'All are'} decided, and ${participant} commits or rolls back when it is back.`,
-      blocked: `Rows that ${isOne ? 'it has' : 'they have'} changed in ${participant}. ${waits > maxUnacknowledged / 3 ? `From ${maxUnacknowledged.toLocaleString('en')} on, new transactions with it are refused.` : 'Other services go on.'}`,
-      itself: `The group repeats the outcomes every 5 s. Once ${participant} is back, ${waits > 10_000 ? `it catches up, ${deliveryWindow} at a time.` : `${isOne ? 'it ends' : 'they end'} within seconds.`}`,
+      blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'Other services are not affected.'}`,
+      itself: `The group resends the outcomes every 5 s. Once ${participant} is back, ${waits > 10_000 ? `it catches up, ${deliveryWindow} at a time.` : `${isOne ? 'the transaction finishes' : 'the transactions finish'} within seconds.`}`,
       you: runs
-        ? `See what keeps ${participant} or its database busy.`
-        : `Start ${participant}, or its database. If both run, its log says why, as a missing permission of NATS.`,
+        ? `Check why ${participant} or its database is slow.`
+        : `Start ${participant} or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.`,
       never: neverByHand,
       manual: 'docs/operate/runbooks/not-settled.md',
     }
@@ -225,17 +229,17 @@ export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[]
     return {
       key,
       level: 'wait',
-      sentence: `The ${participant} service does not vote. ${count(others.length + 1, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`,
+      sentence: `The ${participant} service has not voted. ${count(others.length + 1, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`,
       sinceMs: Math.max(...[first, ...others].map(({ ageMs }) => ageMs)),
       ...labelOf(first),
-      data: `Safe. Nothing is decided of ${isOne ? 'it' : 'them'}, and no client was told that ${isOne ? 'it is' : 'they are'} committed.`,
-      blocked: `Rows that ${isOne ? 'it has' : 'they have'} changed in all services that take part.`,
-      itself: 'Each is aborted when its time is over, after 20 minutes at most.',
-      you: `Start ${participant}, or its database. To abort one now:`,
+      data: `Safe. ${isOne ? 'The transaction is' : 'The transactions are'} undecided, and no client has received a commit confirmation.`,
+      blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed stay locked in all participating services.`,
+      itself: 'Each transaction is aborted when its time limit expires, after at most 20 minutes.',
+      you: `Start ${participant} or its database. To abort a transaction now:`,
       command: {
         text: `verdict txn abort ${id} --by NAME --because TEXT`,
         effect:
-          'Rolls it back everywhere, unless it is decided meanwhile: then that stands. Without `--yes` it only shows the transaction.',
+          'Rolls the transaction back in every service, unless it has been decided in the meantime. Without `--yes` it only shows the transaction.',
         about: { kind: 'transaction', name: id },
       },
       manual: 'docs/operate/runbooks/not-decided.md',
@@ -248,16 +252,18 @@ export function refusedStores({ refusedStores: stores = [] }: StatusReport): rea
   return stores.map(({ participant, known, found, ageMs }) => ({
     key: `store ${participant}`,
     level: 'act',
-    sentence: `The ${participant} service does not start: it found another database than before.`,
+    sentence: `The ${participant} service does not start, because it is connected to a different database than before.`,
     sinceMs: ageMs,
     said: { by: participant, text: `before: ${known}. Now: ${found}.` },
-    data: 'Safe, as long as it does not run there.',
-    blocked: `Every transaction with ${participant}, unless other instances of it run.`,
-    itself: 'Nothing. One of two addresses is wrong, and only you know which.',
-    you: 'Correct the address, or mount the missing volume. If it has moved for good, record that:',
+    data: 'Safe, as long as the service does not run on that database.',
+    blocked: `Every transaction with ${participant} is blocked, unless other instances of the service are running.`,
+    itself: 'None. Verdict cannot tell which of the two databases is the right one.',
+    you: 'Correct the address, or mount the missing volume. If the service has moved permanently, record the move:',
     command: {
       text: `verdict store moved ${participant} --by NAME --because TEXT`,
-      effect: `Lets ${participant} start on another database once. What is prepared in the old one stays there. Without \`--yes\` it only shows what the group remembers.`,
+      effect:
+        `Lets ${participant} start once on a different database. Prepared transactions stay in the old database. ` +
+        'Without `--yes` it only shows the recorded store.',
       about: { kind: 'store', name: participant },
     },
     manual: 'docs/operate/runbooks/other-store.md',
@@ -272,12 +278,12 @@ export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
       : {
           key: `unknown calls ${participant}`,
           level: 'wait',
-          sentence: `The ${participant} service does not tell whether its calls after a commit have failed.`,
+          sentence: `The ${participant} service does not report the state of its deferred calls.`,
           said: { by: 'verdict', text: unknown },
           data: 'Safe. The calls wait in its database.',
-          blocked: `The calls, if ${participant} does not run.`,
-          itself: 'It is asked again every 30 s.',
-          you: `Start ${participant}. If it runs, the login of this console lacks the permissions of a client.`,
+          blocked: `The calls are delayed if ${participant} is not running.`,
+          itself: 'The console asks again every 30 s.',
+          you: `Start ${participant}. If it is running, the login of this console lacks the permissions of a client.`,
           manual: 'docs/operate/runbooks/call-failed.md',
         },
   )
@@ -294,26 +300,28 @@ export function failedCalls({ calls = [] }: Observation): readonly Finding[] {
       key: `calls ${participant}`,
       level: 'act',
       sentence: isOne
-        ? `A call from ${participant} has failed for good${first === undefined ? '' : `: ${first.operation}`}.`
-        : `${count(failed, 'call')} from ${participant} have failed for good.`,
+        ? `A call from ${participant} has failed permanently${first === undefined ? '' : `: ${first.operation}`}.`
+        : `${count(failed, 'call')} from ${participant} have failed permanently.`,
       ...(first?.reason && { said: { by: first.operation, text: first.reason } }),
-      data: `Safe in the databases: ${isOne ? 'its transaction stays' : 'their transactions stay'} committed. A try may have had its effect elsewhere, as a card that is charged.`,
-      blocked: 'Nothing.',
-      itself: `Nothing more: ${isOne ? 'it is' : 'they are'} not tried again.`,
+      data:
+        `The databases are safe: ${isOne ? 'its transaction stays' : 'their transactions stay'} committed. ` +
+        'An attempt may have taken effect in an external system, for example by charging a card.',
+      blocked: 'None.',
+      itself: `None. ${isOne ? 'The call is' : 'The calls are'} not retried automatically.`,
       ...(first === undefined
         ? {
-            you: 'See why, before you try again:',
+            you: 'Find the cause before you retry:',
             command: {
               text: `verdict call list ${participant}`,
-              effect: 'Changes nothing. Lists the calls with their reasons.',
+              effect: 'Changes nothing. Lists the calls with their errors.',
               about,
             },
           }
         : {
-            you: 'Correct the cause, and look elsewhere whether the call had its effect. Then try again:',
+            you: 'Fix the cause, and check whether the call took effect in the external system. Then retry:',
             command: {
               text: `verdict call retry ${participant} ${isOne ? first.key : '--failed'}`,
-              effect: 'Tries now, under the same key, by which others can tell whether it was done.',
+              effect: 'Retries now with the same key, which external systems can use to detect a duplicate.',
               about,
             },
           }),

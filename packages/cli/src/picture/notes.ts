@@ -99,7 +99,7 @@ class Story {
           },
         ]
       case 'resume':
-        return moment(`resumed, since ${participant} asks for the outcome`)
+        return moment(`resumed, because ${participant} asked for the outcome`)
       case 'undecided':
         return moment(`not decided here: ${detail}`)
       default:

@@ -49,8 +49,8 @@ const size = z
   .union([z.number(), z.string().transform(bytesIn)])
   .pipe(
     z
-      .number({ error: 'expected a size, as 32GiB' })
-      .min(minStoreSize, { error: 'expected 64MiB at least' })
+      .number({ error: 'expected a size, such as 32GiB' })
+      .min(minStoreSize, { error: 'expected at least 64MiB' })
       .transform(Math.floor),
   )
   .optional()
@@ -100,7 +100,7 @@ export interface Setting {
 
 /** The other commands use the same names for the same settings. */
 export const settings: Readonly<Record<keyof Configuration, Setting>> = {
-  replica: { variable: 'VERDICT_REPLICA', flag: '--replica <id>', what: 'which replica of the group this process is' },
+  replica: { variable: 'VERDICT_REPLICA', flag: '--replica <id>', what: 'id or name of the replica to run' },
   groupFile: {
     variable: 'VERDICT_GROUP_FILE',
     flag: '--group-file <file>',
@@ -109,53 +109,53 @@ export const settings: Readonly<Record<keyof Configuration, Setting>> = {
   dataFolder: {
     variable: 'VERDICT_DATA_FOLDER',
     flag: '--data-folder <dir>',
-    what: "the replica's own store, made by the same command",
+    what: "folder of the replica's store, created by `verdict group init` or `verdict group add`",
   },
   maxStoreSize: {
     variable: 'VERDICT_MAX_STORE_SIZE',
     flag: '--max-store-size <size>',
-    what: 'limit for the content of the store, at which the replica stops: 16GiB by default, 64MiB at least',
+    what: 'size limit of the store; the replica stops when it is reached (default: 16GiB, minimum: 64MiB)',
   },
   natsUrl: {
     variable: natsVariables.servers,
     flag: '--servers <urls>',
-    what: 'addresses of NATS servers, with commas between them',
+    what: 'comma-separated URLs of NATS servers',
   },
   natsUser: {
     variable: natsVariables.user,
     flag: '--user <name>',
-    what: `user of NATS, whose password is in ${natsVariables.pass}`,
+    what: `NATS user; the password is read from ${natsVariables.pass}`,
   },
-  natsPassword: { variable: natsVariables.pass, what: 'its password' },
-  natsToken: { variable: natsVariables.token, what: 'a token for NATS' },
+  natsPassword: { variable: natsVariables.pass, what: 'password of the NATS user' },
+  natsToken: { variable: natsVariables.token, what: 'NATS authentication token' },
   natsNkey: {
     variable: natsVariables.nkey,
     flag: '--nkey <file>',
-    what: "file with the seed of a user's nkey for NATS",
+    what: 'file with the NKey seed of a NATS user',
   },
-  natsCreds: { variable: natsVariables.creds, flag: '--creds <file>', what: "a user's credentials file for NATS" },
+  natsCreds: { variable: natsVariables.creds, flag: '--creds <file>', what: 'NATS credentials file' },
   natsTlsCa: {
     variable: natsVariables.ca,
     flag: '--tls-ca <file>',
-    what: 'certificate of the authority that signed that of the NATS servers',
+    what: 'CA certificate used to verify the NATS servers',
   },
-  natsTlsCert: { variable: natsVariables.cert, flag: '--tls-cert <file>', what: 'certificate to show to NATS' },
-  natsTlsKey: { variable: natsVariables.key, flag: '--tls-key <file>', what: 'key of that certificate' },
-  namespace: { variable: placeVariables.namespace, flag: '--namespace <name>', what: 'first token of every subject' },
+  natsTlsCert: { variable: natsVariables.cert, flag: '--tls-cert <file>', what: 'client certificate for NATS' },
+  natsTlsKey: { variable: natsVariables.key, flag: '--tls-key <file>', what: 'private key of the client certificate' },
+  namespace: { variable: placeVariables.namespace, flag: '--namespace <name>', what: 'prefix of all NATS subjects' },
   group: {
     variable: placeVariables.group,
     flag: '--group <name>',
-    what: 'the group of coordinators; a replica refuses the manifest of another',
+    what: 'name of the coordinator group; the replica rejects the manifest of any other group',
   },
   httpHost: {
     variable: 'VERDICT_HTTP_HOST',
     flag: '--http-host <host>',
-    what: 'address of the health endpoints; :: is every one',
+    what: 'address that the health endpoints listen on; :: means all addresses',
   },
   httpPort: {
     variable: 'VERDICT_HTTP_PORT',
     flag: '--http-port <n>',
-    what: 'their port; 0 lets the system choose, and the log says which',
+    what: 'port of the health endpoints; with 0, a free port is chosen and logged',
   },
   logLevel: {
     variable: 'VERDICT_LOG_LEVEL',
@@ -287,9 +287,10 @@ function readFile(path: string): object {
     value = JSON.parse(text)
   } catch (error) {
     const [where = ''] = / at position .*/.exec(String(error)) ?? []
-    throw refuse(`${path} is no JSON${where}`)
+    throw refuse(`${path} is not valid JSON${where}`)
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw refuse(`${path} holds another value`)
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    throw refuse(`${path} contains JSON that is not an object`)
   return value
 }
 

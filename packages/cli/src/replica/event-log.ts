@@ -21,56 +21,60 @@ type LoggedEvent = Exclude<CoordinatorEvent, UnusableMessage | { readonly kind: 
 const coordinatorLines: Lines<LoggedEvent> = {
   leading: ({ term, unsettled }) => ['info', { term, unsettled }, 'leading'],
   steppedDown: ({ term }) => ['info', { term }, 'stepped down'],
-  takenUp: ({ id }) => ['info', { transaction: id }, 'took a transaction up again'],
+  takenUp: ({ id }) => ['info', { transaction: id }, 'resumed a transaction'],
   upgraded: ({ format }) => ['info', { format }, "raised the group's format"],
-  hazard: ({ id, hazard }) => ['error', { transaction: id, ...hazard }, 'hazard: an outcome could not be honoured'],
+  hazard: ({ id, hazard }) => [
+    'error',
+    { transaction: id, ...hazard },
+    'hazard: a branch contradicts the outcome of its transaction',
+  ],
   resolved: ({ id, participant, by, as }) => [
     'warn',
     { transaction: id, participant, by, as },
-    'an operator has dealt with a branch',
+    'an operator resolved a branch',
   ],
   moved: ({ participant, from, by, as }) => [
     'warn',
     { participant, from, by, as },
-    'an operator has said that a participant has left its store',
+    'an operator recorded that a participant moved to another store',
   ],
-  dismissed: ({ place, by, as, because }) => ['warn', { place, by, as, because }, 'an operator has ended a claim'],
+  dismissed: ({ place, by, as, because }) => ['warn', { place, by, as, because }, 'an operator ended a lease'],
   callEnded: ({ participant, key, how, by, as, because }) => [
     'warn',
     { participant, call: key, how, by, as, because },
-    'an operator has stopped or ended a deferred call',
+    'an operator stopped or ended a deferred call',
   ],
-  silenced: ({ places }) => ['warn', { places }, 'a client was silent for too long: what it held is free'],
+  silenced: ({ places }) => ['warn', { places }, "a client's session expired, and its leases were released"],
   recovered: ({ id, outcome }) => [
     'info',
     { transaction: id, outcome },
-    'has an outcome again that the backup did not know',
+    'recovered an outcome that was missing from the backup',
   ],
   reconfigured: ({ change, replica, as }) => [
     'warn',
     { change, peer: replica, as },
-    'an operator has changed the members',
+    "an operator changed the group's members",
   ],
   forced: ({ id, outcome, by, as }) => [
     'warn',
     { transaction: id, outcome, by, as },
-    outcome === 'aborted' ? 'an operator has ordered an abort' : 'an operator has ordered an outcome',
+    outcome === 'aborted' ? 'an operator requested an abort' : 'an operator requested an outcome',
   ],
-  trouble: ({ trouble }) => [
-    'error',
-    { transaction: trouble.id, ...trouble },
-    'trouble: a transaction does not end by itself',
-  ],
+  trouble: ({ trouble }) => ['error', { transaction: trouble.id, ...trouble }, 'trouble: a transaction is stuck'],
   poisoned: ({ id, error }) => [
     'error',
     { transaction: id, err: error },
-    'dealing with a transaction failed; it is left alone for a while',
+    'processing a transaction failed; it will be retried later',
   ],
-  overdue: ({ id, ageMs }) => ['error', { transaction: id, ageMs }, 'a decided transaction is not settled for long'],
+  overdue: ({ id, ageMs }) => [
+    'error',
+    { transaction: id, ageMs },
+    'a decided transaction has been unsettled for a long time',
+  ],
   malformedDecision: ({ id, found }) => ['error', { transaction: id, found }, 'a malformed decision was not recorded'],
   unsendableMessage: ({ subject, why }) => ['error', { subject, why }, 'a message is too large for the bus'],
-  advanced: ({ epoch, horizon }) => ['debug', { epoch, horizon }, 'the epoch moved'],
-  forgotten: ({ count }) => ['debug', { records: count }, 'forgot what was settled'],
+  advanced: ({ epoch, horizon }) => ['debug', { epoch, horizon }, 'the epoch advanced'],
+  forgotten: ({ count }) => ['debug', { records: count }, 'deleted expired records of settled transactions'],
   decided: undefined,
   settled: undefined,
 }
@@ -79,30 +83,30 @@ const raftLines: Lines<Exclude<RaftEvent, Dropped>> = {
   leaderChanged: ({ term, leader = null }) => ['info', { term, leader }, 'leader changed'],
   electionStarted: ({ term }) => ['info', { term }, 'election started'],
   lostLeadership: ({ term, why }) => ['info', { term, why }, 'lost leadership'],
-  lostQuorum: ({ term }) => ['warn', { term }, 'no majority answers: leading no longer'],
+  lostQuorum: ({ term }) => ['warn', { term }, 'stepped down because a majority of the replicas do not answer'],
   followerSilent: ({ replica, silentMs }) => [
     'warn',
     { peer: replica, silentMs },
-    'a replica has not been heard for long',
+    'a replica has not responded for a long time',
   ],
-  followerHeard: ({ replica, silentMs }) => ['info', { peer: replica, silentMs }, 'a silent replica is heard again'],
-  transferred: ({ term, leader }) => ['info', { term, leader }, 'handed the leadership over'],
+  followerHeard: ({ replica, silentMs }) => ['info', { peer: replica, silentMs }, 'a replica is responding again'],
+  transferred: ({ term, leader }) => ['info', { term, leader }, 'transferred leadership'],
   membershipChanged: ({ voters, learners }) => ['info', { voters, learners }, 'membership changed'],
-  removed: () => ['warn', {}, 'this replica was removed from its group: it may be stopped for good'],
-  snapshotSent: ({ to, index }) => ['info', { peer: to, index }, 'a replica that was far behind has a snapshot'],
+  removed: () => ['warn', {}, 'this replica was removed from its group and can be stopped permanently'],
+  snapshotSent: ({ to, index }) => ['info', { peer: to, index }, 'sent a snapshot to a lagging replica'],
   snapshotFailed: ({ error }) => [
     'error',
     { err: error },
-    'a replica that is far behind waits: no snapshot could be written for it',
+    'could not write a snapshot, so a lagging replica cannot catch up yet',
   ],
-  snapshotInstalled: ({ index }) => ['info', { index }, 'took over a snapshot'],
-  outdatedPeer: ({ replica }) => ['warn', { peer: replica }, 'a replica on an older copy of its store is not heard'],
-  flooded: ({ count }) => ['warn', { lost: count }, 'more messages came at once than one turn takes'],
-  failed: ({ error }) => [
-    'fatal',
-    { err: error },
-    'the replica failed: it says nothing any more until it is started again',
+  snapshotInstalled: ({ index }) => ['info', { index }, 'installed a snapshot'],
+  outdatedPeer: ({ replica }) => [
+    'warn',
+    { peer: replica },
+    'ignoring a replica that runs on an outdated copy of its store',
   ],
+  flooded: ({ count }) => ['warn', { lost: count }, 'dropped messages because too many arrived at once'],
+  failed: ({ error }) => ['fatal', { err: error }, 'the replica failed and will not respond until it is restarted'],
   becameLeader: undefined,
   restBegan: undefined,
   restEnded: undefined,
@@ -142,15 +146,15 @@ export class EventLog {
   #complain({ sender, subject, why }: UnusableMessage): void {
     const count = this.#complaints.count(sender, timers.nowMs())
     if (count === undefined) return
-    const from = sender === undefined ? '' : ` of ${sender}`
-    this.#log.warn({ sender, subject, why, count }, `dropped a message${from} that cannot be used: ${why}`)
+    const from = sender === undefined ? '' : ` from ${sender}`
+    this.#log.warn({ sender, subject, why, count }, `dropped an unusable message${from}: ${why}`)
   }
 
   /** Logs the 1st, 2nd, 4th, 8th … dropped message, so that a flood of them does not fill the disk. */
   #drop(subject: string, why: string): void {
     this.#dropped += 1
     if (Number.isInteger(Math.log2(this.#dropped))) {
-      this.#log.warn({ subject, why, dropped: this.#dropped }, 'dropped a message that cannot be used')
+      this.#log.warn({ subject, why, dropped: this.#dropped }, 'dropped an unusable message')
     }
   }
 }
@@ -162,13 +166,13 @@ export function logStatus(log: Log, status: NatsStatus): void {
       log.warn({ server: status.server }, 'lost the connection to NATS')
       break
     case 'reconnected':
-      log.info({ server: status.server }, 'connected to NATS again')
+      log.info({ server: status.server }, 'reconnected to NATS')
       break
     case 'error':
       log.error({ err: status.error }, 'NATS reported an error')
       break
     case 'restored':
-      log.info({ subject: status.subject }, 'NATS lets us use a subject again')
+      log.info({ subject: status.subject }, 'NATS permits a previously denied subject again')
       break
     case 'closed':
       log.info('closed the connection to NATS')

@@ -100,16 +100,17 @@ function describeLeaderless({ replica, term, voters = [] }: StatusReport, troubl
   const known = `none known in term ${term}`
   if (trouble !== undefined) return `${known}: ${trouble}`
   if (!voters.includes(replica)) return known
-  return `${known}: a majority is down or out of reach, or another replica has taken the place of this one, which then has to be stopped for good`
+  return `${known}: a majority of the replicas are down or unreachable, or this replica has been replaced and must be stopped permanently`
 }
 
 /** Describes a replica without a vote, as far as it has the log. It may not have its own membership entry yet. */
 function describeStanding({ replica, voters = [], learners = [], lastIndex }: StatusReport): string {
   if (learners.includes(replica)) return 'has no vote yet: see `verdict group promote` and `verdict group replace`'
-  if (voters.length === 0) return 'has nothing of its group yet: it catches up once the leader reaches it'
+  if (voters.length === 0)
+    return 'has not received any data from its group yet; it catches up once the leader reaches it'
   return (
-    `no member, as far as it has the log, up to entry ${lastIndex}. If it has just joined, it catches up; else, unless \`verdict status\` lists it, ` +
-    'stop this replica for good'
+    `not a member according to its log, which ends at entry ${lastIndex}. If it has just joined, it will catch up. Otherwise, ` +
+    'unless `verdict status` lists it, stop this replica permanently'
   )
 }
 

@@ -52,7 +52,7 @@ export function replicaName(text: string): string {
   if (nameOf(name) !== name) {
     throw new CommandError(
       'usage',
-      `${name} is the id of one replica. The next one of its name gets an id of its own: say ${nameOf(name)}.`,
+      `${name} is a replica id, not a name. A new replica gets a new id, so pass only the name: ${nameOf(name)}.`,
     )
   }
   if (/^[a-z0-9-]+$/.test(name) && name.length <= maxIdLength) return name

@@ -112,7 +112,7 @@ function stopOnSignal(surroundings: Surroundings, stop: () => Promise<void>): vo
   const stopAndEnd = async (signal: NodeJS.Signals): Promise<void> => {
     log.info({ signal }, 'stopping')
     const timer = setTimeout(() => {
-      log.error({ maxStopMs }, 'the stop took too long')
+      log.error({ maxStopMs }, 'shutdown timed out')
       process.exit(1)
     }, maxStopMs).unref()
     let code = 0
@@ -155,8 +155,8 @@ async function listen(health: Server, { httpHost, httpPort }: Configuration): Pr
     await once(health, 'listening')
   } catch (cause) {
     throw new ListenError(
-      `The health endpoints cannot listen on port ${httpPort} of ${httpHost}: ${String(cause)}. End what listens there, or let ` +
-        'VERDICT_HTTP_PORT and VERDICT_HTTP_HOST name another place.',
+      `The health endpoints cannot listen on port ${httpPort} of ${httpHost}: ${String(cause)}. Stop the process that uses the port, ` +
+        'or choose another address with VERDICT_HTTP_PORT and VERDICT_HTTP_HOST.',
       { cause },
     )
   }
@@ -167,9 +167,9 @@ function readManifest(file: string): string {
     return readText(file)
   } catch (cause) {
     throw new ManifestError(
-      `The group's manifest ${file} cannot be read: ${String(cause)}. Let VERDICT_GROUP_FILE name the one that ` +
-        '`verdict group init` wrote. Where its disk is lost, let another replica take the place by `verdict group add`: a new group knows nothing of what ' +
-        'this one decided.',
+      `The group's manifest ${file} cannot be read: ${String(cause)}. Set VERDICT_GROUP_FILE to the file that \`verdict group init\` wrote. ` +
+        "If this replica's disk is lost, replace the replica with `verdict group add`. Do not create a new group, " +
+        'because it would not know the decisions of this group.',
       { cause },
     )
   }
@@ -177,14 +177,15 @@ function readManifest(file: string): string {
 
 function foreignReplica({ replica, groupFile }: Configuration, replicas: readonly ReplicaId[]): ConfigurationError {
   return new ConfigurationError(
-    `The group of ${groupFile} began without a replica ${replica}, and VERDICT_DATA_FOLDER holds no store of one that joined under this name. ` +
-      `Let VERDICT_REPLICA name one of ${replicas.join(', ')}, or add one by \`verdict group add\`.`,
+    `${replica} is not an original replica of the group in ${groupFile}, ` +
+      `and VERDICT_DATA_FOLDER has no store of a replica that was added under this name. Set VERDICT_REPLICA to one of ${replicas.join(', ')}, ` +
+      'or add a replica with `verdict group add`.',
   )
 }
 
 function foreignGroup({ group, groupFile }: Configuration, name: string): ConfigurationError {
   return new ConfigurationError(
-    `${groupFile} is the manifest of the group ${name}, and VERDICT_GROUP is ${group}. Let VERDICT_GROUP_FILE name that of ${group}, or leave ` +
-      'VERDICT_GROUP out.',
+    `${groupFile} is the manifest of the group ${name}, but VERDICT_GROUP is ${group}. Set VERDICT_GROUP_FILE to the manifest of ${group}, ` +
+      'or unset VERDICT_GROUP.',
   )
 }

@@ -15,7 +15,7 @@ export async function examineDatabase(variable: string): Promise<ExaminedDatabas
   const address = { connectionString: envText(process.env[variable] ?? '') }
   const fault = address.connectionString === '' ? 'It is not set.' : faultInAddress(address, address)
   if (fault !== undefined)
-    throw new CommandError('usage', `The variable ${variable} has no address of a database: ${fault}`)
+    throw new CommandError('usage', `The variable ${variable} does not contain a database URL: ${fault}`)
   const { default: pg } = await import('pg').catch((cause: unknown) => {
     const [why] = messageOf(cause).split('\n')
     throw new CommandError('failure', `The option --database needs the package pg: npm install pg (${why})`, { cause })
@@ -42,5 +42,5 @@ export async function examineDatabase(variable: string): Promise<ExaminedDatabas
 }
 
 function broken(error: unknown): ExaminedDatabase['condition']['findings'][number] {
-  return { severity: 'error', what: 'It cannot be examined.', cure: messageOf(error) }
+  return { severity: 'error', what: 'The database cannot be checked.', cure: messageOf(error) }
 }

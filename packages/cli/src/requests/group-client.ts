@@ -158,7 +158,8 @@ export function noReplyError(
 export function permissionError(refusal: Error, owner: OwnerName): CommandError {
   return new CommandError(
     'unavailable',
-    `${refusal.message} This command speaks as ${owner}: where the login is for another owner, name that one by --owner or VERDICT_OWNER.`,
+    `${refusal.message} This command sends requests as the owner ${owner}. If the login belongs to another owner, ` +
+      'set that name with --owner or VERDICT_OWNER.',
     { cause: refusal },
   )
 }
@@ -172,7 +173,7 @@ function unreadable(why: string, asked: Request): CommandError {
   if (!isOrder) return new CommandError('failure', why)
   return new CommandError(
     'unknown',
-    `${why} It may have taken the order: see what is recorded, with a release that it answers.`,
+    `${why} The command may have taken effect. Check the current state with a release of this tool that is compatible with the group.`,
   )
 }
 

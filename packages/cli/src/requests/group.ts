@@ -70,7 +70,10 @@ export async function findReplicas(client: GroupClient, name: GroupName, wanted?
   if (group === undefined) throw noLeader(client, name)
   if (others.length > 0) {
     const all = [group, ...others].join(' and ')
-    throw new CommandError('unavailable', `${all} have the same name, and no leader. Choose one of them by --manifest.`)
+    throw new CommandError(
+      'unavailable',
+      `${all} have the same name and no leader. Choose one of them with --manifest.`,
+    )
   }
   return { group, replicas: [...new Set(byFollowers.flatMap(({ message }) => message.replicas))] }
 }
@@ -167,7 +170,7 @@ export async function leaderStatus(client: GroupClient, name: GroupName): Promis
   const { group, leader } = await findGroup(client, name)
   const report = await requestStatus(client, group, leader)
   if (report?.role === 'leader') return report
-  throw new CommandError('unavailable', `${leader} stopped leading the group ${group} just now. Ask again.`)
+  throw new CommandError('unavailable', `${leader} has just stopped leading the group ${group}. Try again.`)
 }
 
 function noLeader({ world, namespace, timeoutMs: waitedMs }: GroupClient, group: string): CommandError {

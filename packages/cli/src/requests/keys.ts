@@ -28,7 +28,7 @@ export function typedKey(kind: KeyKind, name: string): Key {
 export async function readKey(client: GroupClient, group: GroupId, place: Key): Promise<Viewed> {
   const viewed = await requestFromGroup(client, group, { type: 'view', place }, 'viewed')
   if (viewed !== undefined) return viewed.message
-  throw noReplyError(client, group, 'unavailable', 'Ask again.')
+  throw noReplyError(client, group, 'unavailable', 'Try again.')
 }
 
 /** Waits for the next change of a key. Undefined if there was none in this time. */
@@ -65,7 +65,7 @@ async function listKeys(client: GroupClient, group: GroupId, kind: KeyKind, most
     const after = places.at(-1)
     const question = { type: 'survey', kind, ...(after !== undefined && { after }) } as const
     const surveyed = await requestFromGroup(client, group, question, 'surveyed')
-    if (surveyed === undefined) throw noReplyError(client, group, 'unavailable', 'Ask again.')
+    if (surveyed === undefined) throw noReplyError(client, group, 'unavailable', 'Try again.')
     places.push(...surveyed.message.places)
     if (surveyed.message.places.length < maxPlacesPerAnswer || places.length >= most) return places.slice(0, most)
   }

@@ -18,7 +18,7 @@ function textOf(file: string): string {
     const why = messageOf(cause)
     throw new CommandError(
       'usage',
-      `The manifest ${file} cannot be read: ${why}. Name the manifest.json that \`verdict group init\` wrote.`,
+      `The manifest ${file} cannot be read: ${why}. Pass the manifest.json that \`verdict group init\` wrote.`,
       { cause },
     )
   }

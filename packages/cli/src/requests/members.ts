@@ -25,7 +25,7 @@ export async function requestMembers(
 ): Promise<GroupMembers> {
   const report = await requestStatus(client, group, leader)
   if (report === undefined)
-    throw new CommandError('unavailable', `${leader}, which leads ${group}, does not answer. Ask again.`)
+    throw new CommandError('unavailable', `${leader}, the leader of ${group}, does not answer. Try again.`)
   const { voters, learners = [], silent = [], version } = report
   const members = { group, leader, voters: voters ?? replicas, learners, silent: silent.map(({ replica }) => replica) }
   return voters === undefined ? { ...members, outdated: version } : members
@@ -99,8 +99,8 @@ async function requestChange(client: GroupClient, { group, change, replica }: Wa
   if (answered === undefined) {
     throw new UndoneError(
       'unknown',
-      `No leader of ${group} answered within ${client.timeoutMs / 1000} s. It may have taken the order: see with \`verdict status\`, or order it again, ` +
-        'since the same order twice is one. If there is no reply again, check whether NATS lets this owner publish on the subject for operators.',
+      `No leader of ${group} answered within ${client.timeoutMs / 1000} s. The command may have taken effect. Check with \`verdict status\`, ` +
+        'or repeat the command, which is safe. If there is still no reply, check whether NATS lets this owner publish on the subject for operators.',
     )
   }
   const { refused, ...taken } = answered.message
@@ -115,8 +115,8 @@ async function requestChange(client: GroupClient, { group, change, replica }: Wa
 function noReplyError(replica: string): UndoneError {
   return new UndoneError(
     'unsafe',
-    `${replica} does not answer. Start it by the command that \`verdict group add\` printed. If it runs, its /readyz says what is missing: NATS may not ` +
-      'have its permissions yet.',
+    `${replica} does not answer. Start it with the command that \`verdict group add\` printed. If it is running, ` +
+      'its /readyz endpoint reports what is missing, such as NATS permissions.',
   )
 }
 
@@ -124,15 +124,15 @@ function noReplyError(replica: string): UndoneError {
 function fixedMembersError(group: GroupId): UndoneError {
   return new UndoneError(
     'unsafe',
-    `${group} is on Paxos, and keeps the replicas that it began with: a lost disk is not replaced. Nothing was changed. For other replicas, save the ` +
-      'group by `verdict group save`, stop all its replicas for good, and begin it again on Raft from the store of the one that stopped last, by ' +
-      '`verdict group restore`.',
+    `${group} is on Paxos, so it cannot change its replicas or replace a lost disk. Nothing was changed. To move to Raft, ` +
+      'back up the group with `verdict group save`, stop all its replicas permanently, ' +
+      'and run `verdict group restore` on the store of the replica that stopped last.',
     false,
   )
 }
 
 function notCaughtUpError(replica: string): UndoneError {
-  return new UndoneError('unsafe', `${replica} does not have enough of the log yet.`)
+  return new UndoneError('unsafe', `${replica} has not caught up with the log yet.`)
 }
 
 /** Entries that a replica may lack and still count as up to date. A leader gives it its vote with about as many missing. */

@@ -32,7 +32,7 @@ export function typedCallKey(text: string): CallKey {
   if (dot !== -1 && callInKey.test(call)) return `${typedId(key.slice(0, dot))}.${call}` as CallKey
   throw new CommandError(
     'usage',
-    `${JSON.stringify(text)} is no key of a call: expected one as \`verdict call list\` shows it.`,
+    `${JSON.stringify(text)} is not the key of a call. Use a key that \`verdict call list\` shows.`,
   )
 }
 
