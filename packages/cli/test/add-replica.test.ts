@@ -84,7 +84,7 @@ test.skipIf(process.getuid?.() !== 0)('files that root makes belong to the owner
 test('nothing is requested if no store can be made', async () => {
   writeFileSync(join(folder, 'n2'), '')
   const client = leader(() => expect.fail('the group was asked'))
-  await expect(add('n2', client)).rejects.toThrow(/^No store can be made in .*n2: .*Nothing was changed\./)
+  await expect(add('n2', client)).rejects.toThrow(/^Cannot create a store in .*n2: .*Nothing was changed\./)
 })
 
 test('the store is removed if the group does not add the replica', async () => {
@@ -100,7 +100,7 @@ test('the store is removed if the group does not add the replica', async () => {
       'n2',
       leader(() => undefined),
     ),
-  ).rejects.toThrow(/It may have taken n2-.* in, which has no store now/)
+  ).rejects.toThrow(/may have added n2-.*, but no store was created for it/)
   expect(readdirSync(join(folder, 'n2'))).toEqual([])
 })
 
@@ -109,7 +109,7 @@ test('the store is removed if its manifest cannot be written', async () => {
     mkdirSync(join(folder, 'manifest.json.draft'))
     return {}
   })
-  await expect(add('n2', client)).rejects.toThrow(/has joined, but its store could not be put into place/)
+  await expect(add('n2', client)).rejects.toThrow(/has joined, but its store could not be moved into place/)
   expect(readdirSync(join(folder, 'n2'))).toEqual([])
 })
 

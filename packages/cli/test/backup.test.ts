@@ -18,17 +18,19 @@ describe('no backup is made', () => {
   afterAll(() => rm(home, { recursive: true, force: true }))
 
   test('of a replica without data of its group', async () => {
-    await expect(saveGroup(replica(), within('backup'))).rejects.toThrow('n1 has nothing of its group yet')
+    await expect(saveGroup(replica(), within('backup'))).rejects.toThrow(
+      'n1 has not received any data from its group yet',
+    )
     expect(existsSync(within('backup'))).toBe(false)
   })
 
   test('of a folder that is not that of a replica', async () => {
     const saving = saveGroup({ ...replica(), dataFolder: home }, `${home}-backup`)
-    await expect(saving).rejects.toThrow(`${home} holds no store of a replica. Name the folder`)
+    await expect(saving).rejects.toThrow(`${home} does not contain a replica's store. Pass the data folder`)
   })
 
   test("in the replica's own folder, nor where nothing can be written", async () => {
     await expect(saveGroup(replica(), within('n1/backup'))).rejects.toThrow('would be lost with it')
-    await expect(saveGroup(replica(), within('manifest.json/x'))).rejects.toThrow('No backup can be made in')
+    await expect(saveGroup(replica(), within('manifest.json/x'))).rejects.toThrow('Cannot create a backup in')
   })
 })

@@ -94,12 +94,12 @@ test('an operator finds a call that has failed, and has it tried again', async (
   isClosed = false
   expect(await run('call', 'retry', 'orders', ` "${key.toUpperCase()}",`)).toMatchObject({
     code: 0,
-    out: 'orders: 1 to be tried again\n',
+    out: 'orders: 1 to be retried\n',
   })
   await vi.waitFor(() => expect(resource.value('placed 7')).toBe('published'), { timeout: 10_000 })
   expect(await run('call', 'retry', 'orders', '--failed')).toMatchObject({
     code: 3,
-    err: expect.stringContaining('no such call'),
+    err: expect.stringContaining('no waiting or failed call'),
   })
 })
 
@@ -125,13 +125,15 @@ test('an operator looks at a call, begins its undo, and discards another one', a
     })
   expect(await run('call', 'stop', 'orders', key, ...because)).toMatchObject({ code: 5 })
   expect(await run('call', 'stop', 'orders', key, ...because, '--yes')).toMatchObject({ code: 0 })
-  expect((await run('call', 'stop', 'orders', key, ...because, '--yes')).err).toContain('was stopped before')
+  expect((await run('call', 'stop', 'orders', key, ...because, '--yes')).err).toContain(
+    'already failed or been stopped',
+  )
   const stopped = await run('call', 'show', 'orders', key)
   expect(stopped.out).toContain('publish, failed at orders\ntries: 0\nlast reason: alice (cli): never sent\n')
   const unsaid = await run('call', 'undo', 'orders', key, ...because)
   expect([unsaid.out, unsaid.err]).toEqual([
     stopped.out,
-    expect.stringContaining(`look there for the key ${key} first`),
+    expect.stringContaining(`Search that system for the key ${key} first`),
   ])
   expect(resource.value('placed 8')).toBeUndefined()
   expect(await run('call', 'undo', 'orders', key, ...because, '--yes')).toMatchObject({ code: 0 })
@@ -141,13 +143,13 @@ test('an operator looks at a call, begins its undo, and discards another one', a
   expect(await run('call', 'undo', 'orders', key, ...because, '--yes')).toMatchObject({ code: 3 })
 
   const without = await run('call', 'undo', 'orders', other, ...because, '--yes')
-  expect(without.err).toContain('without an undo (otherwise): it can only be discarded')
+  expect(without.err).toContain('no compensation (otherwise), so it can only be discarded')
   expect(await run('call', 'stop', 'orders', other, ...because, '--yes')).toMatchObject({ code: 0 })
   expect(await run('call', 'discard', 'orders', other, ...because, '--yes')).toMatchObject({ code: 0 })
   const { out } = await run('call', 'show', 'orders', other, '--json')
   expect(JSON.parse(out)).toMatchObject({ state: 'discarded', reason: 'alice (cli): never sent', undo: [] })
   expect(await run('call', 'discard', 'orders', other, ...because, '--yes')).toMatchObject({
-    err: expect.stringContaining('discarded before'),
+    err: expect.stringContaining('already been discarded'),
   })
   expect(await run('call', 'retry', '--all', 'orders')).toMatchObject({ code: 3 })
 })
@@ -163,14 +165,14 @@ test('verdict call undo says so if it does not know whether the undo begins', as
   isSilent = true
   const { code, err } = await run('call', 'undo', 'orders', `${receipt.id}.1`, ...because)
   isSilent = false
-  expect([code, err]).toEqual([1, expect.stringContaining('It is not known whether the call was ended')])
+  expect([code, err]).toEqual([1, expect.stringContaining('It is not known whether the call was given up')])
   expect(err).not.toContain('Nothing was done')
   await vi.waitFor(() => expect(resource.value('placed 9')).toContain('retracted'), { timeout: 10_000 })
 })
 
 test.each([
-  [[], 'their keys, or --all, --failed or --foreign'],
-  [['--failed', '--foreign'], 'their keys, or --all, --failed or --foreign'],
+  [[], 'their keys or one of --all, --failed and --foreign'],
+  [['--failed', '--foreign'], 'their keys or one of --all, --failed and --foreign'],
 ])('verdict call retry orders %j is a usage error', async (args, message) => {
   expect(await run('call', 'retry', 'orders', ...args)).toMatchObject({
     code: 2,

@@ -110,7 +110,7 @@ test('a transaction is shown, and its commands only if the login lets them throu
     /order &#60;4711&#62;[\s\S]*a row says committed[\s\S]*<form method="post">/,
   )
   const looked = (await mayNot?.request(page))?.text
-  expect(looked).toContain('the login of this console may not decide')
+  expect(looked).toContain('the login of this console lacks operator permissions')
   expect(looked).not.toContain('<form method="post">')
 })
 
@@ -128,23 +128,23 @@ test('a transaction has a picture, if the leader has notes of it', async () => {
 test('while nothing is known of the group, no page says that nothing waits', async () => {
   const { request } = await browse({}, true, situations['NATS away'])
   const { text } = await request('/transaction')
-  expect(text).toContain('Nothing is known of them')
-  expect(text).not.toContain('0 under way')
+  expect(text).toContain('Transactions cannot be listed')
+  expect(text).not.toContain('0 in progress')
 })
 
 test('the checks of `verdict doctor` are shown with their cures', async () => {
   const reports = { n1: { voters: ['n1', 'n2', 'n3'], lacking: 'n1 may not publish on <b>' } }
   const { request } = await browse({ leader: 'n1', reports })
   const { text } = await request('/checks')
-  expect(text).toMatch(/Needs you<\/dt><dd>n1 lacks .*&#60;b&#62;.*<code>verdict group permissions/)
-  expect(text).toContain('Nothing is wrong with: ')
+  expect(text).toMatch(/Action needed<\/dt><dd>n1 lacks .*&#60;b&#62;.*<code>verdict group permissions/)
+  expect(text).toContain('Checks passed: ')
 })
 
 const form = { order: 'resolve', participant: 'orders', by: 'alice', because: 'entered again' }
 
 test('a command without a reply may have been taken, and the page says so', async () => {
   const { request } = await browse({ leader: 'n1', found: recorded, ignoresOrders: true })
-  expect((await request(page, form)).text).toContain('Nobody answered, and it may have been taken')
+  expect((await request(page, form)).text).toContain('There was no reply, so the command may have taken effect')
 })
 
 test.each([

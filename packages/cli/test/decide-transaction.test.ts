@@ -36,14 +36,14 @@ describe('verdict txn abort', () => {
     const { code, out, err } = await group.run(...abort, '--yes')
     expect(code).toBe(5)
     expect(out).toMatch(/^outcome +committed$/m)
-    expect(err).toContain('an outcome that is recorded stands')
+    expect(err).toContain('A recorded outcome is final')
   })
 
   test('whose reply cannot be read exits with 6: the command may have been run', async () => {
     const operated = { done: 'undone' as never, found: recorded }
     const { code, err } = await new FakeGroup({ leader: 'n1', operated }).run(...abort, '--yes')
     expect(code).toBe(6)
-    expect(err).toMatch(/n1 answered, and the answer cannot be read.*It may have taken the order/)
+    expect(err).toMatch(/n1 answered, and the answer cannot be read.*The command may have taken effect/)
   })
 
   test('of an unknown transaction exits with 3, and does not say that it is aborted', async () => {
@@ -67,9 +67,9 @@ describe('verdict txn abort', () => {
     })
     const { code, out, err } = await group.run('txn', order, recorded.id, ...why, '--yes')
     expect(code).toBe(3)
-    expect(err).toContain('Give the order again in 91 s.')
+    expect(err).toContain('Repeat the command in 91 s.')
     const shown = await group.run('txn', 'show', recorded.id)
-    for (const said of [out, shown.err]) expect(said).toContain('It is held by orders: see `verdict group reconcile`')
+    for (const said of [out, shown.err]) expect(said).toContain('It is held by orders. See `verdict group reconcile`')
   })
 
   test.each([
@@ -83,7 +83,7 @@ describe('verdict txn abort', () => {
     const group = new FakeGroup({ leader: 'n1', found, operated, reports: { n1: { unaccounted } } })
     const { code, err } = await group.run('txn', 'commit', recorded.id, ...why, '--yes')
     expect(code).toBe(5)
-    expect(err).toContain(`held by orders alone, and ${message}`)
+    expect(err).toContain(`held only by orders, and ${message}`)
     await group.run('txn', 'commit', recorded.id, ...why, '--partly', '--yes')
     expect(group.orders.at(-1)).toMatchObject({ order: { kind: 'commit', partly: true } })
   })
@@ -95,14 +95,14 @@ describe('verdict txn abort', () => {
       const { code, out, err } = await group.run(...args)
       expect({ code, orders: group.orders }).toEqual({ code: 5, orders: [] })
       expect(out).toContain(recorded.id)
-      expect(err).toMatch(/^verdict: Nothing was done\. .*say --yes\.$/m)
+      expect(err).toMatch(/^verdict: Nothing was done\. .*add --yes\.$/m)
     },
   )
 
   test('exits with 6 without a reply: it may have been run', async () => {
     const { code, out, err } = await new FakeGroup().run(...abort, '--yes')
     expect({ code, out }).toEqual({ code: 6, out: '' })
-    expect(err).toContain('the same order twice is one')
+    expect(err).toContain('it is safe to repeat')
   })
 
   test.each([
@@ -124,7 +124,7 @@ describe('verdict txn resolve', () => {
   test('shows how the hazard was dealt with', async () => {
     const group = new FakeGroup({ leader: 'n1', found: recorded, operated: { done: 'recorded', found: resolved } })
     const { code, out, err } = await group.run(...resolve, '--yes')
-    expect(err).toBe('The transaction waits for orders no longer.\n')
+    expect(err).toBe('The transaction no longer waits for orders.\n')
     expect(code).toBe(0)
     expect(out).toContain(
       'resolved at orders: aborted-met-committed. a row says committed\n' +
@@ -141,20 +141,20 @@ describe('verdict txn resolve', () => {
     })
     const { code, err } = await group.run(...resolve, '--yes')
     expect(code).toBe(0)
-    expect(err).toContain('orders rolls its branch back')
+    expect(err).toContain('orders will roll back its branch')
   })
 
   test('ends with 3 when there is nothing to resolve', async () => {
     const group = new FakeGroup({ leader: 'n1', found: recorded, operated: { done: 'nothing', found: recorded } })
     const { code, err } = await group.run(...resolve, '--yes')
     expect(code).toBe(3)
-    expect(err).toContain('waits for nothing of orders')
+    expect(err).toContain('is not waiting for orders')
   })
 
   test('names the participants if one is mistyped', async () => {
     const group = new FakeGroup({ leader: 'n1', found: recorded, operated: { done: 'nothing', found: recorded } })
     const { code, err } = await group.run('txn', 'resolve', recorded.id, '--participant', 'order', ...why, '--yes')
-    expect({ code, err }).toEqual({ code: 3, err: expect.stringContaining('these did: orders, payments. Nothing') })
+    expect({ code, err }).toEqual({ code: 3, err: expect.stringContaining('Its participants are orders, payments. Nothing') })
   })
 
   test('names the open hazards of that branch, so that a repeated command resolves no later ones', async () => {
@@ -173,6 +173,6 @@ test('verdict txn retry decides nothing, and says what it did', async () => {
   const { code, out, err } = await group.run('txn', 'retry', recorded.id)
   expect(code).toBe(0)
   expect(out).toMatch(/^outcome +committed$/m)
-  expect(err).toBe('The group asks all that it waits for now.\n')
+  expect(err).toBe('The group is resending its requests to all participants that it waits for.\n')
   expect(group.orders).toMatchObject([{ order: { kind: 'retry' } }])
 })

@@ -101,8 +101,8 @@ test('a transaction of two services needs nothing else, and Ctrl-C stops all of 
   const read = async (path: string): Promise<string> =>
     (await fetch(new URL(path, running.console), { headers: { cookie } })).text()
   await client.transaction((tx) => tx.after<typeof alice>('alice').close())
-  await expect.poll(() => read('/checks'), { timeout: 30_000 }).toMatch(/Needs you.*alice.* failed/)
-  await expect.poll(() => read('/'), { timeout: 30_000 }).toContain('A call from alice has failed for good.')
+  await expect.poll(() => read('/checks'), { timeout: 30_000 }).toMatch(/Action needed.*alice.* failed/)
+  await expect.poll(() => read('/'), { timeout: 30_000 }).toContain('A call from alice has failed permanently.')
   expect(await read('/store')).toMatch(/>alice<.*>bob</s)
   const [, picture = ''] =
     new RegExp(`committed</td><td><a href="(.*${receipt.id})"`).exec(await read('/transaction')) ?? []
@@ -112,7 +112,9 @@ test('a transaction of two services needs nothing else, and Ctrl-C stops all of 
 
   const second = start()
   expect(await second.code()).toBe(1)
-  expect(await second.err).toMatch(new RegExp(`runs in ${folder} already: process ${running.pid} on .*, at ${url}\\.`))
+  expect(await second.err).toMatch(
+    new RegExp(`is already running in ${folder}: process ${running.pid} on .*, at ${url}\\.`),
+  )
 
   dev.child.kill('SIGTERM') // npm forwards a Ctrl-C that the processes have already had: two at once count as one
   expect(await dev.end('SIGINT')).toBe(0)
@@ -121,7 +123,7 @@ test('a transaction of two services needs nothing else, and Ctrl-C stops all of 
 
 /** Its error output, without the hint that stopping takes long, which a busy machine causes. */
 async function complaints({ err }: { readonly err: Promise<string> }): Promise<string> {
-  return (await err).replace('Stopping takes long: another Ctrl-C ends it at once.\n', '')
+  return (await err).replace('Still stopping. Press Ctrl-C again to exit immediately.\n', '')
 }
 
 /** The same participant on a database that the group would remember. */
@@ -169,14 +171,14 @@ test('what was killed goes on as it was, and is begun anew only when asked', asy
   writeFileSync(join(folder, 'group', 'manifest.json'), '{')
   const damaged = start(...own, port)
   expect(await damaged.code()).toBe(1)
-  expect(await damaged.err).toMatch(/manifest is not JSON.*begin anew with --fresh/)
+  expect(await damaged.err).toMatch(/manifest is not JSON.*start over with --fresh/)
 
   const fresh = start('--fresh', ...own, port)
   const begun = await fresh.ready()
   expect(begun.replicas).toEqual(['n1'])
   expect(begun.group).not.toBe(group)
   await fresh.end('SIGINT')
-  expect(await fresh.err).toMatch(/the group in .* is deleted, with every outcome that it has recorded/)
+  expect(await fresh.err).toMatch(/the group in .* and all its recorded outcomes are deleted/)
   expect(readFileSync(join(folder, '.gitignore'), 'utf8')).toBe('*\n')
 })
 
@@ -195,8 +197,8 @@ test('it says to people what to set, and which port it has when another one was 
   expect(Number(chosen)).toBeGreaterThan(port)
   await dev.end('SIGINT')
   const said = await dev.out
-  expect(said).toContain('For development')
-  expect(said).toContain(`Port ${port} is taken`)
+  expect(said).toContain('Verdict is running for development')
+  expect(said).toContain(`Port ${port} is in use`)
   expect(said).toContain(`verdict status --servers nats://127.0.0.1:${chosen} --group shop --namespace staging`)
   expect(said).toMatch(/VERDICT_GROUP=shop .*\n.*VERDICT_NAMESPACE=staging /)
   expect(said).toContain('max_prepared_transactions')
@@ -229,7 +231,7 @@ test('VERDICT_NATS_URL names a server that runs, or where to begin one; an optio
   await joined.end('SIGINT')
   const namesake = new Dev(['--json'], { VERDICT_NATS_URL: url })
   expect(await namesake.code()).toBe(1)
-  expect(await namesake.err).toContain(`answers at ${url} already`)
+  expect(await namesake.err).toContain(`is already running at ${url}`)
   const unreachable = new Dev(['--json', '--servers', `127.0.0.1:${await freePort()}`], { VERDICT_NATS_URL: url })
   expect(await unreachable.code()).toBe(4)
   expect(await unreachable.err).toContain('connection refused')
@@ -242,9 +244,9 @@ test('a second Ctrl-C does not wait for a server that hangs', async () => {
   await dev.ready()
   await server.pause()
   dev.child.kill('SIGINT')
-  await lineOf(dev.child.stderr ?? expect.unreachable(), /another Ctrl-C ends it at once/, 'it')
+  await lineOf(dev.child.stderr ?? expect.unreachable(), /Press Ctrl-C again to exit immediately/, 'it')
   expect(await dev.end('SIGINT')).toBe(1)
-  expect(await dev.err).not.toContain('took too long')
+  expect(await dev.err).not.toContain('Shutdown timed out')
 })
 
 test('a nats-server on PATH is taken first, ends with it, and is missed', async ({ skip }) => {
@@ -270,7 +272,7 @@ test('a nats-server on PATH is taken first, ends with it, and is missed', async 
   await missing.ready()
   process.kill(Number(readFileSync(pidFile, 'utf8')), 'SIGKILL')
   expect(await missing.code()).toBe(1)
-  expect(await missing.err).toContain('nats-server has ended')
+  expect(await missing.err).toContain('nats-server has exited')
 })
 
 async function freeAgain(port: number): Promise<boolean> {

@@ -85,36 +85,46 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
     'small messages',
     group({}, {}, { nats: { maxPayloadBytes: 65_000 } }),
     'act',
-    /of 63 KiB at most/,
+    /limits messages to 63 KiB/,
     /max_payload: 1MB/,
   ],
   [
     'a certificate that ends',
     group({}, {}, { nats: { ...wellNats, certificateEndsMs: nowMs + 3.5 * day } }),
-    ...(['act', /ends in 3 days/, /Replace its file/] as const),
+    ...(['act', /expires in 3 days/, /Replace the certificate file/] as const),
   ],
   [
     'a learner left over',
     group({}, { n3: { isLearner: true, replica: 'n4' } }),
-    ...(['wait', /^(2 replicas have a vote|n4 runs and has no vote yet)/, /group (add|promote n4)/] as const),
+    ...([
+      'wait',
+      /^(The group has 2 voting replicas|n4 is running but is not a voter yet)/,
+      /group (add|promote n4)/,
+    ] as const),
   ],
-  ['a removed replica', group({}, {}, { removed: ['n0'] }), 'wait', /^n0 runs, and is no member/, /Stop it for good/],
+  [
+    'a removed replica',
+    group({}, {}, { removed: ['n0'] }),
+    'wait',
+    /^n0 is running but is no longer a member/,
+    /Stop it permanently/,
+  ],
   [
     'an older replica',
     group({ n2: { version: '0.2.0' } }),
     'wait',
-    /^n2 runs release 0\.2\.0, others 0\.3\.0/,
-    /one after/,
+    /^n2 runs release 0\.2\.0, while other processes run 0\.3\.0/,
+    /one at a time/,
   ],
   [
     'services of other releases',
     group({}, {}, { instances: [instance('orders', '0.10.0'), instance('orders', '0.10.0')] }),
-    ...(['wait', /^n1, n2 and n3 run release 0\.3\.0, others 0\.10\.0/, /with 0\.10\.0/] as const),
+    ...(['wait', /^n1, n2 and n3 run release 0\.3\.0, while other processes run 0\.10\.0/, /to 0\.10\.0/] as const),
   ],
   [
     'a format that could be raised',
     group({ n1: { format: 2 }, n2: { format: 2 }, n3: { format: 2 } }),
-    ...(['wait', /uses format 2, and its replicas read 3/, /`verdict group upgrade`/] as const),
+    ...(['wait', /uses format 2, but its replicas support format 3/, /`verdict group upgrade`/] as const),
   ],
   [
     'a clock',
@@ -125,15 +135,15 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
     'a full disk',
     group({ n3: { disk: { freeBytes: 0.4 * GB, totalBytes: 20 * GB } } }),
     'act',
-    /n3 has 0\.4 GB left/,
-    /room/,
+    /n3 has 0\.4 GB free/,
+    /Free up space/,
   ],
   [
     'a disk that fills',
     group({ n3: { disk: { freeBytes: 5 * GB, totalBytes: 80 * GB } } }),
     'wait',
-    /5\.0 GB left/,
-    /room/,
+    /5\.0 GB free/,
+    /Free up space/,
   ],
   [
     'a setting of a database, once for all instances',
@@ -168,14 +178,14 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
   [
     'a call that has failed',
     group({}, {}, { instances: [instance('orders', '0.3.0', { calls: { failed: 2, dueForMs: 0 } })] }),
-    ...(['act', /^orders: 2 calls after a commit have failed for good/, /`verdict call list orders`/] as const),
+    ...(['act', /^orders: 2 calls after a commit have failed permanently/, /`verdict call list orders`/] as const),
   ],
   [
     'a call that is late',
     group({}, {}, { instances: [instance('orders', '0.3.0', { calls: { failed: 0, dueForMs: hour } })] }),
-    ...(['wait', /has been due for 1 h/, /`verdict call list orders`/] as const),
+    ...(['wait', /has been overdue for 1 h/, /`verdict call list orders`/] as const),
   ],
-  ['a slow disk', group({ n3: { flushMs: 140.4 } }), 'wait', /disk of n3 takes 140 ms/, /a faster one/],
+  ['a slow disk', group({ n3: { flushMs: 140.4 } }), 'wait', /disk of n3 takes 140 ms/, /a faster disk/],
 ])('%s is found, with its cure', (_, seen, level, finding, cure) => {
   const { findings } = examine(seen)
   expect(findings.length).toBeGreaterThan(0)
@@ -221,12 +231,12 @@ describe('verdict doctor', () => {
     const sick = await new FakeGroup({ leader: 'n1', reports, silent: ['n3'] }).run('doctor')
     expect(sick.code).toBe(1)
     expect(sick.out.match(/^[✗!✓].*/gm)).toEqual([
-      '✗ n2 lacks a permission of NATS. n2: "it may not subscribe to y"',
+      '✗ n2 lacks a NATS permission. n2: "it may not subscribe to y"',
       '! n3 does not answer. The group works without it.',
       expect.stringMatching(/^! A flush to the disk of n2/),
       '✓ NATS, members, versions, waiting',
     ])
-    expect(sick.err).toBe('verdict: 1 finding needs you.\n')
+    expect(sick.err).toBe('verdict: 1 finding needs action.\n')
     const slow = new FakeGroup({ leader: 'n1', reports: all({ n2: { flushMs: 200 } }) })
     expect((await slow.run('doctor')).code).toBe(0)
     expect((await slow.run('doctor', '--strict')).code).toBe(1)
@@ -254,11 +264,11 @@ describe('verdict doctor', () => {
   test('takes the address of a database from a variable alone, and never shows it', async () => {
     const healthy = new FakeGroup({ leader: 'n1', reports: all() })
     const typed = await healthy.run('doctor', '--database', 'postgres://shop:s3cret@db/orders')
-    expect(typed).toMatchObject({ code: 2, err: expect.stringContaining('names of variables') })
+    expect(typed).toMatchObject({ code: 2, err: expect.stringContaining('names of environment variables') })
     expect(typed.err).not.toContain('s3cret')
     expect(await healthy.run('doctor', '--database', 'NO_SUCH_URL')).toMatchObject({
       code: 2,
-      err: expect.stringContaining('NO_SUCH_URL has no address of a database: It is not set.'),
+      err: expect.stringContaining('NO_SUCH_URL does not contain a database URL: It is not set.'),
     })
   })
 })

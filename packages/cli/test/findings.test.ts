@@ -15,80 +15,80 @@ function textOf({ level, sentence, data, blocked, itself, you, command, never }:
   return lines.filter((line) => line !== undefined).join('\n')
 }
 
-const never = 'Do not end prepared transactions by hand: each may be committed already.'
+const never = 'Do not commit or roll back prepared transactions manually, because their outcome may already be decided.'
 
 const words: Readonly<Record<keyof typeof situations, string>> = {
   well: `well: All is well.
 Safe.
-Nothing for longer than 30 s. 4 transactions on the way.
+Nothing has been blocked for longer than 30 s. 4 transactions in progress.
 n1 leads. Any 1 of the 3 replicas may fail.
-Nothing.`,
-  'no majority': `act: Transactions over several services cannot commit: 2 of 3 replicas do not answer.
-Safe. What was reported as committed stays committed.
-These transactions, and the rows that they have locked. Transactions of one service alone go on.
-Once one of them answers, a leader is elected within a second and everything goes on.
+None.`,
+  'no majority': `act: Transactions across several services cannot commit: 2 of 3 replicas do not answer.
+Safe. Transactions that were reported as committed stay committed.
+These transactions are blocked, and their rows stay locked. Transactions within a single service continue.
+Once one of them answers, a leader is elected within a second and transactions continue.
 Start n2 or n3.
 $ systemctl start verdict-replica@n2
-${never} Do not make a new group either.`,
-  'no leader': `act: Transactions over several services cannot commit: the replicas elect no leader.
-Safe. What was reported as committed stays committed.
-These transactions, and the rows that they have locked. Transactions of one service alone go on.
-Once most replicas reach each other over NATS, one of them leads within a second.
-See what n1 lacks, on its machine:
+${never} Do not create a new group either.`,
+  'no leader': `act: Transactions across several services cannot commit: the replicas cannot elect a leader.
+Safe. Transactions that were reported as committed stay committed.
+These transactions are blocked, and their rows stay locked. Transactions within a single service continue.
+Once a majority of the replicas can reach each other over NATS, they elect a leader within a second.
+Run the readiness check on the machine of n1:
 $ curl http://127.0.0.1:8081/readyz?verbose
 ${never}`,
   'one replica down': `wait: n3 does not answer. The group works without it.
 Safe.
-Nothing. If one more replica fails, transactions over several services cannot commit.
-Once n3 is back, it copies what it has missed.
+None. If one more replica fails, transactions across several services cannot commit.
+Once n3 is back, it catches up.
 Start n3.
 $ systemctl start verdict-replica@n3`,
-  'NATS away': `act: There is no access to NATS. From here, nothing is known of the group.
-Not known from here. Without NATS nothing is decided, and nothing is lost.
-Nothing, if services still reach NATS. Otherwise their transactions, and the rows that these have locked.
-Replicas, services and this page connect again within a second once NATS answers and admits them.
-If no server runs at tls://nats.example.com, start it: nothing has to be repaired afterwards. Otherwise correct what is said above.
+  'NATS away': `act: NATS is not accessible, so the state of the group is unknown.
+Unknown. While NATS is down, nothing is decided and nothing is lost.
+None, if services can still reach NATS. Otherwise their transactions are blocked, and their rows stay locked.
+Replicas, services and this page reconnect within a second once NATS accepts their connections.
+If no NATS server is running at tls://nats.example.com, start it. No repair is needed afterwards. Otherwise fix the error shown above.
 ${never}`,
   'a service down': `wait: The payments service does not answer. 3 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
-Rows that they have changed in payments. Other services go on.
-The group repeats the outcomes every 5 s. Once payments is back, they end within seconds.
-Start payments, or its database. If both run, its log says why, as a missing permission of NATS.
+The rows that they have changed in payments stay locked. Other services are not affected.
+The group resends the outcomes every 5 s. Once payments is back, the transactions finish within seconds.
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.
 ${never}`,
   'a hazard': `act: The orders service has lost its part of a committed transaction.
-Wrong in orders, until you correct it. The other services commit, as was decided.
-Nothing.
-Nothing. Clients that ask for this transaction get an error, never success.
-If orders runs on a wrong database, correct its address: what is prepared there still commits. Otherwise do its part by hand. In either case record what you did:
+The data in orders is wrong until you correct it. The other services commit, as decided.
+None.
+None. Clients that ask for the outcome of this transaction get an error, never success.
+If orders is connected to the wrong database, correct its address, and the prepared branch will commit. Otherwise apply its changes manually. In either case, record what you did:
 $ verdict txn resolve ${id(1)} --participant orders --by NAME --because TEXT`,
   'a full disk': `act: The payments service cannot finish 12 transactions: its disk is full.
-Safe. The outcome is decided, and waits in the database.
-Rows that they have changed in payments. Other transactions go on.
-It is tried again once a minute.
-Make room on the disk of its database. Nothing else is needed.`,
-  'another database': `act: The payments service does not start: it found another database than before.
-Safe, as long as it does not run there.
-Every transaction with payments, unless other instances of it run.
-Nothing. One of two addresses is wrong, and only you know which.
-Correct the address, or mount the missing volume. If it has moved for good, record that:
+Safe. The outcome is decided, and the changes wait in the database.
+The rows that they have changed in payments stay locked. Other transactions continue.
+The service retries once a minute.
+Free up space on the disk of its database. Nothing else is needed.`,
+  'another database': `act: The payments service does not start, because it is connected to a different database than before.
+Safe, as long as the service does not run on that database.
+Every transaction with payments is blocked, unless other instances of the service are running.
+None. Verdict cannot tell which of the two databases is the right one.
+Correct the address, or mount the missing volume. If the service has moved permanently, record the move:
 $ verdict store moved payments --by NAME --because TEXT`,
   '200,000 in doubt': `wait: The payments service does not answer. 200,000 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
-Rows that they have changed in payments. From 250,000 on, new transactions with it are refused.
-The group repeats the outcomes every 5 s. Once payments is back, it catches up, 512 at a time.
-Start payments, or its database. If both run, its log says why, as a missing permission of NATS.
+The rows that they have changed in payments stay locked. Once 250,000 are waiting, new transactions with this service are refused.
+The group resends the outcomes every 5 s. Once payments is back, it catches up, 512 at a time.
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.
 ${never}`,
-  'a failed call': `act: A call from orders has failed for good: mailer.send.
-Safe in the databases: its transaction stays committed. A try may have had its effect elsewhere, as a card that is charged.
-Nothing.
-Nothing more: it is not tried again.
-Correct the cause, and look elsewhere whether the call had its effect. Then try again:
+  'a failed call': `act: A call from orders has failed permanently: mailer.send.
+The databases are safe: its transaction stays committed. An attempt may have taken effect in an external system, for example by charging a card.
+None.
+None. The call is not retried automatically.
+Fix the cause, and check whether the call took effect in the external system. Then retry:
 $ verdict call retry orders ${id(1)}.1`,
   'several at once': `act: The orders service has lost its part of a committed transaction.
-Wrong in orders, until you correct it. The other services commit, as was decided.
-Nothing.
-Nothing. Clients that ask for this transaction get an error, never success.
-If orders runs on a wrong database, correct its address: what is prepared there still commits. Otherwise do its part by hand. In either case record what you did:
+The data in orders is wrong until you correct it. The other services commit, as decided.
+None.
+None. Clients that ask for the outcome of this transaction get an error, never success.
+If orders is connected to the wrong database, correct its address, and the prepared branch will commit. Otherwise apply its changes manually. In either case, record what you did:
 $ verdict txn resolve ${id(1)} --participant orders --by NAME --because TEXT`,
 }
 
@@ -151,8 +151,8 @@ test.each([
     level: 'act',
     you: /max-store-size.*Then start n3/,
   },
-  { farewell: 'other', sentence: 'n3 has stopped: it met an error', level: 'act', you: /log/ },
-  { farewell: 'damaged', sentence: 'n3 has stopped: its store has lost data', level: 'act', you: /another replica/ },
+  { farewell: 'other', sentence: 'n3 has stopped: an error occurred', level: 'act', you: /log/ },
+  { farewell: 'damaged', sentence: 'n3 has stopped: its store has lost data', level: 'act', you: /new replica/ },
 ])('a replica that has stopped by itself is judged by its reason: $farewell', ({ farewell, sentence, level, you }) => {
   const silent = [{ replica: 'n3', silentMs: 360_000, ...(farewell !== undefined && { farewell }) }]
   const [finding] = judge(reporting(situations['one replica down'], { silent }))
@@ -171,7 +171,7 @@ test('a permission that keeps the replicas from electing a leader is named', () 
 
 test('a replica that works without one of its permissions is named, too', () => {
   const [finding] = judge(reporting(situations.well, { lacking: 'n1 may not publish on verdict.v1.ctl' }))
-  expect(finding).toMatchObject({ level: 'act', sentence: 'n1 lacks a permission of NATS.', said: { by: 'n1' } })
+  expect(finding).toMatchObject({ level: 'act', sentence: 'n1 lacks a NATS permission.', said: { by: 'n1' } })
 })
 
 test.each([
@@ -194,7 +194,7 @@ test('`verdict status` names a permission that keeps the replicas from electing 
   const [sentence, said] = out.split('\n')
   expect({ code, sentence, said }).toEqual({
     code: 4,
-    sentence: 'Transactions over several services cannot commit: the replicas elect no leader.',
+    sentence: 'Transactions across several services cannot commit: the replicas cannot elect a leader.',
     said: 'n2: main-n2 may not publish\\x1b[2J',
   })
 })

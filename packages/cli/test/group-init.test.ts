@@ -62,7 +62,7 @@ describe('verdict group init', () => {
   test('refuses a folder with anything in it, and leaves it as it was', async () => {
     mkdirSync(target, { recursive: true })
     writeFileSync(join(target, 'note'), 'mine')
-    await expect(initGroup(manifest, target)).rejects.toThrow(/is not empty: note is in it/)
+    await expect(initGroup(manifest, target)).rejects.toThrow(/is not empty: it contains note/)
     expect(readdirSync(target)).toEqual(['note'])
     expect(readdirSync(join(target, '..'))).toEqual(['main'])
   })
@@ -70,7 +70,7 @@ describe('verdict group init', () => {
   test('refuses to make a group where one is', async () => {
     await initGroup(manifest, target)
     const again = makeManifest('main', ['n1', 'n2', 'n3'], new SeededRandom(2))
-    await expect(initGroup(again, target)).rejects.toThrow(/holds a group already/)
+    await expect(initGroup(again, target)).rejects.toThrow(/already contains a group/)
     expect(parseManifest(readFileSync(join(target, 'manifest.json'), 'utf8'))).toEqual(manifest)
   })
 

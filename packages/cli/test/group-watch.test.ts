@@ -45,7 +45,7 @@ test('what is known of deferred calls stays while their service is down, and the
   watch.follow(() => {})
   await pass(40_000)
   expect(judge(await watch.look())).toMatchObject([
-    { sentence: 'A call from orders has failed for good: mailer.send.' },
+    { sentence: 'A call from orders has failed permanently: mailer.send.' },
     { level: 'wait', said: { text: 'orders is down' } },
   ])
 })

@@ -11,7 +11,7 @@ test('verdict hazards lists open hazards and stuck transactions', async () => {
   const group = new FakeGroup({ leader: 'n1', reports: { n1: { hazardous: 1, withHazards, troubles } } })
   const { code, out, err } = await group.run('hazards')
   expect(err).toMatch(
-    /^\nTo end a hazard.*\n.* record what you did:\n.* txn resolve ID .*\nfailing: correct .*\npoisoned: a fault .*\n$/,
+    /^\nTo resolve a hazard.*\n.* record what you did:\n.* txn resolve ID .*\nfailing: fix .*\npoisoned: this is a bug, .*\n$/,
   )
   const [title, ...lines] = out.trimEnd().split('\n')
   expect(title).toMatch(/^group main_[a-z2-7]{13}: 1 with an open hazard, 2 in trouble$/)
@@ -36,7 +36,7 @@ test('verdict hazards says so when there is nothing', async () => {
 test('verdict hazards counts what did not fit into the reply, and says so', async () => {
   const group = (): FakeGroup => new FakeGroup({ leader: 'n1', reports: { n1: { hazardous: 3, troubled: 2 } } })
   const { out } = await group().run('hazards')
-  expect(out).toMatch(/: 3 with an open hazard, 2 in trouble\nTheir list is larger than a message/)
+  expect(out).toMatch(/: 3 with an open hazard, 2 in trouble\nThe list is too large for a NATS message/)
   expect((await group().run('status')).out).toMatch(/^n1 .* 3 +2 +1 +0\.1\.0$/m)
 })
 

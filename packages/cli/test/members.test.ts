@@ -17,7 +17,7 @@ describe('verdict group', () => {
     const { code, out } = await group.run('group', 'promote', 'N2')
     expect(group.changes).toEqual([`promote ${joined}`])
     expect(out).toMatch(
-      /^group main_[a-z2-7]{13} has the replicas n1, n2, n2-3bcdfgh, n3\n4 replicas may lose 1 of them, as 3 may: /,
+      /^group main_[a-z2-7]{13} has the replicas n1, n2, n2-3bcdfgh, n3\nA group of 4 replicas tolerates the failure of 1 of them, the same as a group of 3\. /,
     )
     expect(code).toBe(0)
   })
@@ -27,7 +27,7 @@ describe('verdict group', () => {
     const group = groupWith({ refusals: [notYet, notYet, notYet] })
     const { code, err } = await group.run('group', 'promote', joined)
     expect(group.changes).toHaveLength(4)
-    const waits = `Trying again for up to 600 s: ${joined} does not have enough of the log yet.\n`
+    const waits = `Retrying for up to 600 s: ${joined} has not caught up with the log yet.\n`
     expect({ code, err }).toEqual({ code: 0, err: waits })
   })
 
@@ -36,7 +36,9 @@ describe('verdict group', () => {
     const group = groupWith({ refusals: [fixed, fixed] })
     const { code, out, err } = await group.run('group', 'remove', 'n2')
     expect({ code, out, changes: group.changes }).toEqual({ code: 5, out: '', changes: ['remove n2'] })
-    expect(err).toMatch(/ is on Paxos, and keeps the replicas .* `verdict group save`, .* `verdict group restore`\.\n$/)
+    expect(err).toMatch(
+      / is on Paxos, so it cannot change its replicas .* `verdict group save`, .* `verdict group restore` .*\.\n$/,
+    )
   })
 
   test('promote gives up after --wait, with the reason and code 5', async () => {
@@ -70,7 +72,7 @@ describe('verdict group', () => {
       const { code, err } = await group.run('group', 'replace', 'n2', '--wait', '5')
       expect({ code, changes: group.changes }).toEqual({ code: 5, changes: [] })
       expect(err).toMatch(
-        /^Trying again for up to 5 s: n2-3bcdfgh does not (have enough of the log yet|answer\. Start it)/,
+        /^Retrying for up to 5 s: n2-3bcdfgh (has not caught up with the log yet|does not answer\. Start it)/,
       )
     }
   })
@@ -98,11 +100,11 @@ describe('verdict group', () => {
     expect(await group.run('group', 'replace', 'n2', '--with', joined)).toMatchObject({ code: 0 })
     expect(group.changes).toEqual([`promote ${joined}`])
     const { code, err } = await groupWith({}, done).run('group', 'replace', 'n2')
-    expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining(`If ${joined} is the new one`) })
+    expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining(`If ${joined} is the new replica`) })
     // Another replica was added meanwhile.
     const other = groupWith({}, { ...done, learners: ['n5-3bcdfgh'] })
     expect((await other.run('group', 'replace', 'n2')).err).toContain(
-      `its whole id, since another replica may have the name by now: ${joined}.`,
+      `its full id, because its name may have been reused: ${joined}.`,
     )
     expect(other.changes).toEqual([])
   })
@@ -122,7 +124,7 @@ describe('verdict group', () => {
     const group = groupWith({}, report)
     const { code, err } = await group.run('group', 'replace', 'n2', '--with', 'n2')
     expect({ code, changes: group.changes }).toEqual({ code: 2, changes: [] })
-    expect(err).toContain('n2 cannot take its own place')
+    expect(err).toContain('n2 cannot replace itself')
   })
 
   test('replace names the missing command if no replica was added', async () => {
@@ -133,12 +135,12 @@ describe('verdict group', () => {
 
   test('replace names the members if none has the typed name', async () => {
     const { code, err } = await groupWith({}, { learners: [] }).run('group', 'replace', 'n22')
-    expect({ code, err }).toEqual({ code: 3, err: expect.stringContaining('n22 is none of the replicas of') })
+    expect({ code, err }).toEqual({ code: 3, err: expect.stringContaining('n22 is not a replica of') })
   })
 
   test('replace asks which one is meant when several were added', async () => {
     const group = groupWith({}, { learners: [joined, 'n5-3bcdfgh'] })
-    expect((await group.run('group', 'replace', 'n2')).err).toContain('Say by --with')
+    expect((await group.run('group', 'replace', 'n2')).err).toContain('Choose one with --with')
     expect(group.changes).toEqual([])
     await group.run('group', 'replace', 'n2', '--with', 'n5')
     expect(group.changes).toEqual(['promote n5-3bcdfgh', 'remove n2'])
@@ -162,13 +164,13 @@ describe('verdict group', () => {
     const group = groupWith()
     const { code, err } = await group.run('group', name, 'n9')
     expect({ code, changes: group.changes }).toEqual({ code: 3, changes: [] })
-    expect(err).toContain('n9 is none of the replicas')
+    expect(err).toContain('n9 is not a replica of')
   })
 
   test('without a reply a command may have been run: exit code 6', async () => {
     const { code, err } = await groupWith({ ignoresOrders: true }).run('group', 'remove', 'n2')
     expect(code).toBe(6)
-    expect(err).toContain('the same order twice is one')
+    expect(err).toContain('repeat the command, which is safe')
   })
 
   test('promote is repeated for as long as it may take, also without a reply for a while', async () => {
@@ -182,13 +184,13 @@ describe('verdict group', () => {
     const group = new FakeGroup({ leader: 'n1' })
     const { code, err } = await group.run('group', 'transfer', 'n2')
     expect({ code, changes: group.changes }).toEqual({ code: 5, changes: [] })
-    expect(err).toContain('n1, which leads main_')
-    expect(err).toContain('runs the release 0.1.0')
+    expect(err).toContain('n1, the leader of main_')
+    expect(err).toContain('runs release 0.1.0')
   })
 
   test('add takes the name of a replica that is replaced, not its id', async () => {
     const { code, err } = await groupWith().run('group', 'add', joined, '--folder', '/nowhere')
-    expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('say n2.') })
+    expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('pass only the name: n2.') })
   })
 
   test('a command whose reply cannot be read may have been run, too', async () => {
@@ -196,7 +198,7 @@ describe('verdict group', () => {
     const refusals = Array.from({ length: 100 }, () => refused)
     const { code, err } = await groupWith({ refusals }).run('group', 'remove', 'n2')
     expect(code).toBe(6)
-    expect(err).toMatch(/n1 answered, and the answer cannot be read.*It may have taken the order/)
+    expect(err).toMatch(/n1 answered, and the answer cannot be read.*The command may have taken effect/)
   })
 
   test('add refuses a name that no folder and no subject can have', async () => {

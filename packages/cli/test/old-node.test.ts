@@ -8,6 +8,6 @@ const asOldNode = ['--import', 'data:text/javascript,delete Promise.withResolver
 test.each(['status', 'replica'])('%s says which Node it needs where that is too old', (command) => {
   const args = ['--conditions=@verdict/source', ...asOldNode, main, command]
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
-  const expected = `verdict: This is Node ${process.versions.node}, and Node >=22.13 is needed.\n`
+  const expected = `verdict: Node >=22.13 is required, but this is Node ${process.versions.node}.\n`
   expect({ status, stdout, stderr }).toEqual({ status: 1, stdout: '', stderr: expected })
 })

@@ -32,7 +32,7 @@ let group: string
 beforeAll(async () => {
   await verdict('group', 'init', '--name', 'main', '--replicas', replicas.join(','), '--folder', home)
   const { code, out, err } = await printed('--manifest', manifest, ...names)
-  expect({ code, err }).toEqual({ code: 0, err: expect.stringContaining('these are the replicas that it began with') })
+  expect({ code, err }).toEqual({ code: 0, err: expect.stringContaining('original replicas are used') })
   configuration = out
   group = groupIdOf(parseManifest(readFileSync(manifest, 'utf8')))
 })
@@ -80,7 +80,7 @@ test('defines the passwords of a file, as an editor left it, and no others; what
   const first = await printed('--manifest', manifest, ...names, '--passwords', file)
   expect(first.out).toMatch(/^NATS_PASSWORD_MAIN_N1: "a # b"\nNATS_PASSWORD_MAIN_N2: "[0-9a-f]{48}"$/m)
   expect(first.out).not.toContain('GONE')
-  expect(first.err).toMatch(/has new passwords: NATS_PASSWORD_MAIN_N2, .*Logins with old ones fail/)
+  expect(first.err).toMatch(/has new passwords: NATS_PASSWORD_MAIN_N2, .*old passwords of these users stop working/)
   expect(readFileSync(file, 'utf8')).toMatch(
     /^# ours\r?\nNATS_PASSWORD_MAIN_N1: "a # b"\r?\nNATS_PASSWORD_GONE: "old"\nNATS/,
   )
@@ -118,7 +118,10 @@ test('asks for the manifest where an id has room for a part of the name alone, w
   const joined = `${'x'.repeat(24)}-3bcdfgh`
   const reports = { n1: { voters: ['n1', joined, 'n3'], learners: [] } }
   const { code, err } = await new FakeGroup({ leader: 'n1', reports }).run('group', 'permissions')
-  expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining(`${joined} has the end of a longer name`) })
+  expect({ code, err }).toEqual({
+    code: 2,
+    err: expect.stringContaining(`${joined} contains only the end of a longer name`),
+  })
 })
 
 describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permissions', () => {
@@ -181,14 +184,14 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
 
     const { VERDICT_OWNER: _, ...unnamed } = as('ops')
     const cure = expect.stringContaining(
-      'speaks as cli: where the login is for another owner, name that one by --owner',
+      'sends requests as the owner cli. If the login belongs to another owner, set that name with --owner',
     )
     expect(await verdictUnder(unnamed, 'status')).toMatchObject({ code: 4, err: cure })
     const anew = await verdictUnder(as('ops'), 'group', 'permissions', ...names)
     expect(anew).toEqual({ code: 0, out: configuration, err: '' })
 
     const warnings = processes.flatMap(({ lines }) => lines.filter(({ level }) => Number(level) >= 40))
-    expect(warnings.map(({ msg }) => msg)).toEqual(Array(2).fill('an operator has ordered an abort'))
+    expect(warnings.map(({ msg }) => msg)).toEqual(Array(2).fill('an operator requested an abort'))
 
     const narrow = await printed('--manifest', manifest, ...names, '--no-replica-operator')
     await nats.reconfigure(narrow.out)
@@ -256,7 +259,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
 
   test('lets in a new user whose password is defined in the file that it reads again, as the comment says', async () => {
     const { out } = await printed('--manifest', manifest, ...names, '--replicas', [...replicas, 'n4-3bcdfgh'].join(','))
-    const [, variable = ''] = /as in (\w+): "…"/.exec(out) ?? []
+    const [, variable = ''] = /for example (\w+): "…"/.exec(out) ?? []
     await nats.reconfigure(`${variable.replace('N1', 'N4')}: "secret-of-main-n4"\n${out}`)
     await using bus = await connectNats({ servers: login('main-n4'), name: 'n4' })
     await bus.flush()

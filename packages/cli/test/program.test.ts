@@ -30,15 +30,15 @@ test.each([
   ['an unlike command', ['transaction', 'show', id], 'See `verdict --help`.'],
   ['an option', ['status', '--manifst', 'x'], 'Did you mean --manifest?'],
   ['a name without its option', ['status', 'main'], 'See `verdict status --help`.'],
-  ['no operator', ['txn', 'abort', id, '--because', 'x', '--yes'], 'add --by NAME.'],
-  ['neither who nor why', ['store', 'moved', 'payments', '--yes'], 'add --by NAME --because TEXT.'],
-  ["an editor's dash", ['txn', 'abort', id, '–by', 'alice'], '–by begins with a dash that an editor has made'],
+  ['no operator', ['txn', 'abort', id, '--because', 'x', '--yes'], 'Add --by NAME.'],
+  ['neither who nor why', ['store', 'moved', 'payments', '--yes'], 'Add --by NAME --because TEXT.'],
+  ["an editor's dash", ['txn', 'abort', id, '–by', 'alice'], '–by begins with a typographic dash'],
   [
     'an unknown algorithm',
     ['group', 'init', '--name', 'm', '--replicas', 'n1', '--folder', 'never-made', '--consensus', 'zab'],
     "'zab' is invalid. Expected raft or paxos.",
   ],
-  ['a manifest elsewhere', ['status', '--manifest', 'nope.json'], 'Name the manifest.json that'],
+  ['a manifest elsewhere', ['status', '--manifest', 'nope.json'], 'Pass the manifest.json that'],
 ])('%s on the command line is told with the way out', async (_, args, wayOut) => {
   const { code, err } = await new FakeGroup({ leader: 'n1' }).run(...args)
   expect(code).toBe(2)

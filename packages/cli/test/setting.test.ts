@@ -24,5 +24,5 @@ test('shows who has changed a setting, and why, where that was said', async () =
 
 test('takes both who and why, or neither', async () => {
   const { code, err } = await new FakeGroup({ leader: 'n1' }).run('setting', 'set', 'rate', '5', '--by', 'alice')
-  expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('--by NAME --because TEXT') })
+  expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('--by NAME and --because TEXT') })
 })

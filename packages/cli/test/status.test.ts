@@ -29,7 +29,7 @@ describe('verdict status', () => {
   test('names replicas without a message to the leader for long, though they may reply here', async () => {
     const reports = { n2: { silent: [{ replica: 'n1', silentMs: 61_000 }] } }
     const { out } = await new FakeGroup({ leader: 'n2', reports }).run('status')
-    expect(out).toMatch(/\n\nn2 has not heard n1 for 1 min\n$/)
+    expect(out).toMatch(/\n\nn2 has not heard from n1 for 1 min\n$/)
     const { out: json } = await new FakeGroup({ leader: 'n2', reports }).run('status', '--json')
     expect(JSON.parse(json)).toMatchObject({
       replicas: [{ silent: [] }, { silent: reports.n2.silent }, { silent: [] }],
@@ -39,7 +39,9 @@ describe('verdict status', () => {
   test('says which replica has stopped by itself', async () => {
     const reports = { n2: { silent: [{ replica: 'n1', silentMs: 61_000, farewell: 'full' }] } }
     const { out } = await new FakeGroup({ leader: 'n2', reports }).run('status')
-    expect(out).toMatch(/\n\nn2 has not heard n1 for 1 min: it has stopped by itself \(full\), and its log says why\n$/)
+    expect(out).toMatch(
+      /\n\nn2 has not heard from n1 for 1 min: it shut itself down \(full\), and its log has the reason\n$/,
+    )
   })
 
   test('tells a lost replica from one that was added and never started, and what to do about each', async () => {
@@ -50,7 +52,7 @@ describe('verdict status', () => {
     expect(out).toMatch(/^n1 +no answer /m)
     expect(out).toMatch(/^n4-3bcdfgh +learner, no answer /m)
     expect(err).toMatch(
-      /^\nSee that n1 runs on its own store.*group add.*\nn4-3bcdfgh has no vote.*group remove ID`\.\n$/,
+      /^\nCheck that n1 is running on its own store.*group add.*\nn4-3bcdfgh has no vote.*group remove ID`\.\n$/,
     )
   })
 
@@ -95,17 +97,17 @@ describe('verdict status', () => {
     test('without a leader says that the group may live, and asks those that are named', async () => {
       const group = new FakeGroup({ joined, silent, reports, isEarly: true })
       const { code, err } = await group.run('status', '--manifest', file)
-      expect({ code, err }).toEqual({ code: 4, err: expect.stringContaining('does not mean that the group is lost') })
-      expect(err).toMatch(/`curl .*\/status` names all.*--replicas/)
-      expect(err).not.toContain('nothing can be decided')
+      expect({ code, err }).toEqual({ code: 4, err: expect.stringContaining('The group is not necessarily lost') })
+      expect(err).toMatch(/`curl .*\/status` lists the current replicas.*--replicas/)
+      expect(err).not.toContain('Nothing can be decided')
       const named = await group.run('status', '--manifest', file, '--json', '--replicas', 'N4-3bcdfgh')
       expect(JSON.parse(named.out).replicas).toMatchObject(joined.map((replica) => ({ replica, answered: true })))
-      expect(named.err).toContain('No replica leads: nothing can be decided')
+      expect(named.err).toContain('No replica leads. Nothing can be decided')
     })
 
     test('takes for a replica only what can be the id of one', async () => {
       const { code, err } = await new FakeGroup().run('status', '--manifest', file, '--replicas', 'n1,*')
-      expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('Expected ids of replicas') })
+      expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('Expected replica ids') })
     })
   })
 
@@ -138,7 +140,7 @@ describe('verdict status', () => {
   test('chooses none of two groups that have the same name and no leader', async () => {
     const { code, out, err } = await new FakeGroup({ namesakes: { n3: 'main_aaaaaaaaaaaaa' as GroupId } }).run('status')
     expect({ code, out }).toEqual({ code: 4, out: '' })
-    expect(err).toMatch(/main_\w{13} and main_\w{13} have the same name, and no leader.*--manifest/)
+    expect(err).toMatch(/main_\w{13} and main_\w{13} have the same name and no leader.*--manifest/)
   })
 
   test('without a leader, a manifest and replicas of this release, says how to see them, and ends with 4', async () => {

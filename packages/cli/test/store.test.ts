@@ -19,12 +19,12 @@ test('verdict store moved without --yes changes nothing, shows the store, and en
   const { code, out, err } = await group.run(...moved)
   expect({ code, moves: group.moves }).toEqual({ code: 5, moves: [] })
   expect(out).toContain(store.text)
-  expect(err).toMatch(/^verdict: Nothing was done\. .*say --yes\.$/m)
+  expect(err).toMatch(/^verdict: Nothing was done\. .*add --yes\.$/m)
 })
 
 test('verdict store moved ends with 3 where no store is remembered, and with 4 without a leader', async () => {
   const { code, err } = await new FakeGroup({ leader: 'n1' }).run(...moved, '--yes')
   expect(code).toBe(3)
-  expect(err).toContain('remembers no store of payments')
+  expect(err).toContain('has no store recorded for payments')
   expect((await new FakeGroup().run(...moved, '--yes')).code).toBe(4)
 })

@@ -73,7 +73,7 @@ test('verdict txn show --picture draws a real transaction by the notes of its le
   )
   const unknown = await run('txn', 'show', verdict.client.newId(), '--picture')
   expect(unknown.code).not.toBe(0)
-  expect(unknown.err).toContain('its leader has no notes of it')
+  expect(unknown.err).toContain('the leader has no notes on this transaction')
 })
 
 test('a picture shows where another leader resumed, who did not reply, and replies of earlier versions', () => {
@@ -91,7 +91,7 @@ test('a picture shows where another leader resumed, who did not reply, and repli
       .slice(2),
   ).toEqual([
     '     ms    orders     old        n2',
-    '    0.0       │         │         ●     resumed, since orders asks for the outcome',
+    '    0.0       │         │         ●     resumed, because orders asked for the outcome',
     '    1.0       ✕───────────────────┤     prepare (no reply)',
     '    1.0       │         ◀─────────┤     prepare',
     '    2.0       │         ├─────────▶     vote: prepared',

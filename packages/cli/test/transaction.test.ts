@@ -37,16 +37,16 @@ describe('verdict txn show', () => {
     const group = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: once } })
     const { err } = await group.run('txn', 'show', once)
     expect(err).toContain("Check that participant's own data")
-    expect(err).not.toContain('may run it again')
+    expect(err).not.toContain('may retry it')
     const kept = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: id(1) } })
-    expect((await kept.run('txn', 'show', id(1))).err).toContain('again under this id, and under no other')
+    expect((await kept.run('txn', 'show', id(1))).err).toContain('retry it, but only with this id')
   })
 
   test('says whose vote one waits for that is under way', async () => {
     const group = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: id(5) }, reports: { n1: { collecting } } })
     const { code, err } = await group.run('txn', 'show', id(5))
     expect(code).toBe(3)
-    expect(err).toContain('is under way, and nothing is decided yet. It waits for the vote of payments.')
+    expect(err).toContain('is in progress and has not been decided yet. It waits for the vote of payments.')
   })
 
   test.each([
@@ -75,9 +75,9 @@ describe('verdict txn list --in-doubt', () => {
   test('lists the oldest first, with age and who is waited for', async () => {
     const group = new FakeGroup({ leader: 'n1', reports: { n1: { unsettled: 7, inDoubt } } })
     const { code, out, err } = await group.run('txn', 'list', '--in-doubt')
-    expect(err).toMatch(/^\nSee that orders, payments runs/)
+    expect(err).toMatch(/^\nCheck that these services and their databases are running: orders, payments\./)
     const [title, , , ...rows] = out.trimEnd().split('\n')
-    expect(title).toContain('7 unsettled, the 2 oldest of them')
+    expect(title).toContain('7 unsettled, showing the 2 oldest')
     expect(rows.map((row) => row.split(/ {2,}/))).toEqual([
       [id(3), 'committed', '2 h', 'orders, payments', '0'],
       [id(2), 'committed', '5 s', 'orders, payments', '0'],
@@ -110,7 +110,7 @@ describe('verdict txn list --in-doubt', () => {
   test('never says that there is none when the list was too large to be sent', async () => {
     const group = new FakeGroup({ leader: 'n1', reports: { n1: { unsettled: 7 } } })
     const { out } = await group.run('txn', 'list', '--in-doubt')
-    expect(out).toMatch(/7 unsettled\. Their list is larger than a message/)
+    expect(out).toMatch(/7 unsettled\. The list is too large for a NATS message/)
   })
 
   test('ignores the list of a replica that no longer leads', async () => {
@@ -127,14 +127,14 @@ describe('verdict txn list --under-way', () => {
       '--under-way',
     )
     const [title, , , row = ''] = out.split('\n')
-    expect(title).toContain('3 under way, the 1 oldest of them')
+    expect(title).toContain('3 collecting votes, showing the 1 oldest')
     expect(row.split(/ {2,}/)).toEqual([id(5), '2 s', 'payments'])
     expect(code).toBe(0)
   })
 
   test.each([
-    [0, 'no transaction is under way'],
-    [7, '7 under way. Their list is larger than a message'],
+    [0, 'no transaction is collecting votes'],
+    [7, '7 collecting votes. The list is too large for a NATS message'],
   ])('says of %i without a list: %s', async (underway, said) => {
     const { out } = await new FakeGroup({ leader: 'n1', reports: { n1: { underway } } }).run(
       'txn',

@@ -17,5 +17,5 @@ test.each([
 })
 
 test.each([sampleId, `${sampleId}.`, `${sampleId}.0`, `${sampleId}.first`])('%j is no key', (text) => {
-  expect(() => typedCallKey(text)).toThrow('is no key of a call')
+  expect(() => typedCallKey(text)).toThrow('is not the key of a call')
 })

@@ -8,7 +8,7 @@ describe('verdict group upgrade', () => {
   test('raises the format to what every replica reads', async () => {
     const group = new FakeGroup({ leader: 'n1', reports: rolled, upgraded: 2 })
     const { code, out } = await group.run('group', 'upgrade')
-    expect(out).toMatch(/^group main_[a-z2-7]{13} has format 2 now, it had 1\n$/)
+    expect(out).toMatch(/^group main_[a-z2-7]{13} was upgraded from format 1 to format 2\n$/)
     expect(code).toBe(0)
   })
 
@@ -31,7 +31,7 @@ describe('verdict group upgrade', () => {
   test('asks for nothing where nothing is to be raised', async () => {
     const group = new FakeGroup({ leader: 'n1', upgraded: 1 })
     const { code, out } = await group.run('group', 'upgrade')
-    expect(out).toContain('has format 1 already')
+    expect(out).toContain('already has format 1')
     expect(code).toBe(0)
     expect(group.asked.get('upgrade')).toBeUndefined()
   })
@@ -39,6 +39,6 @@ describe('verdict group upgrade', () => {
   test('without an answer, says that it may have happened, and ends with 6', async () => {
     const { code, err } = await new FakeGroup({ leader: 'n1', reports: rolled }).run('group', 'upgrade')
     expect(code).toBe(6)
-    expect(err).toContain('may have raised the format')
+    expect(err).toContain('format may have been raised')
   })
 })

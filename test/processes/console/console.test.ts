@@ -125,7 +125,7 @@ test('a screen reader finds names and roles, and reads out another fact, but no 
   await spoken.getByText('The orders service has lost').waitFor()
   const outline = await page.locator('body').ariaSnapshot()
   expect(outline).toContain('heading "The orders service has lost its part of a committed transaction." [level=1]')
-  expect(outline).toMatch(/term: Data\n.*definition: Wrong in orders/)
+  expect(outline).toMatch(/term: Data safety\n.*definition: The data in orders is wrong/)
   expect(outline).toContain('group: "Waiting: n3 does not answer. The group works without it. 6 min"')
 })
 
@@ -137,12 +137,12 @@ test('a hazard is resolved from the page, which first shows the transaction and 
     if (args.includes('--picture')) return { code: 3, out: '', err: '' }
     if (args[1] === 'show') return shown
     orders.push(args)
-    return { code: 0, out: '', err: 'The transaction waits for orders no longer.\n' }
+    return { code: 0, out: '', err: 'The transaction no longer waits for orders.\n' }
   }
   const page = await open(await serve(group, run))
-  await page.getByRole('link', { name: 'Do it from here' }).click()
+  await page.getByRole('link', { name: 'Run it in the console' }).click()
   await page.getByText('a row says committed').waitFor()
-  await page.getByText('Record that a service is corrected').first().click()
+  await page.getByText('Record a manual repair').first().click()
   await page.getByLabel('Your name').fill('alice')
   await page.getByLabel('Reason').fill('<b>by hand</b>')
   const heard = group.told
@@ -187,7 +187,7 @@ test('a page whose console has stopped says that it is old', async () => {
   const page = await open(served)
   await says(page, 'All is well.')
   await served[Symbol.asyncDispose]()
-  await page.getByRole('alert').getByText('What you see is old').waitFor()
+  await page.getByRole('alert').getByText('This page is out of date').waitFor()
 })
 
 test('a group that loses its leader, and then its majority, is followed', async () => {
@@ -221,5 +221,5 @@ test('a group that loses its leader, and then its majority, is followed', async 
   const first = await stopLeader()
   await says(page, `${first} does not answer. The group works without it.`)
   await stopLeader()
-  await says(page, /^Transactions over several services cannot commit: 2 of 3/)
+  await says(page, /^Transactions across several services cannot commit: 2 of 3/)
 })

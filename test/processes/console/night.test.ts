@@ -136,7 +136,7 @@ test('a night at the console: whoever follows the page puts all of it right', as
   const says = (sentence: RegExp) => page.getByRole('heading', { level: 1, name: sentence }).waitFor()
 
   // Without a leader nothing else can be put right, so the page says that first.
-  await says(/^Transactions over several services cannot commit: the replicas elect no leader/)
+  await says(/^Transactions across several services cannot commit: the replicas cannot elect a leader/)
   await page.getByText(/NATS does not let the user main-n2 publish on verdict\.v1\.raft/).waitFor()
   const command = await page.locator('.command code').first().textContent()
   const printUsers = argumentsOf(`${command}`).map((word, place, all) =>
@@ -149,8 +149,8 @@ test('a night at the console: whoever follows the page puts all of it right', as
   const label = await page.getByRole('blockquote').first().textContent()
   const [, order, cents] = /order (\w+), (\d+) cents/.exec(`${label}`) ?? []
   await query(database, 'insert into placed_order values ($1, $2)', [order, cents])
-  await page.getByRole('link', { name: 'Do it from here' }).first().click()
-  await page.getByText('Record that a service is corrected').first().click()
+  await page.getByRole('link', { name: 'Run it in the console' }).first().click()
+  await page.getByText('Record a manual repair').first().click()
   await page.getByLabel('Your name').fill('alice')
   await page.getByLabel('Reason').fill('wrote the order again')
   await page.getByLabel('Reason').press('Enter')
@@ -158,7 +158,7 @@ test('a night at the console: whoever follows the page puts all of it right', as
   await page.getByRole('link', { name: 'Now' }).click()
 
   await says(/^The payments service cannot finish 1 transaction: its disk is full/)
-  await page.getByText('Make room on the disk of its database.').waitFor()
+  await page.getByText('Free up space on the disk of its database.').waitFor()
   rmSync(fill)
 
   await says(/^n3 does not answer/)

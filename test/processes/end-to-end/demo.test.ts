@@ -80,7 +80,7 @@ describe('npm run demo', () => {
     expect(demo.text).toMatch(/kill -9: payments-1 \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
     expect(demo.text).toMatch(/kill -9: orders \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
     if (hasLoyalty) expect(demo.text).toMatch(/kill -9: loyalty \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
-    else expect(demo.text).toContain('without the service loyalty')
+    else expect(demo.text).toContain('skipping the loyalty service')
     expect(demo.text).toMatch(/refused insufficient-funds: 6\n/)
     expect(demo.text).toMatch(/refused out-of-stock: 6\n/)
     expect(demo.text).toContain('The books balance.')
@@ -90,7 +90,13 @@ describe('npm run demo', () => {
   test.skipIf(!existsSync('/proc/self/stat')).each([
     { when: 'while it starts', seen: 'starting NATS', orders: many, folders: 0, code: 130 },
     { when: 'while orders are placed', seen: 'Killing the leading coordinator', orders: many, folders: 3, code: 130 },
-    { when: 'when it was kept', seen: 'Left running', orders: placed, folders: hasLoyalty ? 4 : 3, code: 0 },
+    {
+      when: 'when it was kept',
+      seen: 'The shop is still running',
+      orders: placed,
+      folders: hasLoyalty ? 4 : 3,
+      code: 0,
+    },
   ])('Ctrl-C $when leaves no process and no folder behind', async ({ seen, orders, folders, code }) => {
     const fewer = folders < 4 ? ['--no-loyalty'] : []
     const demo = new Demo('--keep', ...fewer, '--orders', orderFile('many.jsonl', newOrders(orders)))
@@ -129,7 +135,7 @@ describe('npm run demo', () => {
   test('refuses an unknown algorithm before it starts anything', async () => {
     const demo = new Demo('--consensus', 'zab')
     expect(await demo.exitCode()).toBe(2)
-    expect(demo.text).toMatch(/^--consensus is raft or paxos, not zab\.\n/)
+    expect(demo.text).toMatch(/^--consensus must be raft or paxos, not zab\.\n/)
   })
 })
 

@@ -103,7 +103,7 @@ describe('what nobody can use', () => {
 
   test('is counted in the log of the coordinators', () => {
     const logs = shop.replicas.map(({ name }) => readFileSync(join(shop.folder, `${name}.log`), 'utf8'))
-    expect(logs.join('\n')).toMatch(/"dropped":\d+,"msg":"dropped a message that cannot be used"/)
+    expect(logs.join('\n')).toMatch(/"dropped":\d+,"msg":"dropped an unusable message"/)
   })
 
   test('has changed nothing: the books balance', async () => {

@@ -104,7 +104,7 @@ test('R16: an operator who aborts what is committed is shown that, and told no',
   const { code, out, err } = await run(shop, command)
   expect(code).toBe(5)
   expect(out).toMatch(/^outcome +committed$/m)
-  expect(err).toContain('an outcome that is recorded stands')
+  expect(err).toContain('A recorded outcome is final')
   await books.closed()
 })
 
@@ -133,7 +133,7 @@ test('`verdict doctor` finds what is wrong with replicas and databases, and noth
   const sick = await verdictUnder(environment, 'doctor', '--database', 'LOST_URL')
   expect(sick.code).toBe(1)
   expect(sick.out).toMatch(/^✗ payments: full_page_writes is off.*\n {2}Run ALTER SYSTEM SET full_page_writes = on/m)
-  expect(sick.out).toMatch(/^✗ LOST_URL: It cannot be examined\.\n.*could not be reached/m)
+  expect(sick.out).toMatch(/^✗ LOST_URL: The database cannot be checked\.\n.*could not be reached/m)
   expect(sick.out).toMatch(/^! n\d does not answer\. The group works without it\.\n {2}Start n\d/m)
   expect(sick.out + sick.err).not.toContain('s3cret')
   await query(shop.paymentsDatabase, 'alter system reset full_page_writes')

@@ -88,7 +88,7 @@ test('R9: a service that comes back alone on another store is refused, until an 
 
   expect(await verdict(...moved.slice(0, -1))).toMatchObject({
     code: 5,
-    out: expect.stringMatching(/\/right on .*\n.*\n.*say --yes/),
+    out: expect.stringMatching(/\/right on .*\n.*\n.*add --yes/),
   })
   expect(await payOn('wrong')).toBe(refusal)
   expect(await verdict(...moved)).toMatchObject({ code: 0, out: expect.stringContaining('alice (as ops)') })

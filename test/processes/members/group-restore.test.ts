@@ -73,7 +73,7 @@ test.each([
     expect(refused).toEqual({
       code: 5,
       out: '',
-      err: expect.stringContaining('the last decision that n2 knows of is of 20'),
+      err: expect.stringContaining('the last decision that n2 knows of was made at 20'),
     })
     expect(existsSync(join(site.folder, 'late'))).toBe(false)
 

@@ -79,7 +79,11 @@ test('a group on Paxos decides on after its leader died, and refuses other membe
     ['remove', leader ?? ''],
   ]) {
     const refused = await verdict('group', ...change, ...at)
-    expect(refused).toEqual({ code: 5, out: '', err: expect.stringContaining('is on Paxos, and keeps the replicas') })
+    expect(refused).toEqual({
+      code: 5,
+      out: '',
+      err: expect.stringContaining('is on Paxos, so it cannot change its replicas'),
+    })
   }
   expect(existsSync(join(site.folder, 'n4', 'data.mdb'))).toBe(false)
 })

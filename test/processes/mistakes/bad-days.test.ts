@@ -218,7 +218,7 @@ const badDays: Readonly<Record<string, BadDay>> = {
     told: 'the coordinator group had no leader that could be reached. Call verdict.outcome(error.doubt) to get the outcome',
     code: 'in-doubt',
     retryable: false,
-    logged: [/no majority answers: leading no longer/],
+    logged: [/stepped down because a majority of the replicas do not answer/],
   },
   'NATS dies': {
     happens: () => work(() => nats.kill(), undefined, 2_000),

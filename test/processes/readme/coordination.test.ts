@@ -97,7 +97,7 @@ test('an operator sees the holders, and takes a lock from a process that hangs',
   expect(await shown('election show', 'restock')).toMatchObject({ elections: [{ leader: { owner: 'restock' } }] })
   expect(await shown('service list')).toMatchObject({ services: [{ name: 'render', instances: [{ value: 'here' }] }] })
   const end = ['lock', 'end', 'shards/1', '--by', 'alice', '--because', 'it hangs']
-  await expect(verdict(...end, '--token', '5')).rejects.toThrow('No claim of shards/1 has the token 5: it is held by')
+  await expect(verdict(...end, '--token', '5')).rejects.toThrow('No holder of shards/1 has the token 5. It is held by')
   await expect(verdict(...end, '--token', 'abc')).rejects.toMatchObject({ code: 2 })
   await expect(verdict(...end)).rejects.toMatchObject({ code: 5 })
   expect(await verdict(...end, '--yes')).toContain('ended')
@@ -110,12 +110,14 @@ test('an operator changes a setting, unless it was changed since', async () => {
   const { revision } = (await shown('setting get', 'rate')) as { revision: number }
   await verdict('setting', 'set', 'rate', '7')
   await expect(verdict('setting', 'set', 'rate', '8', '--expect', String(revision))).rejects.toMatchObject({ code: 5 })
-  await expect(verdict('setting', 'set', 'rate', 'eu')).rejects.toThrow('is no JSON')
+  await expect(verdict('setting', 'set', 'rate', 'eu')).rejects.toThrow('is not valid JSON')
   for (const mistyped of ['', ' ', '0x0', '-1', '1.5'])
     await expect(verdict('setting', 'set', 'rate', '8', '--expect', mistyped)).rejects.toMatchObject({ code: 2 })
   await expect(verdict('setting', 'set', 'rate', '8', '--expect', 'absent')).rejects.toMatchObject({ code: 5 })
-  await expect(verdict('setting', 'set', 'rate', '{ "a": 12345678901234567890 }')).rejects.toThrow('make it a text')
-  await expect(verdict('setting', 'set', 'rate', JSON.stringify('x'.repeat(61_500)))).rejects.toThrow('at most 61440')
+  await expect(verdict('setting', 'set', 'rate', '{ "a": 12345678901234567890 }')).rejects.toThrow(
+    'Pass it as a string',
+  )
+  await expect(verdict('setting', 'set', 'rate', JSON.stringify('x'.repeat(61_500)))).rejects.toThrow('the fixed limit is 61440')
   expect(await verdict('setting', 'get', 'rate')).toBe('7\n')
   await using watching = await startProgram(
     [join(root, 'packages/cli/src/main.ts'), 'setting', 'watch', 'rate'],

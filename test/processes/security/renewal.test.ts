@@ -167,7 +167,7 @@ test('certificates and logins of all parts are replaced under load, and no trans
   await working
 
   for (const account of accounts) expect(await transfer(account, 0)).toEqual([-done[account], done[account]])
-  for (const lines of logs) expect(lines.map(({ msg }) => msg)).toContain('connected to NATS again')
+  for (const lines of logs) expect(lines.map(({ msg }) => msg)).toContain('reconnected to NATS')
   await until(() => told.some((message) => message.includes('rejected the client certificate')))
   for (const { user } of users) {
     const { nkey } = filesIn('old', user)

@@ -11,15 +11,15 @@ import { checkLocation, putInPlace, type StoreLocation, storeLocation, withStage
 
 /** What `verdict group add --json` prints. */
 export interface AddedReplica {
-  /** Name and incarnation, as `main_ct7ikp4z5ebxm`. */
+  /** The group's name and incarnation, such as `main_ct7ikp4z5ebxm`. */
   readonly group: string
-  /** The new id of the replica, as `n2-4kq7xzd`. */
+  /** The new id of the replica, such as `n2-4kq7xzd`. */
   readonly replica: string
-  /** The manifest's file. */
+  /** Path of the manifest. */
   readonly manifest: string
   /** The folder of the store. */
   readonly dataFolder: string
-  /** The command that starts it, for a shell. */
+  /** The shell command that starts the replica. */
   readonly start: string
 }
 

@@ -28,7 +28,7 @@ interface RestoreOptions {
 /** What `verdict group reconcile --json` prints. */
 export interface UnaccountedTransactions {
   readonly group: string
-  /** The first 50 of them, the oldest first. */
+  /** The 50 oldest transactions without an outcome, oldest first. */
   readonly unaccounted: readonly Unaccounted[]
 }
 

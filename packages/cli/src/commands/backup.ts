@@ -25,7 +25,7 @@ const storeFolder = 'store'
 
 /** What `verdict group save --json` prints. */
 export interface SavedGroup {
-  /** Name and incarnation, as `main_ct7ikp4z5ebxm`. */
+  /** The group's name and incarnation, such as `main_ct7ikp4z5ebxm`. */
   readonly group: string
   /** The replica whose store was copied. */
   readonly replica: string
@@ -141,15 +141,15 @@ function described(wallMs: number | undefined): string | null {
 
 /** What `verdict group restore --json` prints. */
 export interface RestoredReplica {
-  /** Name and incarnation, as `main_ct7ikp4z5ebxm`. */
+  /** The group's name and incarnation, such as `main_ct7ikp4z5ebxm`. */
   readonly group: string
-  /** The new id of the replica, as `n1-4kq7xzd`. */
+  /** The new id of the replica, such as `n1-4kq7xzd`. */
   readonly replica: string
-  /** The manifest's file. */
+  /** Path of the manifest. */
   readonly manifest: string
   /** The folder of the store. */
   readonly dataFolder: string
-  /** The command that starts it, for a shell. */
+  /** The shell command that starts the replica. */
   readonly start: string
   /** When the last decision in the store was made, or null if that is no longer known. */
   readonly lastDecision: string | null

@@ -38,7 +38,7 @@ export interface CallList {
   readonly participant: string
   readonly waiting: number
   readonly failed: number
-  /** How many of them transactions of other groups have deferred. */
+  /** How many of the calls were deferred under other groups. */
   readonly foreign: number
   /** Up to 50 calls: those that have failed first, then the ones that are due first. */
   readonly calls: readonly {
@@ -46,10 +46,10 @@ export interface CallList {
     readonly operation: string
     readonly state: ListedCall['state']
     readonly tries: number
-    /** The time of the next try of one that waits. */
+    /** Time of the next attempt, if the call is waiting. */
     readonly due: string
     readonly group: string
-    /** Why the last try failed. */
+    /** Why the last attempt failed. */
     readonly reason: string | null
   }[]
 }
@@ -61,15 +61,15 @@ export interface CallDetails {
   readonly operation: string
   readonly state: ShownCall['state']
   readonly tries: number
-  /** Whether its last try began and has no end yet. */
+  /** Whether the last attempt has started and not finished. */
   readonly isBegun: boolean
   readonly due: string
   readonly group: string
-  /** Why the last try failed, or which operator has discarded the call, and why. */
+  /** Why the last attempt failed, or which operator has discarded the call, and why. */
   readonly reason: string | null
-  /** The operations that undo it. */
+  /** The operations of its compensation. */
   readonly undo: readonly string[]
-  /** Of an undo: why the operation that it undoes was refused. */
+  /** For a compensation: why the original call was refused. */
   readonly refusal: string | null
   readonly traceparent: string | null
 }

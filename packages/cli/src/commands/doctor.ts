@@ -29,11 +29,11 @@ interface DoctorOptions extends GroupOptions {
 
 /** What `verdict doctor --json` prints. */
 export interface DoctorReport {
-  /** What should be changed, that which needs an operator first. */
+  /** The problems that were found. Those that need an operator come first. */
   readonly findings: readonly CheckFinding[]
-  /** Checks that found nothing. */
+  /** Checks that found no problem. */
   readonly passed: readonly string[]
-  /** Checks that had nothing to look at. */
+  /** Checks that were skipped because no data was available. */
   readonly skipped: readonly string[]
 }
 

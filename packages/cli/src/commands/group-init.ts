@@ -11,16 +11,16 @@ export const manifestFile = 'manifest.json'
 
 /** What `verdict group init --json` prints. */
 export interface MadeGroup {
-  /** Name and incarnation, as `main_ct7ikp4z5ebxm`. */
+  /** The group's name and incarnation, such as `main_ct7ikp4z5ebxm`. */
   readonly group: string
-  /** The manifest's file. */
+  /** Path of the manifest. */
   readonly manifest: string
   readonly replicas: readonly {
-    /** Its id. */
+    /** The id of the replica. */
     readonly replica: string
     /** The folder of its store. */
     readonly dataFolder: string
-    /** The command that starts it, for a shell. */
+    /** The shell command that starts the replica. */
     readonly start: string
   }[]
 }

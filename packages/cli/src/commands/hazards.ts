@@ -32,11 +32,11 @@ export function addHazardsCommand(commands: Command, context: CommandContext): v
 /** What `verdict hazards --json` prints. */
 export interface HazardList {
   readonly group: string
-  /** Number of transactions with an open hazard, counted up to 1,000; `hazards` has those of 50. */
+  /** Number of transactions with an open hazard, counted up to 1,000; `hazards` lists the hazards of at most 50 transactions. */
   readonly hazardous: number
   readonly hazards: readonly {
     readonly id: string
-    /** What its client calls it, or null. */
+    /** The label that the client gave the transaction (`about`), or null. */
     readonly about: string | null
     readonly outcome: Outcome
     readonly decidedAt: string
@@ -45,7 +45,7 @@ export interface HazardList {
     readonly kind: HazardKind
     readonly note: string
   }[]
-  /** Number of transactions that are stuck now; `troubles` has the 50 that have been so for longest. */
+  /** Number of transactions that are stuck now; `troubles` lists the 50 that have been stuck longest. */
   readonly troubled: number
 
   readonly troubles: readonly {

@@ -42,7 +42,7 @@ export interface ChangedGroup {
   readonly group: string
   readonly voters: readonly string[]
   readonly learners: readonly string[]
-  /** The present leader, after `transfer`. */
+  /** The current leader, after `transfer`. */
   readonly leader?: string
 }
 

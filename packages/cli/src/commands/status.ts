@@ -94,7 +94,7 @@ export interface GroupStatus {
   readonly group: string
   /** The leader of the highest term that a replica reported; null if no replica that answered leads. */
   readonly leader: string | null
-  /** All replicas of the group, those that it began with first. */
+  /** All replicas of the group, with the original replicas first. */
   readonly replicas: readonly ReplicaStatus[]
 }
 
@@ -104,11 +104,11 @@ type Standing = 'voter' | 'learner' | 'removed'
 /** One replica in the output of `verdict status --json`. */
 export type ReplicaStatus =
   | {
-      /** Its id. */
+      /** The id of the replica. */
       readonly replica: string
-      /** `voter`; `learner` as long as it has no vote; `removed` when it replies though it has left the group. */
+      /** `voter`, `learner` if the replica has no vote yet, or `removed` if it replies but is no longer a member. */
       readonly standing: Standing
-      /** Whether it replied. If not, only `why` may follow. */
+      /** Whether the replica replied. If it did not, the only further field is the optional `why`. */
       readonly answered: false
       /** Why its reply could not be used. */
       readonly why?: string
@@ -123,11 +123,11 @@ export type ReplicaStatus =
       readonly leader: string | null
       /** The term of its log. */
       readonly term: number
-      /** Last entry of its log (in the table LAST). */
+      /** Index of the last entry in its log (column LAST). */
       readonly lastIndex: number
-      /** Last entry that it knows to be committed (COMMIT). */
+      /** Index of the last entry that it knows to be committed (column COMMIT). */
       readonly commitIndex: number
-      /** Last entry that it has applied (APPLIED). */
+      /** Index of the last entry that it has applied (column APPLIED). */
       readonly appliedIndex: number
       /** The epoch of new ids. */
       readonly epoch: number
@@ -135,7 +135,7 @@ export type ReplicaStatus =
       readonly horizon: number
       /** Transactions that are decided but not acknowledged by every branch, as far as this replica has applied the log. */
       readonly unsettled: number
-      /** Transactions that it collects votes for: only a leader has any. */
+      /** Transactions for which it is collecting votes. Only the leader collects votes. */
       readonly underway: number
       /** Transactions with an open hazard, counted up to 1,000. */
       readonly hazardous: number
@@ -145,15 +145,15 @@ export type ReplicaStatus =
       readonly oldestMs: number | null
       /** The group's format, as far as this replica has applied the log. */
       readonly format: number
-      /** The newest format that this replica reads: docs/operate/upgrading.md. */
+      /** The newest format that this replica supports. See docs/operate/upgrading.md. */
       readonly newestFormat: number
       /** Processes with locks, leaderships or registrations. */
       readonly sessions: number
-      /** Their claims, those that wait included. */
+      /** Number of locks, leaderships and registrations that these processes hold or wait for. */
       readonly claims: number
-      /** Replicas that the leader has not heard for 5 seconds, and for how long; empty at other replicas. */
+      /** Replicas that the leader has not heard from for 5 seconds or more, with the duration. Empty except on the leader. */
       readonly silent: readonly SilentReplica[]
-      /** Its release. */
+      /** The release of Verdict that the replica runs. */
       readonly version: string
     }
 

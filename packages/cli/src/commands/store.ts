@@ -46,7 +46,7 @@ async function moved(context: CommandContext, name: string, options: MovedOption
 export interface ShownStore {
   readonly group: string
   readonly participant: string
-  /** Description of the store that the group remembers. */
+  /** Description of the store that the group has recorded. */
   readonly store: string
   /** The operator who recorded that the participant has left the store; null if it has not. */
   readonly left: ShownResolution | null

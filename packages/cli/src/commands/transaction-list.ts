@@ -22,13 +22,13 @@ export interface InDoubtList {
 
 export interface InDoubtTransaction {
   readonly id: string
-  /** What its client calls it, or null. */
+  /** The label that the client gave the transaction (`about`), or null. */
   readonly about: string | null
   readonly outcome: Outcome
-  /** By the clock of the leader that proposed it, in ISO 8601. */
+  /** Time of the decision in ISO 8601, by the clock of the leader that proposed it. */
   readonly decidedAt: string
   readonly ageMs: number
-  /** Participants that have not acknowledged the outcome. A new leader names all until they acknowledge again. */
+  /** Participants that have not acknowledged the outcome. A new leader lists all participants until they acknowledge again. */
   readonly waitingFor: readonly string[]
   /** Number of open hazards. */
   readonly hazards: number
@@ -97,7 +97,7 @@ export interface UnderWayList {
   readonly underway: number
   readonly transactions: readonly {
     readonly id: string
-    /** What its client calls it, or null. */
+    /** The label that the client gave the transaction (`about`), or null. */
     readonly about: string | null
     /** How long the leader has known the transaction. */
     readonly ageMs: number

@@ -100,13 +100,13 @@ export type ShownTransaction = RecordedTransaction | UnrecordedTransaction
 
 export interface RecordedTransaction {
   readonly id: string
-  /** What its client calls it, or null. */
+  /** The label that the client gave the transaction (`about`), or null. */
   readonly about: string | null
   readonly recorded: true
   readonly outcome: Outcome
   /** Whether every branch has acknowledged the outcome, and no hazard is open. */
   readonly settled: boolean
-  /** By the clock of the leader that proposed it, in ISO 8601. */
+  /** Time of the decision in ISO 8601, by the clock of the leader that proposed it. */
   readonly decidedAt: string
   /** Present if the only participant that wrote has committed it in one phase. `branches` then has only that participant, and `decidedAt` is the time of the lookup. */
   readonly onePhase?: true
@@ -115,7 +115,7 @@ export interface RecordedTransaction {
    * `as` from `--owner`.
    */
   readonly actor: { readonly kind: Actor['kind']; readonly name: string | null; readonly as: string | null }
-  /** Why it was aborted, or null. `participant` is there if a participant refused. */
+  /** Why it was aborted, or null. `participant` is present if a participant refused. */
   readonly reason: Reason | null
   readonly branches: readonly {
     readonly participant: string

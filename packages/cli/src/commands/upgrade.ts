@@ -7,7 +7,7 @@ import { CommandError } from '../terminal/exit-codes.ts'
 /** What `verdict group upgrade --json` prints. */
 export interface UpgradedGroup {
   readonly group: string
-  /** Format of the group before the command, and now. */
+  /** The group's format before the command. `format` is the format after it. */
   readonly before: number
   readonly format: number
 }

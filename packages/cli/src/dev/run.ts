@@ -29,17 +29,17 @@ export interface DevOptions extends BrokerOptions {
 export interface RunningDev {
   /** The broker's address, for `VERDICT_NATS_URL`. */
   readonly url: string
-  /** `own`, `nats-server`, or `given` for a server that ran already. */
+  /** `own`, `nats-server`, or `given` for a server that was already running. */
   readonly broker: DevBroker['kind']
-  /** Name and incarnation, as `main_ct7ikp4z5ebxm`. */
+  /** The group's name and incarnation, such as `main_ct7ikp4z5ebxm`. */
   readonly group: string
-  /** The manifest's file. */
+  /** Path of the manifest. */
   readonly manifest: string
   /** The ids of the replicas. */
   readonly replicas: readonly string[]
   /** A link that shows the group in a browser. It works once. */
   readonly console: string
-  /** The process that a script ends: a signal to `npx` ends only that. */
+  /** The process id that a script must signal to stop `verdict dev`. A signal sent to `npx` stops only `npx`. */
   readonly pid: number
 }
 

@@ -1,24 +1,24 @@
 /** With what code the process exits. Scripts rely on it: docs/reference/cli.md has them. */
 export const exitCodes = {
-  /** Done. */
+  /** The command succeeded. */
   ok: 0,
-  /** It failed: stderr says why. */
+  /** The command failed. The reason is on stderr. */
   failure: 1,
-  /** The command line, a name, an id or a manifest's path cannot be used. */
+  /** An option, a name, an id or the path of a manifest is invalid. */
   usage: 2,
   /**
-   * Nothing is recorded of the transaction, or there is nothing of it to abort or to resolve; no store is remembered; the group has no such replica;
-   * the lock is free; the setting has no value.
+   * Not found: the transaction has no record or nothing to abort or resolve, no store is recorded for the participant, the group has no such replica,
+   * the lock is free, or the setting has no value.
    */
   notFound: 3,
-  /** No NATS server, or no replica that leads, could be reached in time, or NATS does not allow the request. */
+  /** NATS or the group's leader could not be reached in time, or NATS permissions deny the request. */
   unavailable: 4,
   /**
-   * Not done: `--yes` was missing; the transaction that was to be aborted is committed; a replica cannot follow an upgrade; a backup would be older than
-   * `--max-age`; the group refuses a change of its members; or a setting was changed meanwhile.
+   * Refused: `--yes` is missing, the transaction to abort is already committed, a replica does not support the new format, the backup would be older
+   * than `--max-age`, the group rejects a membership change, or the setting was changed concurrently.
    */
   unsafe: 5,
-  /** No reply to an operator command came in time, and it may have been carried out. Give it again: the same command twice counts as one. */
+  /** An operator command timed out and may have taken effect. It is safe to repeat the command. */
   unknown: 6,
 } as const
 

@@ -129,7 +129,7 @@ describe('the configuration', () => {
   test.each(['{', '[]', '1', 'null'])('refuses a file that holds %j', async (text) => {
     await withFile(text, (file) => {
       expect(fault({ ...needed, VERDICT_CONFIG: file })).toMatch(
-        new RegExp(`^VERDICT_CONFIG: expected .*${file} (is no JSON|holds another value)`),
+        new RegExp(`^VERDICT_CONFIG: expected .*${file} (is not valid JSON|contains JSON that is not an object)`),
       )
     })
   })

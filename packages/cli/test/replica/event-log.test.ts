@@ -43,8 +43,8 @@ test('a flood of messages that cannot be used writes a line for each sender', ()
       events.write({ kind: 'unusableMessage', subject: `verdict.v1.vote.main.${sender}`, why: 'damaged', sender })
   }
   expect(lines.map(({ msg }) => msg)).toEqual([
-    'dropped a message of payments that cannot be used: damaged',
-    'dropped a message of orders that cannot be used: damaged',
+    'dropped an unusable message from payments: damaged',
+    'dropped an unusable message from orders: damaged',
   ])
 })
 

@@ -53,13 +53,17 @@ describe('/readyz', () => {
       joining,
       expect.stringMatching(/^failed member: has no vote yet/),
     ],
-    ['was removed', removed, expect.stringMatching(/^failed member: no member/)],
+    ['was removed', removed, expect.stringMatching(/^failed member: not a member/)],
     [
       'has just joined, and has no log yet',
       empty,
-      expect.stringMatching(/^failed member: has nothing of its group yet/),
+      expect.stringMatching(/^failed member: has not received any data from its group yet/),
     ],
-    ['may have been replaced', replaced, expect.stringMatching(/^failed leader: none .*another replica has taken/)],
+    [
+      'may have been replaced',
+      replaced,
+      expect.stringMatching(/^failed leader: none .*this replica has been replaced/),
+    ],
     ['may not speak', mute, 'failed permissions: NATS does not let it speak.'],
     ['stops', stopping, 'failed process: stopping'],
   ])('is refused by a replica that %s, with the reason', (_, subject, reason) => {
