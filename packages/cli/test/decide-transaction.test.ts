@@ -154,7 +154,10 @@ describe('verdict txn resolve', () => {
   test('names the participants if one is mistyped', async () => {
     const group = new FakeGroup({ leader: 'n1', found: recorded, operated: { done: 'nothing', found: recorded } })
     const { code, err } = await group.run('txn', 'resolve', recorded.id, '--participant', 'order', ...why, '--yes')
-    expect({ code, err }).toEqual({ code: 3, err: expect.stringContaining('Its participants are orders, payments. Nothing') })
+    expect({ code, err }).toEqual({
+      code: 3,
+      err: expect.stringContaining('Its participants are orders, payments. Nothing'),
+    })
   })
 
   test('names the open hazards of that branch, so that a repeated command resolves no later ones', async () => {

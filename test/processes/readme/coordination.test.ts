@@ -117,7 +117,9 @@ test('an operator changes a setting, unless it was changed since', async () => {
   await expect(verdict('setting', 'set', 'rate', '{ "a": 12345678901234567890 }')).rejects.toThrow(
     'Pass it as a string',
   )
-  await expect(verdict('setting', 'set', 'rate', JSON.stringify('x'.repeat(61_500)))).rejects.toThrow('the fixed limit is 61440')
+  await expect(verdict('setting', 'set', 'rate', JSON.stringify('x'.repeat(61_500)))).rejects.toThrow(
+    'the fixed limit is 61440',
+  )
   expect(await verdict('setting', 'get', 'rate')).toBe('7\n')
   await using watching = await startProgram(
     [join(root, 'packages/cli/src/main.ts'), 'setting', 'watch', 'rate'],
