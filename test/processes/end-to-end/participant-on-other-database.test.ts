@@ -80,7 +80,7 @@ async function verdict(...args: string[]): Promise<{ readonly code: number; read
 test('R9: a service that comes back alone on another store is refused, until an operator says that it has moved', async () => {
   expect([await payOn('right'), await payOn('right')]).toEqual(['paid', 'paid'])
   const refusal = await payOn('wrong')
-  expect(refusal).toMatch(/the group main remembers: it used .*\/right on .*, and now .*\/wrong on /)
+  expect(refusal).toMatch(/according to the group main: it used .*\/right on .*, and now .*\/wrong on /)
   const [, ...moved] = documentedCommands('store moved')[0] ?? []
   expect(refusal).toContain(
     'run this command and start the service again: verdict store moved payments --group main --by NAME --because TEXT --yes',

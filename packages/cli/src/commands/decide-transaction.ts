@@ -38,7 +38,7 @@ interface ResolveOptions extends DecisionOptions {
 export function addDecisionCommands(transactions: Command, context: CommandContext): void {
   withDecisionOptions(transactions.command('abort <id>'))
     .description('abort an undecided transaction; a recorded outcome is never changed')
-    .addHelpText('after', '\nExample:\n  verdict txn abort ID --by alice --because "orders is down for good" --yes')
+    .addHelpText('after', '\nExample:\n  verdict txn abort ID --by alice --because "orders is permanently down" --yes')
     .action((id: string, options: DecisionOptions) => abort(context, id, options))
   withDecisionOptions(transactions.command('commit <id>'))
     .description('after a restore, commit a transaction that has no outcome and that its participants have prepared')
