@@ -200,7 +200,7 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
         const expected = promised(sample)
         if (expected instanceof Stuck) {
           const error: unknown = await carry(sample.make()).catch((thrown: unknown) => thrown)
-          expect(String(error)).toMatch(/ cannot (travel|be kept in the store): value/)
+          expect(String(error)).toMatch(/ cannot be (sent|stored): value/)
           expect(String(error)).toContain(`: value${expected.place} is `)
         } else expect(await carry(sample.make())).toStrictEqual(expected)
       })
