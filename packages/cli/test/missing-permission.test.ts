@@ -228,7 +228,7 @@ test('a call without a NATS permission fails at once, with the same sentence', a
   await using client = await connect({ servers: loginOf(user), owner: names.client })
   const called = client.transaction((tx) => tx.on<ReturnType<typeof definePayments>>('payments').count())
   await expect(called).rejects.toThrow(
-    `(unreachable): NATS does not let the user ${user} publish on verdict.v1.call.payments.checkout, as a client has to.`,
+    `(unreachable): NATS does not let the user ${user} publish on verdict.v1.call.payments.checkout, which a client needs to do.`,
   )
   warned.mockRestore()
 })
@@ -247,7 +247,7 @@ test('a replica names a missing permission in its log and in /readyz until it ha
   const running = new ReplicaProcess({ ...settings, VERDICT_NATS_URL: servers })
   try {
     await running.start()
-    const sentence = `NATS does not let the user main-n1 publish on ${control}, as a replica has to.`
+    const sentence = `NATS does not let the user main-n1 publish on ${control}, which a replica needs to do.`
     const errors = running.lines.filter(({ level }) => Number(level) >= 40)
     expect(errors).toEqual([
       expect.objectContaining({ err: expect.objectContaining({ message: expect.stringContaining(sentence) }) }),
