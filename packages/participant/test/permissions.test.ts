@@ -21,7 +21,7 @@ test('an instance without the permission for one of its subjects does not start,
   const events: ParticipantEvent[] = []
   const refused = payments.serve({ servers, onEvent: (event) => events.push(event) })
   await expect(refused).rejects.toThrow(
-    /NATS does not let the user shop subscribe to verdict\.v1\.call\.\S+, as a participant has to\./,
+    /NATS does not let the user shop subscribe to verdict\.v1\.call\.\S+, which a participant needs to do\./,
   )
   expect(events).toContainEqual(expect.objectContaining({ kind: 'failed', what: 'the connection to NATS' }))
   expect(store.log.at(-1)).toBe('stop')
