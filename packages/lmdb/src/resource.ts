@@ -47,7 +47,7 @@ import { type LmdbEntry, type LmdbListOptions, Transaction } from './transaction
 /** The options of `lmdb`. */
 export interface LmdbOptions {
   /**
-   * The directory of the store, which must be on a local disk: docs/reference/resources.md#where-an-lmdb-store-may-lie.
+   * The directory of the store, which must be on a local disk: docs/reference/resources.md#lmdb.
    * It is created if it does not exist. Verdict also creates a file named `owner` inside it, and `<path>.owner` next to
    * it.
    */

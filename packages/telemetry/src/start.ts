@@ -18,7 +18,7 @@ const maxStopMs = 2_000
 export interface Telemetry {
   /**
    * Exports the remaining telemetry within two seconds, and never rejects. You need it only if your program calls `process.exit`:
-   * docs/reference/telemetry.md#in-a-service-of-your-own.
+   * docs/reference/telemetry.md#starting-telemetry-in-a-service.
    */
   stop(): Promise<void>
 }

@@ -5,7 +5,7 @@ export type ParticipantErrorCode =
   /**
    * `serve` was called for a participant that is already being served, or whose resource belongs to another
    * participant. Define another participant with a separate resource, or start another process. If you use hot
-   * reloading, set `takeOver`: docs/operate/configuration.md#code-that-is-replaced-while-it-runs.
+   * reloading, set `takeOver`: docs/guides/transactions.md#hot-reloading.
    */
   | 'already-serving'
   /**
@@ -21,7 +21,7 @@ export type ParticipantErrorCode =
   | 'other-store'
   /**
    * Another instance with this name uses a different PostgreSQL role, so neither instance could finish the transactions
-   * that the other has prepared. Make both act as the same role: docs/reference/resources.md#logins-that-change.
+   * that the other has prepared. Make both act as the same role: docs/reference/resources.md#rotating-database-credentials.
    */
   | 'other-role'
   /**

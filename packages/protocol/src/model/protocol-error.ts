@@ -12,7 +12,7 @@ export const protocolErrors = {
   'bad-list': { retryable: false },
   /**
    * Part of an argument or value cannot be sent without being changed. The message gives its path, such as `lines[0].deliverBy`. For the supported
-   * types, see docs/reference/options.md#values-that-travel.
+   * types, see docs/reference/options.md#supported-value-types.
    */
   'bad-payload': { retryable: false },
   /**

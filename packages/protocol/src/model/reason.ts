@@ -56,7 +56,7 @@ export const reasonCodes = {
   operatorAborted: 'operator-aborted',
   /**
    * The time limit ran out before every call had a reply or every branch had voted. The message names the missing participants and what is known about
-   * them. This code is also used when a participant waited too long for the next call: docs/guides/transactions.md#limits.
+   * them. This code is also used when a participant waited too long for the next call: docs/reference/limits.md.
    */
   budgetSpent: 'budget-spent',
   /** A participant does not have the branch that the commit request describes. The branch had timed out, or had executed different calls. */

@@ -86,7 +86,7 @@ export const labels = {
   limit: 'verdict.limit',
   /** The result of applying an outcome at a participant: `committed`, `aborted`, `discarded` or `hazard`. */
   ending: 'verdict.ending',
-  /** The kind of hazard: docs/operate/monitoring.md#a-hazard. */
+  /** The kind of hazard: docs/operate/runbooks/hazard.md. */
   hazard: 'verdict.hazard',
   /**
    * The sender of a message that could not be used, taken from the message's subject: a participant, an owner, a replica or a group. The first 100

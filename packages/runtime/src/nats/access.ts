@@ -28,12 +28,12 @@ export interface NatsCredentials {
 export interface NatsAccess {
   /**
    * The addresses of NATS servers, as an array or a comma-separated string. The other servers of a cluster are discovered automatically. `tls://`
-   * requires TLS. An address may include a login, as in `nats://user:password@host`. See docs/operate/configuration.md#logging-in-to-nats.
+   * requires TLS. An address may include a login, as in `nats://user:password@host`. See docs/operate/security.md#logging-in-to-nats.
    * @default VERDICT_NATS_URL
    */
   readonly servers?: string | readonly string[] | undefined
   /**
-   * The credentials for NATS: docs/operate/configuration.md#logging-in-to-nats.
+   * The credentials for NATS: docs/operate/security.md#logging-in-to-nats.
    * @default the environment's: docs/operate/configuration.md#settings
    */
   readonly credentials?: NatsCredentials | undefined

@@ -40,7 +40,7 @@ const unheard = headers(503, 'Unheard')
 type RefusedUse =
   /**
    * NATS does not allow this user to subscribe to a subject that `serve` or `connect` needs. Grant the permissions that the message lists:
-   * docs/operate/configuration.md#permissions-that-are-missing.
+   * docs/operate/security.md#missing-permissions.
    */
   | 'may-not-listen'
   /** NATS does not allow this user to publish to a subject that `serve` or `connect` needs. Grant the permissions that the message lists. */

@@ -18,7 +18,7 @@ import { TestEnvironment } from './test-environment.ts'
 
 /**
  * Tests one call of a participant by simulating a crash at every step of the protocol. It runs in the test's process
- * and takes seconds: docs/guides/testing.md#the-crash-kit.
+ * and takes seconds: docs/guides/testing.md#testing-crashes.
  *
  * ```ts
  * const report = await crashTest({ define, call: { operation: 'charge', input }, reset, state })

@@ -16,7 +16,7 @@ export const faultKinds = {
   unsteady: '`reset` does not restore the same data each time.',
 } as const
 
-/** The kinds of faults that `crashTest` can find: docs/guides/testing.md#the-crash-kit. */
+/** The kinds of faults that `crashTest` can find: docs/guides/testing.md#testing-crashes. */
 export type FaultKind = keyof typeof faultKinds
 
 /** A fault that `crashTest` found at one crash point. */
