@@ -13,7 +13,7 @@ export async function photographConsole(browser: Browser, folder: string): Promi
     port: 0,
     onLink: () => {},
   })
-  const page = await browser.newPage({ viewport: { width: 880, height: 990 } })
+  const page = await browser.newPage({ viewport: { width: 880, height: 1060 } })
   await page.goto(served.link)
   await page.waitForURL(/\/$/)
   const path = join(folder, 'console.png')
