@@ -799,7 +799,11 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     'owner',
   ),
   recall: some({ type: of('recall'), instance: instances, store: stores, onlyAsks: isTrue }, 'onlyAsks'),
-  recalled: some({ type: of('recalled'), group: groupIds, other: stores, isRemembered: isTrue }, 'other', 'isRemembered'),
+  recalled: some(
+    { type: of('recalled'), group: groupIds, other: stores, isRemembered: isTrue },
+    'other',
+    'isRemembered',
+  ),
   inquiryAnswer: fc.record({
     type: of('inquiryAnswer'),
     answers: fc.array(

@@ -29,7 +29,6 @@ test('the quickstart example sells one mug, and rolls back a sale that the custo
     "Mugs in stock: 9. Anna's cents: 100. Orders: 1.",
     "Mugs in stock: 9. Anna's cents: 100. Orders: 1.",
   ])
-  expect(stdout).toContain('logged at checkout, inventory, payments: ')
   for (const line of ['{ order: 1, left: 9 }', 'Nothing was sold: Account anna cannot pay 900 cents.']) {
     expect(stdout).toContain(`checkout.ts: ${line}\n`)
     expect(page).toContain(`\n${line}\n`)

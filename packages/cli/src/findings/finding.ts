@@ -47,7 +47,7 @@ export const blinkMs = 3_000
 /** An outcome that is older is late: transactions usually end within milliseconds. */
 export const lateMs = 30_000
 
-/** Never to be done while the group exists: docs/operate/monitoring.md. */
+/** Never to be done while the group exists: docs/operate/runbooks/in-doubt.md. */
 export const neverByHand =
   'Do not commit or roll back prepared transactions manually, because their outcome may already be decided.'
 

@@ -5,7 +5,7 @@ import type { stock } from './stock.ts'
 
 const pool = new Pool({ connectionString: process.env['ORDERS_DATABASE_URL'] })
 
-// orders service: as a participant, its own queries on `pool` join the transaction
+// orders service: register its own database, so that queries on `pool` join the transaction
 await defineParticipant({ name: 'orders', resource: postgres(pool, { strict: true }) }).serve()
 const verdict = await connect<{ stock: typeof stock }>({ owner: 'orders' })
 
