@@ -77,10 +77,10 @@ function describeLeaderless({ replicas }: GroupStatus): string {
   if (isMajority)
     return 'No replica leads. Nothing can be decided until a majority of the replicas are running and can reach each other over NATS.'
   return (
-    'Neither a leader nor a majority of these replicas replied. The group is not necessarily lost, ' +
-    'because these replicas may have been replaced. On the machine of any replica, ' +
+    'Neither a leader nor a majority of these replicas replied. Start the ones that are down. ' +
+    'The group is not necessarily lost if they no longer exist, because they may have been replaced. On the machine of any replica, ' +
     `\`curl http://127.0.0.1:${defaultHttpPort}/status\` lists the current replicas as "voters". Pass them with --replicas, ` +
-    'together with --manifest. If there are no other replicas, start these.'
+    'together with --manifest.'
   )
 }
 
