@@ -22,7 +22,13 @@ test('a sound server has no finding, and tells how much room it has', () => {
 
 test.each<[Partial<ServerSettings>, Partial<ServerState>, string, RegExp, RegExp]>([
   [{}, { isStandby: true }, 'error', /standby/, /primary/],
-  [{ maxPreparedTransactions: 0 }, { prepared: 0 }, 'error', /is 0, so nothing/, /ALTER SYSTEM SET max_prepared/],
+  [
+    { maxPreparedTransactions: 0 },
+    { prepared: 0 },
+    'error',
+    /is 0, so PostgreSQL cannot prepare/,
+    /ALTER SYSTEM SET max_prepared/,
+  ],
   [{ fsync: 'off' }, {}, 'error', /^fsync is off/, /pg_reload_conf/],
   [{ synchronousCommit: 'off' }, {}, 'error', /^synchronous_commit is off/, /ALTER ROLE shop/],
   [{ mayWrite: false }, { tables: 0 }, 'warning', /tables of Verdict are missing/, /verdict postgres schema`/],

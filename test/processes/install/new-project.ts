@@ -22,7 +22,13 @@ export function newProject() {
   copyFileSync(join(root, 'infra/demo/first-transaction.ts'), path('first.mts'))
   cpSync(join(import.meta.dirname, 'project'), folder.path, { recursive: true })
   // What Vitest sets for its own process is none of a user's; where the registry is may be set there, too.
-  const env = { ...process.env, NODE_ENV: undefined, VITEST: undefined, YARN_NODE_LINKER: 'node-modules' }
+  const env = {
+    ...process.env,
+    NODE_ENV: undefined,
+    NODE_PATH: undefined,
+    VITEST: undefined,
+    YARN_NODE_LINKER: 'node-modules',
+  }
   return {
     path,
     /** Runs a command in the project, and returns what it prints. */
