@@ -22,7 +22,7 @@ test.each<[Partial<ServerSettings>, string]>([
   [{ fsync: 'off' }, 'fsync is off, expected on'],
   [{ fullPageWrites: 'off' }, 'full_page_writes is off, expected on'],
   [{ synchronousCommit: 'off' }, 'ALTER ROLE shop SET synchronous_commit = on'],
-  [{ synchronousStandbyNames: 'one', synchronousCommit: 'local' }, 'a failover loses'],
+  [{ synchronousStandbyNames: 'one', synchronousCommit: 'local' }, 'a failover can lose'],
   [{ synchronousStandbyNames: 'one', synchronousCommit: 'remote_write' }, 'expected on or remote_apply'],
 ])('%j makes votes weak', (change, message) => {
   const settings = { ...sound, ...change }
@@ -36,7 +36,7 @@ test("durability 'trust-storage' waives only fsync and full_page_writes", () => 
   expect(() => durabilityOf(settings, 'full')).toThrow("durability: 'trust-storage'")
   expect(durabilityOf(settings, 'trust-storage')).toBe('full')
   expect(() => durabilityOf({ ...settings, synchronousCommit: 'off' }, 'trust-storage')).toThrow(
-    /vote\. synchronous_commit is off/,
+    /commit\. synchronous_commit is off/,
   )
 })
 

@@ -7,7 +7,7 @@ export const exitCodes = {
   /** An option, a name, an id or the path of a manifest is invalid. */
   usage: 2,
   /**
-   * Not found: the transaction has no record or nothing to abort or resolve, no store is recorded for the participant, the group has no such replica,
+   * Not found: the transaction has no record or nothing to abort or resolve, it is too early to decide it after a restore, no store is recorded for the participant, the group has no such replica,
    * the lock is free, or the setting has no value.
    */
   notFound: 3,

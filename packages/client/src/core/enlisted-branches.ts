@@ -74,7 +74,7 @@ export function beginCall(
   if (here !== undefined && branch.here !== here) {
     throw new ClientError(
       'bad-option',
-      `${participant} was called with tx.on before tx.local, so its branch may be running in another process. Call tx.local first.`,
+      `${participant} was called with tx.on before tx.local, so its branch may be running in another instance. Call tx.local first.`,
     )
   }
   if (branch.sent >= maxCallsPerBranch) {
