@@ -1,4 +1,3 @@
-export { connectCallPassing, type PassingOptions } from './call-passing.ts'
 export { readDecided, readFound, readLone, type TransactionResult } from './core/answer.ts'
 export {
   beginCall,
@@ -12,3 +11,4 @@ export {
 export { branchForLastCall } from './core/last-call.ts'
 export { type BranchEnd, branchesLeft, branchesToEnd } from './core/read-only-branches.ts'
 export { advanceResending, newResending, type Resending, type ResendTiming } from './core/resend.ts'
+export { connectCallPassing, type PassingOptions } from './outbox/relay.ts'

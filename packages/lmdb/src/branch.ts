@@ -11,10 +11,10 @@ import {
   type TakeOptions,
 } from '@verdict/participant'
 import { type CallKey, type PassedCall, type Reason, reasonCodes } from '@verdict/protocol'
-import type { CallOrigin } from './call-rows.ts'
 import { LmdbBrokenError, reasonFor } from './errors.ts'
 import type { Journal } from './journal.ts'
 import { type LockTable, outlastsVote } from './locks.ts'
+import type { CallOrigin } from './outbox/job-rows.ts'
 import type { LmdbStore, Transaction } from './transaction.ts'
 
 /** The session that operations of an LMDB participant receive. */

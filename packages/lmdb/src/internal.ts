@@ -1,4 +1,14 @@
 export {
+  type HeldLock,
+  LockAbandonedError,
+  type LockClock,
+  type LockMode,
+  type LockOwner,
+  LockTable,
+  LockTimeoutError,
+  outlastsVote,
+} from './locks.ts'
+export {
   beginTry,
   type CallOrigin,
   type CallRow,
@@ -17,15 +27,5 @@ export {
   tryAgain,
   waitingUntil,
   whileTheyFit,
-} from './call-rows.ts'
-export {
-  type HeldLock,
-  LockAbandonedError,
-  type LockClock,
-  type LockMode,
-  type LockOwner,
-  LockTable,
-  LockTimeoutError,
-  outlastsVote,
-} from './locks.ts'
-export { movedRows, selectSchedules } from './schedules.ts'
+} from './outbox/job-rows.ts'
+export { movedRows, selectSchedules } from './outbox/schedules.ts'

@@ -40,7 +40,7 @@ import { Journal, type LmdbClock } from './journal.ts'
 import { checkText } from './key.ts'
 import { defaultCapacity, maxListed } from './limits.ts'
 import { LockDeadlockError, LockTable, LockTimeoutError } from './locks.ts'
-import { Schedules } from './schedules.ts'
+import { Schedules } from './outbox/schedules.ts'
 import { checkAlone, type StoreOwnership, takeStore } from './store-ownership.ts'
 import { type LmdbEntry, type LmdbListOptions, Transaction } from './transaction.ts'
 

@@ -8,7 +8,7 @@ import {
   type PassingEnd,
   type PassingEvent,
   passingWakeAtMs,
-} from '../src/core/call-passing.ts'
+} from '../src/outbox/core/relay.ts'
 
 const group = 'main_a' as GroupId
 const mailer: Destination = { called: participantName('mailer'), group }

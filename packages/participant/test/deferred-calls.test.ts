@@ -10,7 +10,7 @@ import {
   scheduleWakeAtMs,
   stateAfter,
   type Wanted,
-} from '../src/core/deferred-calls.ts'
+} from '../src/outbox/core/worker.ts'
 import { id } from './names.ts'
 
 const reason = { code: 'declined', message: 'no', retryable: false }

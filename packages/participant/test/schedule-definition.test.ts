@@ -1,8 +1,8 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { describe, expect, test } from 'vitest'
-import { CronTimes } from '../src/core/cron-times.ts'
 import { defineParticipant, type ParticipantError } from '../src/index.ts'
-import { readSchedules } from '../src/schedule-definition.ts'
+import { CronTimes } from '../src/outbox/core/cron-times.ts'
+import { readSchedules } from '../src/outbox/cron-options.ts'
 import { MemoryStore } from './memory-store.ts'
 
 /** A schema that takes numbers. */

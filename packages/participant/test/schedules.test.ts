@@ -10,7 +10,7 @@ import {
   type ScheduleRow,
   scheduledKey,
   scheduleGroup,
-} from '../src/core/schedules.ts'
+} from '../src/outbox/core/cron.ts'
 import { me } from './names.ts'
 
 const at = (time: string): number => Date.parse(time)

@@ -1,6 +1,6 @@
 import type { Clock } from '@verdict/runtime'
 import { expect, test } from 'vitest'
-import { WakeTimer } from '../src/instance/wake-timer.ts'
+import { WakeTimer } from '../src/wake-timer.ts'
 
 test('a timer that was cancelled can be set to the same time again', () => {
   const running = new Set<() => void>()

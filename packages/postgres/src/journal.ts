@@ -9,7 +9,7 @@ import {
 } from '@verdict/protocol'
 import { expectedJournal } from '@verdict/sql'
 import type { Connection, Statement } from './connection.ts'
-import { callsInsertion, valuesOfCalls } from './deferred-calls.ts'
+import { callsInsertion, valuesOfCalls } from './outbox/jobs.ts'
 
 /** The properties of a branch's local transaction. */
 export interface BranchStart {

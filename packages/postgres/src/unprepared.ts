@@ -2,7 +2,7 @@ import { type NewCall, ResourceRefusal } from '@verdict/participant'
 import { type CallKey, type GroupId, type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
 import { reason } from '@verdict/sql'
 import type { Connection } from './connection.ts'
-import { callsInsertion, valuesOfCalls } from './deferred-calls.ts'
+import { callsInsertion, valuesOfCalls } from './outbox/jobs.ts'
 
 // What differs with the option `preparedTransactions: false`.
 

@@ -14,8 +14,8 @@ import {
   participantName,
 } from '@verdict/protocol'
 import { group, id } from '../../../packages/coordinator/test/samples.ts'
-import { scheduledKey } from '../../../packages/participant/src/core/schedules.ts'
-import { encodeUndo } from '../../../packages/protocol/src/model/undo.ts'
+import { scheduledKey } from '../../../packages/participant/src/outbox/core/cron.ts'
+import { encodeUndo } from '../../../packages/protocol/src/outbox/undo.ts'
 
 const mailer = participantName('mailer')
 const printer = participantName('printer')

@@ -10,8 +10,8 @@ import type {
   RetriedCalls,
   TraceContext,
 } from '@verdict/protocol'
-import type { Destination, FoundDestination } from '../core/call-passing.ts'
-import type { CallBacklog, CallState, DueCalls } from '../core/deferred-calls.ts'
+import type { Destination, FoundDestination } from '../outbox/core/relay.ts'
+import type { CallBacklog, CallState, DueCalls } from '../outbox/core/worker.ts'
 import type { OpenOptions } from './open-options.ts'
 
 /** A deferred call to be stored. The store writes it together with the journal row of the branch (rule R29). */

@@ -8,8 +8,8 @@ import {
   isExpired,
   knownHorizon,
 } from '../core/journal-cleanup.ts'
+import { WakeTimer } from '../wake-timer.ts'
 import type { InstanceContext } from './instance-context.ts'
-import { WakeTimer } from './wake-timer.ts'
 
 /**
  * Deletes old rows of the journal. Drives `core/journal-cleanup.ts`: raises the floors of the resource to the groups' horizons, and deletes

@@ -1,4 +1,4 @@
-import type { DeferredTo } from '../model/deferred-call.ts'
+import type { DeferredTo } from '../outbox/deferred-call.ts'
 
 /** What a rollback to a savepoint could not undo with certainty. */
 export interface RollbackDoubts {

@@ -1,9 +1,9 @@
 import type { Finish, Finished } from '../messages/finish.ts'
 import type { Operation } from '../model/branch-list.ts'
-import type { DeferredCall } from '../model/deferred-call.ts'
 import type { ParticipantName } from '../model/names.ts'
 import type { Payload } from '../model/payload.ts'
 import type { Reason } from '../model/reason.ts'
+import type { DeferredCall } from '../outbox/deferred-call.ts'
 
 /** An open branch of this process, for the client whose code runs in it. */
 export interface LocalBranch {

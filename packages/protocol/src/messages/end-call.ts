@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { type CallEnd, callEnd, callKey } from '../model/call-report.ts'
-import type { CallKey } from '../model/deferred-call.ts'
 import { type OwnerName, owner, type ParticipantName, participant } from '../model/names.ts'
 import { type Payload, payload } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
 import { type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
+import { type CallEnd, callEnd, callKey } from '../outbox/call-report.ts'
+import type { CallKey } from '../outbox/deferred-call.ts'
 
 /**
  * An operator reads a deferred call, and may stop or end it (rule R34). The leader passes the request on to an instance of the participant.

@@ -23,9 +23,9 @@ import {
 import { localName } from '../context/local-code.ts'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import { Refusal } from '../contract/refusal.ts'
-import { findOperation } from './find-operation.ts'
-import type { InstanceContext } from './instance-context.ts'
-import { passingRefusal, plannedUndo } from './undo.ts'
+import { findOperation } from '../instance/find-operation.ts'
+import type { InstanceContext } from '../instance/instance-context.ts'
+import { passingRefusal, plannedUndo } from './compensation.ts'
 
 /** How long a new call is left to the instance that keeps it. One that makes no calls leaves it to all. */
 export function firstLeaseMs({ callsAtOnce }: Pick<InstanceContext['settings'], 'callsAtOnce'>): number {

@@ -1,11 +1,11 @@
-import type { DeferredCall, DeferredTo } from './model/deferred-call.ts'
-import { kindOf } from './model/describe-value.ts'
-import { maxDelayMs } from './model/limits.ts'
-import { reservedOperations } from './model/names.ts'
-import type { InputOf, ParticipantContract } from './model/participant-contract.ts'
-import { ProtocolError } from './model/protocol-error.ts'
-import { encodeUndo, faultInUndo, type PlannedOperation } from './model/undo.ts'
-import { faultInOptions, type OptionNames } from './options.ts'
+import { kindOf } from '../model/describe-value.ts'
+import { maxDelayMs } from '../model/limits.ts'
+import { reservedOperations } from '../model/names.ts'
+import type { InputOf, ParticipantContract } from '../model/participant-contract.ts'
+import { ProtocolError } from '../model/protocol-error.ts'
+import { faultInOptions, type OptionNames } from '../options.ts'
+import type { DeferredCall, DeferredTo } from './deferred-call.ts'
+import { encodeUndo, faultInUndo, type PlannedOperation } from './undo.ts'
 
 // `after`, as the function of a transaction and each operation have it.
 

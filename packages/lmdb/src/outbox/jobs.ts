@@ -12,6 +12,8 @@ import type {
   TakeOptions,
 } from '@verdict/participant'
 import type { CallKey, CallReport, GroupId, PassedCall, RetriedCalls } from '@verdict/protocol'
+import { decode, encode } from '../codec.ts'
+import type { Change, Environment } from '../environment.ts'
 import {
   beginTry,
   type CallOrigin,
@@ -32,9 +34,7 @@ import {
   tryAgain,
   waitingUntil,
   whileTheyFit,
-} from './call-rows.ts'
-import { decode, encode } from './codec.ts'
-import type { Change, Environment } from './environment.ts'
+} from './job-rows.ts'
 
 /** The deferred calls of a store. One process owns that, so locks and the order of calls are in memory. Inputs are on disk only. */
 export class DeferredCalls {

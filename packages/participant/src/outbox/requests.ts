@@ -18,9 +18,9 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import type { FoundCall, NewCall } from '../contract/deferred-call-store.ts'
-import { callStore, leaseOf, newCalls } from './deferral.ts'
-import type { InstanceContext } from './instance-context.ts'
-import { describeUndo } from './undo.ts'
+import type { InstanceContext } from '../instance/instance-context.ts'
+import { describeUndo } from './compensation.ts'
+import { callStore, leaseOf, newCalls } from './enqueue.ts'
 
 type Context = Pick<
   InstanceContext,

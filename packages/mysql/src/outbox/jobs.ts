@@ -30,9 +30,9 @@ import {
   storableReason,
   type TakenRow,
 } from '@verdict/sql'
-import type { Connection, OwnValue } from './connection.ts'
-import { rowsByKey, type SqlPart } from './rows-by-key.ts'
-import { msOf, now, timestamp } from './time.ts'
+import type { Connection, OwnValue } from '../connection.ts'
+import { rowsByKey, type SqlPart } from '../rows-by-key.ts'
+import { msOf, now, timestamp } from '../time.ts'
 
 // The table `verdict_call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local transaction that
 // makes the call deletes it. Rows are only locked by their whole key. A search that locks may also lock other rows and the gaps between them, for a moment or until

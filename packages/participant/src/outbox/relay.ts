@@ -19,6 +19,9 @@ import {
 import { currentContext } from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
+import type { CallsForOthers, InstanceContext } from '../instance/instance-context.ts'
+import { WakeTimer } from '../wake-timer.ts'
+import { noGroup } from './core/cron.ts'
 import {
   advancePassing,
   type Destination,
@@ -29,10 +32,7 @@ import {
   type PassingEvent,
   type PassingSchedule,
   passingWakeAtMs,
-} from '../core/call-passing.ts'
-import { noGroup } from '../core/schedules.ts'
-import type { CallsForOthers, InstanceContext } from './instance-context.ts'
-import { WakeTimer } from './wake-timer.ts'
+} from './core/relay.ts'
 
 /** Limit on the participants that one look finds. */
 const maxDestinations = 1_000

@@ -20,7 +20,7 @@ import {
   type TraceContext,
 } from '@verdict/protocol'
 import { type CallOrigin, type CallRow, foundCall, shownTry, storableReason } from '@verdict/sql'
-import type { Connection, Statement } from './connection.ts'
+import type { Connection, Statement } from '../connection.ts'
 
 // The table `verdict.call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local
 // transaction that makes the call deletes it.

@@ -1,7 +1,7 @@
-import type { ParticipantName } from './model/names.ts'
-import type { LocalParticipant } from './model/participant-contract.ts'
-import type { PassedCall } from './model/passed-call.ts'
-import type { Reason } from './model/reason.ts'
+import type { ParticipantName } from '../model/names.ts'
+import type { LocalParticipant } from '../model/participant-contract.ts'
+import type { Reason } from '../model/reason.ts'
+import type { PassedCall } from './passed-call.ts'
 
 /** What an instance passes on by one transaction, and to whom (rule R31). */
 export interface PassRequest {

@@ -1,8 +1,8 @@
 import type { ScheduleChange, ScheduleRow, ScheduleStore, StoredSchedules } from '@verdict/participant'
 import type { GroupId } from '@verdict/protocol'
-import { decode, encode } from './codec.ts'
-import type { DeferredCalls } from './deferred-calls.ts'
-import type { Change, Environment } from './environment.ts'
+import { decode, encode } from '../codec.ts'
+import type { Change, Environment } from '../environment.ts'
+import type { DeferredCalls } from './jobs.ts'
 
 /** The schedules of a store. One process owns that, so a schedule whose rows are being written is marked in memory. */
 export class Schedules implements ScheduleStore {

@@ -13,7 +13,7 @@ import {
   ProtocolError,
   termsOf,
 } from '@verdict/protocol'
-import { ClientError } from './errors.ts'
+import { ClientError } from '../../core/errors.ts'
 
 /**
  * Reads the options of `after`.

@@ -1,11 +1,11 @@
 import { z } from 'zod'
-import { type Operation, operation } from './branch-list.ts'
-import { describeValue } from './describe-value.ts'
-import { type OwnerName, type ParticipantName, participant } from './names.ts'
-import { decodePayload, encodePayload, type Payload } from './payload.ts'
-import { ProtocolError } from './protocol-error.ts'
-import { type Reason, reason } from './reason.ts'
-import { listOf, objectOf } from './schema.ts'
+import { type Operation, operation } from '../model/branch-list.ts'
+import { describeValue } from '../model/describe-value.ts'
+import { type OwnerName, type ParticipantName, participant } from '../model/names.ts'
+import { decodePayload, encodePayload, type Payload } from '../model/payload.ts'
+import { ProtocolError } from '../model/protocol-error.ts'
+import { type Reason, reason } from '../model/reason.ts'
+import { listOf, objectOf } from '../model/schema.ts'
 
 /** A call that is planned, and made later or never: `verdict.call('orders').cancel({ id })`. */
 export interface PlannedOperation {

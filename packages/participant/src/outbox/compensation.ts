@@ -14,7 +14,7 @@ import {
 import type { CallTry, DeferredCallStore, FoundCall, NewCall } from '../contract/deferred-call-store.ts'
 import type { OpenOptions } from '../contract/open-options.ts'
 import { Refusal } from '../contract/refusal.ts'
-import type { InstanceContext } from './instance-context.ts'
+import type { InstanceContext } from '../instance/instance-context.ts'
 
 /** What became of a call that was to be replaced by its undo. */
 export type UndoResult =

@@ -1,9 +1,9 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { describeValue, kindOf, nearName, type OptionNames } from '@verdict/protocol'
-import type { AnyOperation } from './contract/operation.ts'
+import type { AnyOperation } from '../contract/operation.ts'
+import { ParticipantError } from '../core/errors.ts'
+import type { Schedule } from './core/cron.ts'
 import { CronTimes } from './core/cron-times.ts'
-import { ParticipantError } from './core/errors.ts'
-import type { Schedule } from './core/schedules.ts'
 
 /** A schedule on which Verdict calls an operation automatically. */
 export interface CronSchedule {

@@ -1,10 +1,10 @@
 import { z } from 'zod'
+import { maxIdsPerMessage, maxTextLength } from '../model/limits.ts'
+import type { GroupId } from '../model/names.ts'
+import { decodePayload, type Payload } from '../model/payload.ts'
+import { ProtocolError } from '../model/protocol-error.ts'
+import { boundedText, label, listOf, objectOf } from '../model/schema.ts'
 import type { CallKey } from './deferred-call.ts'
-import { maxIdsPerMessage, maxTextLength } from './limits.ts'
-import type { GroupId } from './names.ts'
-import { decodePayload, type Payload } from './payload.ts'
-import { ProtocolError } from './protocol-error.ts'
-import { boundedText, label, listOf, objectOf } from './schema.ts'
 
 /** The operation by which an operator lists the deferred calls of a participant, and has them tried again. No operation of a service can have this name. */
 export const callsOperation = '(calls)'

@@ -14,6 +14,13 @@ import { leftBehindMs } from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime'
 import type { CallTry, DeferredCallStore, DueOptions, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
 import { ResourceRefusal } from '../contract/resource.ts'
+import { draining, notOpened } from '../core/reasons.ts'
+import { type AdmissionQueue, type Admittable, lockTimeoutFor } from '../instance/admission-queue.ts'
+import type { InstanceContext } from '../instance/instance-context.ts'
+import { tryOperation } from '../instance/run-operation.ts'
+import { WakeTimer } from '../wake-timer.ts'
+import { replaceByUndo } from './compensation.ts'
+import { dueTimeOf } from './core/cron.ts'
 import {
   advanceSchedule,
   type CallBacklog,
@@ -30,16 +37,9 @@ import {
   stateAfter,
   type TryResult,
   type Wanted,
-} from '../core/deferred-calls.ts'
-import { draining, notOpened } from '../core/reasons.ts'
-import { dueTimeOf } from '../core/schedules.ts'
-import { type AdmissionQueue, type Admittable, lockTimeoutFor } from './admission-queue.ts'
-import { leaseOf } from './deferral.ts'
-import type { InstanceContext } from './instance-context.ts'
-import { tryOperation } from './run-operation.ts'
-import { replaceByUndo } from './undo.ts'
+} from './core/worker.ts'
+import { leaseOf } from './enqueue.ts'
 import { UnknownCalls } from './unknown-calls.ts'
-import { WakeTimer } from './wake-timer.ts'
 
 /** Limit on the groups whose calls are made. A namespace has few. */
 const maxGroups = 1_024

@@ -1,18 +1,10 @@
 import { encodePayload, type GroupId, transactionOfCall } from '@verdict/protocol'
 import type { Timer } from '@verdict/runtime'
 import type { ScheduleStore } from '../contract/schedule-store.ts'
-import {
-  maxFailedTimes,
-  noGroup,
-  pauseMs,
-  planMove,
-  type Schedule,
-  scheduledKey,
-  scheduleGroup,
-} from '../core/schedules.ts'
-import { firstLeaseMs } from './deferral.ts'
-import type { DeferredCalls } from './deferred-calls.ts'
-import type { InstanceContext } from './instance-context.ts'
+import type { InstanceContext } from '../instance/instance-context.ts'
+import { maxFailedTimes, noGroup, pauseMs, planMove, type Schedule, scheduledKey, scheduleGroup } from './core/cron.ts'
+import { firstLeaseMs } from './enqueue.ts'
+import type { DeferredCalls } from './worker.ts'
 
 const noInput = encodePayload(undefined, 'The input of a schedule')
 

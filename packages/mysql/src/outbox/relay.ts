@@ -1,10 +1,10 @@
 import type { FoundDestination, TakeOptions } from '@verdict/participant'
 import type { CallKey, GroupId, ParticipantName, PassedCall } from '@verdict/protocol'
 import { passedCall, type TakenRow } from '@verdict/sql'
-import type { Connection } from './connection.ts'
-import { deleteCalls, listFirstCalls, lockFreeCalls, readCall, type StoredCall } from './deferred-calls.ts'
-import type { SqlPart } from './rows-by-key.ts'
-import { msOf, now } from './time.ts'
+import type { Connection } from '../connection.ts'
+import type { SqlPart } from '../rows-by-key.ts'
+import { msOf, now } from '../time.ts'
+import { deleteCalls, listFirstCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts'
 
 // Rows of `verdict_call` that this participant keeps for others. A branch deletes them, and the called participant writes them in the same transaction.
 

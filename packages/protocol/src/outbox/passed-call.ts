@@ -1,11 +1,11 @@
 import { z } from 'zod'
+import { parseId, type TransactionId } from '../model/id.ts'
+import type { OwnerName } from '../model/names.ts'
+import { decodePayload, type Payload, payload } from '../model/payload.ts'
+import { ProtocolError } from '../model/protocol-error.ts'
+import { label, listOf, matching, objectOf } from '../model/schema.ts'
+import { type TraceContext, trace } from '../model/trace.ts'
 import { type CallKey, partsThatFit } from './deferred-call.ts'
-import { parseId, type TransactionId } from './id.ts'
-import type { OwnerName } from './names.ts'
-import { decodePayload, type Payload, payload } from './payload.ts'
-import { ProtocolError } from './protocol-error.ts'
-import { label, listOf, matching, objectOf } from './schema.ts'
-import { type TraceContext, trace } from './trace.ts'
 
 /** A deferred call on its way from the database that has kept it to the participant that makes it (rule R31). */
 export interface PassedCall {

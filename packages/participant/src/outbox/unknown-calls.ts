@@ -1,6 +1,6 @@
 import { type CallKey, transactionOfCall } from '@verdict/protocol'
-import { unknownOperation } from './find-operation.ts'
-import type { InstanceContext } from './instance-context.ts'
+import { unknownOperation } from '../instance/find-operation.ts'
+import type { InstanceContext } from '../instance/instance-context.ts'
 
 /** Limit on the operations that are reported. Their names come from callers. */
 const maxReported = 100

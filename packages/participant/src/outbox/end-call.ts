@@ -9,10 +9,10 @@ import {
 } from '@verdict/protocol'
 import { isRefusal } from '../contract/refusal.ts'
 import type { Inbound } from '../core/inbound.ts'
-import { callStore } from './deferral.ts'
-import type { InstanceContext } from './instance-context.ts'
-import { shownCall } from './reserved-operations.ts'
-import { endCall } from './undo.ts'
+import type { InstanceContext } from '../instance/instance-context.ts'
+import { endCall } from './compensation.ts'
+import { callStore } from './enqueue.ts'
+import { shownCall } from './requests.ts'
 
 /** Answers an operator's request for a deferred call, and stops or ends the call if that was requested (rule R34). Never rejects. */
 export async function answerOperator(
