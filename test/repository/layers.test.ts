@@ -35,3 +35,26 @@ test.each([
 ])('%s may not know %s', (file, from) => {
   expect(forbiddenImports({ path: `packages/raft/src/${file}`, text: `import { a } from '${from}'` })).toHaveLength(1)
 })
+
+/** The imports of files in the participant package, as `[importer, imported]`, relative to its `src`. */
+function participantImports(): readonly (readonly [string, string])[] {
+  return sources('packages/participant/src/**/*.ts').flatMap(({ path, text }) => {
+    const file = posix.relative('packages/participant/src', path)
+    const local = importsOf(text).filter((from) => from.startsWith('.'))
+    return local.map((from) => [file, posix.join(file, '..', from)] as const)
+  })
+}
+
+test('the commit path imports only the entry point of the outbox', () => {
+  const fromOutside = participantImports().filter(
+    ([file, imported]) => imported.startsWith('outbox/') && !/^(outbox\/|(index|internal)\.ts$)/.test(file),
+  )
+  expect([...new Set(fromOutside.map(([, imported]) => imported))]).toEqual(['outbox/outbox.ts'])
+  expect(fromOutside.filter(([file]) => /^(core|contract|telemetry)\//.test(file))).toEqual([])
+})
+
+test('the outbox reaches its instance only through OutboxHost', () => {
+  const fromOutbox = participantImports().filter(([file]) => file.startsWith('outbox/'))
+  expect(fromOutbox.length).toBeGreaterThan(20)
+  expect(fromOutbox.filter(([, imported]) => imported.startsWith('instance/'))).toEqual([])
+})

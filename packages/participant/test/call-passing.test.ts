@@ -1,8 +1,8 @@
 import { type GroupId, maxPassedCalls, participantName, reasonCodes } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
+import type { Destination } from '../src/core/job-types.ts'
 import {
   advancePassing,
-  type Destination,
   newPassingSchedule,
   type PassingEffect,
   type PassingEnd,

@@ -1,5 +1,6 @@
 import { type GroupId, groupOf, parseId, transactionOfCall } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
+import type { ScheduleRow } from '../src/core/job-types.ts'
 import {
   dueTimeOf,
   noGroup,
@@ -7,7 +8,6 @@ import {
   planMove,
   type Schedule,
   type ScheduleMove,
-  type ScheduleRow,
   scheduledKey,
   scheduleGroup,
 } from '../src/outbox/core/cron.ts'

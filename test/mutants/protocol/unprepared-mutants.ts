@@ -21,7 +21,7 @@ export const unpreparedMutants: readonly ProtocolMutant[] = [
     rule: 'R29',
     fault: 'a participant that cannot prepare is chosen to keep calls for others',
     package: 'participant',
-    code: ' && context.facts.cannotPrepare === undefined',
+    code: ' && this.#context.facts.cannotPrepare === undefined',
     replacement: '',
     caughtBy: [service('can defer a call to another service, which stores it')],
   },

@@ -10,8 +10,7 @@ import type {
   RetriedCalls,
   TraceContext,
 } from '@verdict/protocol'
-import type { Destination, FoundDestination } from '../outbox/core/relay.ts'
-import type { CallBacklog, CallState, DueCalls } from '../outbox/core/worker.ts'
+import type { CallBacklog, CallState, Destination, DueCalls, FoundDestination } from '../core/job-types.ts'
 import type { OpenOptions } from './open-options.ts'
 
 /** A deferred call to be stored. The store writes it together with the journal row of the branch (rule R29). */

@@ -1,5 +1,5 @@
 import type { GroupId } from '@verdict/protocol'
-import type { ScheduleRow } from '../outbox/core/cron.ts'
+import type { ScheduleRow } from '../core/job-types.ts'
 import type { NewCall } from './deferred-call-store.ts'
 
 export type { ScheduleRow }

@@ -39,7 +39,6 @@ import { abortedMeanwhile, draining, expired, poisoned } from '../core/reasons.t
 import type { InDoubtBranch } from '../core/recovery.ts'
 import type { Row } from '../core/row.ts'
 import { busyNothing, lostBranch, refusedVote, unknownBranch } from '../core/unsigned-vote.ts'
-import type { DeferredCalls } from '../outbox/worker.ts'
 import type { AdmissionQueue, Admittable } from './admission-queue.ts'
 import { BranchRunner } from './branch-runner.ts'
 import type { BranchCounts, BranchTable } from './branch-table.ts'
@@ -59,7 +58,6 @@ export class Branches {
   readonly #voter: StoreVoter
   readonly #inDoubt: InDoubtBranches
   readonly #cleanup: JournalCleanup
-  readonly #deferredCalls: DeferredCalls
   readonly #onePhase: OnePhaseOutcomes
   readonly #wakeTimers: WakeTimers
   readonly #table: BranchTable
@@ -76,9 +74,7 @@ export class Branches {
     inDoubt: InDoubtBranches,
     cleanup: JournalCleanup,
     admission: AdmissionQueue<Admittable>,
-    deferredCalls: DeferredCalls,
   ) {
-    this.#deferredCalls = deferredCalls
     this.#context = context
     this.#table = table
     this.#voter = new StoreVoter(context, table, inDoubt, (id) => this.look(id))
@@ -226,7 +222,7 @@ export class Branches {
   }
 
   #committed(runner: BranchRunner): void {
-    this.#deferredCalls.committed(runner.id, runner.deferred.splice(0))
+    this.#context.outbox.onCommitted(runner.id, runner.deferred.splice(0))
     const running = runner.committed().then(() => {
       this.#callbacks.delete(running)
       this.#context.changed()
@@ -342,9 +338,9 @@ export class Branches {
   /** Why no branch of this id may be opened now. Undefined if it may. */
   #refusalOf(id: TransactionId, args?: Payload): Reason | undefined {
     if (this.#cleanup.isExpired(id)) return expired
-    const { isDraining, callsForOthers } = this.#context
+    const { isDraining, outbox } = this.#context
     // An instance that stops passes on the deferred calls that it keeps, by transactions of its own.
-    if (isDraining() && !(args !== undefined && callsForOthers?.isPassing(args))) return draining
+    if (isDraining() && !(args !== undefined && outbox.isRelaying(args))) return draining
     return this.#admission.refusal(ownerOf(id))
   }
 

@@ -1,5 +1,5 @@
 import { cutText, type GroupId, maxStoreFindings, type StoreCondition } from '@verdict/protocol'
-import type { CallBacklog } from '../outbox/core/worker.ts'
+import type { CallBacklog } from '../core/job-types.ts'
 import { version } from '../telemetry/version.ts'
 import type { InstanceContext } from './instance-context.ts'
 

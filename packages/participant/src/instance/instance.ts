@@ -22,12 +22,7 @@ import { makeInstanceId } from '../core/instance-id.ts'
 import { type Counters, count, noCounters, type Observer } from '../core/observer-event.ts'
 import { groupAnswerOf } from '../core/outcome-action.ts'
 import type { CompleteSettings } from '../core/settings.ts'
-import type { Schedule } from '../outbox/core/cron.ts'
-import type { CallBacklog } from '../outbox/core/worker.ts'
-import { Schedules } from '../outbox/cron.ts'
-import { answerOperator } from '../outbox/end-call.ts'
-import { CallPasser, type ConnectPassing } from '../outbox/relay.ts'
-import { DeferredCalls } from '../outbox/worker.ts'
+import { Outbox, type OutboxOptions } from '../outbox/outbox.ts'
 import { Instrumentation } from '../telemetry/instrumentation.ts'
 import { AdmissionQueue, type Admittable } from './admission-queue.ts'
 import { BranchTable } from './branch-table.ts'
@@ -37,6 +32,7 @@ import type { InstanceContext } from './instance-context.ts'
 import { InstanceReporter } from './instance-reporter.ts'
 import { JournalCleanup } from './journal-cleanup.ts'
 import { JournalSearch } from './journal-search.ts'
+import { outboxHost } from './outbox-host.ts'
 import { PhaseTwo } from './phase-two.ts'
 import { Publisher } from './publisher.ts'
 import { isStoreRemembered } from './remembered-store.ts'
@@ -54,9 +50,9 @@ export interface InstanceOptions {
   /** Takes code of this process, for the branch of one instance. */
   readonly accept: (instance: InstanceId, work: (context: object) => Promise<void>) => LocalWork
   /** How the instance passes calls on. Undefined if this process has no client. */
-  readonly connectPassing: ConnectPassing | undefined
+  readonly connectPassing: OutboxOptions['connect']
   readonly resource: Resource<object>
-  readonly schedules: ReadonlyMap<string, Schedule>
+  readonly schedules: OutboxOptions['schedules']
   readonly namespace: Namespace
   readonly world: World
   readonly settings: CompleteSettings
@@ -78,9 +74,7 @@ export class Instance {
   readonly #phaseTwo: PhaseTwo
   readonly #inDoubt: InDoubtBranches
   readonly #cleanup: JournalCleanup
-  readonly #deferredCalls: DeferredCalls
-  readonly #schedules: Schedules
-  readonly #callPasser: CallPasser
+  readonly #outbox: Outbox
   readonly #reporter: InstanceReporter
   readonly #journalSearch: JournalSearch
   /** Undefined for a store that does not identify itself. */
@@ -161,7 +155,7 @@ export class Instance {
       branches: () => this.#branches.counts,
       inDoubt: () => ({ count: this.#inDoubt.count, oldestMs: this.#inDoubt.oldestMs }),
       troubles: (kind) => this.#context.stuckBranches.count(kind),
-      calls: () => this.#callBacklog,
+      calls: () => this.#outbox.backlog,
     })
     const emit: InstanceContext['emit'] = (event) => {
       count(this.counters, event)
@@ -186,13 +180,9 @@ export class Instance {
       emit,
       publisher,
       stuckBranches: new StuckBranches({ world, settings, publisher, emit }),
-      callsForOthers: facts.calls &&
-        connectPassing && {
-          refusal: (group) => this.#callPasser.refusal(group),
-          kept: (group, calls) => this.#callPasser.kept(group, calls),
-          isPassing: (args) => this.#callPasser.isPassing(args),
-        },
-      received: (id, calls) => this.#deferredCalls.committed(id, calls),
+      get outbox() {
+        return outbox
+      },
       instrumentation,
       threw: (id, what, error) => {
         instrumentation.threw(error)
@@ -209,18 +199,17 @@ export class Instance {
     this.#inDoubt = new InDoubtBranches(this.#context, (doubt) => this.#branches.missed(doubt))
     this.#cleanup = new JournalCleanup(this.#context, floors)
     const admission = new AdmissionQueue<Admittable>(this.#context)
-    this.#deferredCalls = new DeferredCalls(this.#context, admission)
-    this.#schedules = new Schedules(this.#context, options.schedules, this.#deferredCalls)
-    this.#callPasser = new CallPasser(this.#context, {
+    const outbox: Outbox = new Outbox(outboxHost(this.#context, admission), {
+      schedules: options.schedules,
       own: { name: participant, accept: (work) => accept(this.id, work) },
       connect: connectPassing,
-      groups: () => [...this.#deferredCalls.groups],
     })
-    storeCheck?.onGroup((group) => this.#deferredCalls.heard(group))
-    this.#branches = new Branches(this.#context, table, this.#inDoubt, this.#cleanup, admission, this.#deferredCalls)
+    this.#outbox = outbox
+    storeCheck?.onGroup((group) => outbox.onGroupSeen(group))
+    this.#branches = new Branches(this.#context, table, this.#inDoubt, this.#cleanup, admission)
     this.#reporter = new InstanceReporter(this.#context, () => ({
       prepared: this.#branches.counts.prepared,
-      calls: this.#callBacklog,
+      calls: this.#outbox.backlog,
     }))
     this.#journalSearch = new JournalSearch(this.#context)
     this.#phaseTwo = new PhaseTwo(this.#context, this.#branches, table, this.#inDoubt, this.#cleanup)
@@ -245,20 +234,12 @@ export class Instance {
       turns.subscribe(of.news('*'), groups, mine),
     ]
     this.#takeCalls = () => {
-      this.#deferredCalls.start()
-      this.#schedules.start()
-      this.#callPasser.start()
+      outbox.start()
       this.#shared = [
         turns.subscribe(of.firstCall(participant, '*'), clientsTo('any'), { queue, ...mine }),
         turns.subscribe(of.control('*', participant), groups, { queue, ...mine }),
       ]
     }
-  }
-
-  /** The deferred calls of the store that are not made, as far as this instance has looked. */
-  get #callBacklog(): CallBacklog | undefined {
-    const own = this.#deferredCalls.backlog
-    return own && { ...own, dueForMs: Math.max(own.dueForMs, this.#callPasser.dueForMs) }
   }
 
   /** Whether the instance accepts calls, and the connection is healthy. */
@@ -303,11 +284,9 @@ export class Instance {
   async #drainAndStop(): Promise<void> {
     this.#isDraining = true
     for (const subscription of this.#shared) subscription.unsubscribe()
-    this.#schedules.stop()
-    this.#deferredCalls.stop()
-    this.#callPasser.stop()
+    this.#outbox.drain()
     await this.#idle(this.#options.settings.drainMs)
-    await Promise.all([this.#deferredCalls.abandon(), this.#callPasser.close()])
+    await this.#outbox.close()
     await this.#branches.stop()
     this.#phaseTwo.stop()
     this.#inDoubt.stop()
@@ -325,15 +304,12 @@ export class Instance {
    * @returns whether one was made, or passed on
    */
   async settle(upTo?: Date): Promise<boolean> {
-    this.#callPasser.hurry()
-    await this.#idle()
-    const hasPassed = this.#callPasser.hasPassed()
-    return (await this.#deferredCalls.makeAll(upTo)) || hasPassed
+    return await this.#outbox.runDue(() => this.#idle(), upTo)
   }
 
   /** Deletes deferred calls without making them. For tests. */
-  dropCalls(...gone: Parameters<DeferredCalls['drop']>): Promise<void> {
-    return this.#deferredCalls.drop(...gone)
+  dropCalls(...gone: Parameters<Outbox['drop']>): Promise<void> {
+    return this.#outbox.drop(...gone)
   }
 
   async #idle(withinMs?: number): Promise<void> {
@@ -347,7 +323,7 @@ export class Instance {
   }
 
   #checkIdle(): void {
-    const parts = [this.#branches, this.#phaseTwo, this.#deferredCalls, this.#callPasser]
+    const parts = [this.#branches, this.#phaseTwo, this.#outbox]
     if (!parts.every(({ isIdle }) => isIdle)) return
     for (const resolve of this.#whenIdle) resolve()
     this.#whenIdle.clear()
@@ -357,7 +333,7 @@ export class Instance {
     const { instrumentation } = this.#context
     if ('group' in inbound) {
       this.#cleanup.horizonSeen(inbound.group, inbound.message.horizon)
-      this.#deferredCalls.heard(inbound.group)
+      this.#outbox.onGroupSeen(inbound.group)
     }
     switch (inbound.kind) {
       case 'call':
@@ -408,8 +384,7 @@ export class Instance {
         if (inbound.message.search !== undefined) this.#journalSearch.search(inbound.message.search)
         return
       case 'end-call':
-        this.#deferredCalls.heard(inbound.from)
-        void answerOperator(this.#context, inbound)
+        this.#outbox.onOperatorRequest(inbound)
         return
       case 'rejected':
         this.#reject(message.subject, inbound.why)

@@ -14,7 +14,7 @@ import {
 import type { CallTry, DeferredCallStore, FoundCall, NewCall } from '../contract/deferred-call-store.ts'
 import type { OpenOptions } from '../contract/open-options.ts'
 import { Refusal } from '../contract/refusal.ts'
-import type { InstanceContext } from '../instance/instance-context.ts'
+import type { OutboxContext } from './host.ts'
 
 /** What became of a call that was to be replaced by its undo. */
 export type UndoResult =
@@ -37,7 +37,7 @@ export function plannedUndo(
 
 /** Why the participant cannot pass these calls on, if some are for others. Undefined if it can, or while that is not known. */
 export async function passingRefusal(
-  { participant, facts, callsForOthers }: Pick<InstanceContext, 'participant' | 'facts' | 'callsForOthers'>,
+  { participant, facts, callsForOthers }: Pick<OutboxContext, 'participant' | 'facts' | 'callsForOthers'>,
   group: GroupId,
   calls: readonly Pick<NewCall, 'called'>[],
 ): Promise<Reason | undefined> {
@@ -58,7 +58,7 @@ export async function passingRefusal(
  * @param leaseMs how long the new calls are left to this instance
  */
 export async function replaceByUndo(
-  context: Pick<InstanceContext, 'participant' | 'facts' | 'callsForOthers'>,
+  context: Pick<OutboxContext, 'participant' | 'facts' | 'callsForOthers'>,
   store: DeferredCallStore,
   of: CallTry,
   refusal: Reason,
@@ -87,7 +87,7 @@ export interface Sender {
   readonly as: OwnerName
 }
 
-type EndContext = Pick<InstanceContext, 'participant' | 'facts' | 'settings' | 'callsForOthers' | 'emit'>
+type EndContext = Pick<OutboxContext, 'participant' | 'facts' | 'settings' | 'callsForOthers' | 'emit'>
 
 /**
  * Stops the tries of a call for an operator, or ends a call that is not tried any more (rule R34). While a call may still be tried it cannot be ended: a try

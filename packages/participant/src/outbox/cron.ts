@@ -1,9 +1,9 @@
 import { encodePayload, type GroupId, transactionOfCall } from '@verdict/protocol'
 import type { Timer } from '@verdict/runtime'
 import type { ScheduleStore } from '../contract/schedule-store.ts'
-import type { InstanceContext } from '../instance/instance-context.ts'
 import { maxFailedTimes, noGroup, pauseMs, planMove, type Schedule, scheduledKey, scheduleGroup } from './core/cron.ts'
 import { firstLeaseMs } from './enqueue.ts'
+import type { OutboxContext } from './host.ts'
 import type { DeferredCalls } from './worker.ts'
 
 const noInput = encodePayload(undefined, 'The input of a schedule')
@@ -13,7 +13,7 @@ const noInput = encodePayload(undefined, 'The input of a schedule')
  * schedule writes a deferred call with it.
  */
 export class Schedules {
-  readonly #context: InstanceContext
+  readonly #context: OutboxContext
   readonly #schedules: ReadonlyMap<string, Schedule>
   readonly #calls: DeferredCalls
   readonly #isCopyable: boolean
@@ -22,7 +22,7 @@ export class Schedules {
   #timer: Timer | undefined
   #isStopped = false
 
-  constructor(context: InstanceContext, schedules: ReadonlyMap<string, Schedule>, calls: DeferredCalls) {
+  constructor(context: OutboxContext, schedules: ReadonlyMap<string, Schedule>, calls: DeferredCalls) {
     const { store } = context.facts
     this.#context = context
     this.#schedules = schedules

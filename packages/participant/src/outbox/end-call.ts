@@ -9,18 +9,18 @@ import {
 } from '@verdict/protocol'
 import { isRefusal } from '../contract/refusal.ts'
 import type { Inbound } from '../core/inbound.ts'
-import type { InstanceContext } from '../instance/instance-context.ts'
 import { endCall } from './compensation.ts'
 import { callStore } from './enqueue.ts'
+import type { OutboxContext } from './host.ts'
 import { shownCall } from './requests.ts'
 
 /** Answers an operator's request for a deferred call, and stops or ends the call if that was requested (rule R34). Never rejects. */
 export async function answerOperator(
-  context: InstanceContext,
+  context: OutboxContext,
   { from, message: { key, end, passed } }: Extract<Inbound, { kind: 'end-call' }>,
 ): Promise<void> {
   if (passed === undefined) return
-  const { participant, publisher, emit } = context
+  const { participant, emit } = context
   const answer = async (): Promise<Omit<CallEnded, 'type' | 'n'>> => {
     const store = callStore(context)
     const found = await store.find(key)
@@ -33,7 +33,7 @@ export async function answerOperator(
     if (!isRefusal(error)) emit({ kind: 'failed', what: 'answering an operator', error })
     return { refused: reasonOf(error, participant) }
   })
-  publisher.callEnded(from, { type: 'callEnded', n: passed.n, ...given })
+  context.replyToOperator(from, { type: 'callEnded', n: passed.n, ...given })
 }
 
 function reasonOf(error: unknown, participant: ParticipantName): Reason {

@@ -3,6 +3,7 @@ import {
   bytesOfCall,
   type CallKey,
   type CommitCallbacks,
+  callKey,
   callsTo,
   checkOneArgument,
   type DeferredCall,
@@ -10,6 +11,8 @@ import {
   encodePayload,
   faultInAfter,
   type GroupId,
+  groupOf,
+  type KeptCall,
   maxDeferredBytesPerBranch,
   maxDeferredInputBytes,
   maxDeferredPerBranch,
@@ -17,26 +20,27 @@ import {
   type ParticipantName,
   ProtocolError,
   participantName,
+  type Reason,
   reasonCodes,
   termsOf,
 } from '@verdict/protocol'
 import { localName } from '../context/local-code.ts'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
-import { Refusal } from '../contract/refusal.ts'
-import { findOperation } from '../instance/find-operation.ts'
-import type { InstanceContext } from '../instance/instance-context.ts'
+import { isRefusal, Refusal } from '../contract/refusal.ts'
+import type { Run } from '../contract/run.ts'
 import { passingRefusal, plannedUndo } from './compensation.ts'
+import type { OutboxContext } from './host.ts'
 
 /** How long a new call is left to the instance that keeps it. One that makes no calls leaves it to all. */
-export function firstLeaseMs({ callsAtOnce }: Pick<InstanceContext['settings'], 'callsAtOnce'>): number {
+export function firstLeaseMs({ callsAtOnce }: Pick<OutboxContext['settings'], 'callsAtOnce'>): number {
   return callsAtOnce === 0 ? 0 : 15_000
 }
 
-type Context = Pick<InstanceContext, 'participant' | 'operations' | 'local' | 'facts' | 'settings' | 'callsForOthers'>
+type Context = Pick<OutboxContext, 'participant' | 'checkOperation' | 'facts' | 'settings' | 'callsForOthers'>
 
 /** `after` of one run of an operation: the calls that it defers. Its branch keeps them once the operation has returned (rule R29). */
 export class Deferral {
-  readonly #context: Context & Pick<InstanceContext, 'world'>
+  readonly #context: Context & Pick<OutboxContext, 'world'>
   readonly #callbacks: CommitCallbacks
   readonly #onLate: (error: Error) => void
   /** The first error of `after`. It refuses the operation, even if that has caught it: the branch must not commit without the call. */
@@ -45,7 +49,7 @@ export class Deferral {
 
   /** @param onLate gets the error of a call that is deferred after the operation has returned */
   constructor(
-    context: Context & Pick<InstanceContext, 'world'>,
+    context: Context & Pick<OutboxContext, 'world'>,
     callbacks: CommitCallbacks,
     onLate: (error: Error) => void,
   ) {
@@ -181,15 +185,37 @@ export async function newCalls(
         reasonCodes.unknownOperation,
         `A tx.local callback cannot be deferred at ${participant}. Defer an operation instead.`,
       )
-    await findOperation(context, `${participant}.${operation}`, { name: operation, args: input })
+    await context.checkOperation({ name: operation, args: input })
   }
   return calls.map((call) => ({ ...leaseOf(context, call), ...call }))
 }
 
 /** The lease of a call that need not wait: the instance that keeps it makes it at once. */
 export function leaseOf(
-  { settings }: Pick<InstanceContext, 'settings'>,
+  { settings }: Pick<OutboxContext, 'settings'>,
   { at, delayMs, called }: Pick<NewCall, 'at' | 'delayMs' | 'called'>,
 ): Pick<NewCall, 'leaseMs'> {
   return at !== undefined || delayMs !== undefined || called !== undefined ? {} : { leaseMs: firstLeaseMs(settings) }
+}
+
+/** Keeps calls that the client of this process has deferred. Returns why it cannot. */
+export async function keepCalls(
+  context: Context,
+  { id, branch }: Run,
+  calls: readonly KeptCall[],
+): Promise<Reason | undefined> {
+  try {
+    branch.deferred.push(
+      ...(await newCalls(
+        context,
+        groupOf(id),
+        calls.map(({ called, call: { n, ...call } }) => ({ ...call, called, key: callKey(id, n) })),
+      )),
+    )
+    return undefined
+  } catch (error) {
+    if (!isRefusal(error)) throw error
+    const { code, message, retryable } = error
+    return { code, message, retryable }
+  }
 }

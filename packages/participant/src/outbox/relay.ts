@@ -19,12 +19,11 @@ import {
 import { currentContext } from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
-import type { CallsForOthers, InstanceContext } from '../instance/instance-context.ts'
+import type { Destination } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'
 import { noGroup } from './core/cron.ts'
 import {
   advancePassing,
-  type Destination,
   isPassingIdle,
   newPassingSchedule,
   type PassingEffect,
@@ -33,6 +32,7 @@ import {
   type PassingSchedule,
   passingWakeAtMs,
 } from './core/relay.ts'
+import type { CallsForOthers, OutboxContext } from './host.ts'
 
 /** Limit on the participants that one look finds. */
 const maxDestinations = 1_000
@@ -69,7 +69,7 @@ type Connected =
 export type ConnectPassing = (group: string | undefined, signal: AbortSignal) => Promise<CallPassing>
 
 /** What `CallPasser` needs besides the context. */
-interface PasserOptions {
+export interface PasserOptions {
   /** The participant of the instance, whose database has the calls. */
   readonly own: LocalParticipant<object>
   /** Undefined if this process has no client. Then no calls are kept for others. */
@@ -83,7 +83,7 @@ interface PasserOptions {
  * here and has the called participant keep them, so no other record of them is needed.
  */
 export class CallPasser implements CallsForOthers {
-  readonly #context: InstanceContext
+  readonly #context: OutboxContext
   readonly #store: DeferredCallStore | undefined
   readonly #options: PasserOptions
   readonly #schedule: PassingSchedule
@@ -97,7 +97,7 @@ export class CallPasser implements CallsForOthers {
   #hasStarted = false
   #hasPassed = false
 
-  constructor(context: InstanceContext, options: PasserOptions) {
+  constructor(context: OutboxContext, options: PasserOptions) {
     this.#context = context
     this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'woke' }))
     this.#options = options

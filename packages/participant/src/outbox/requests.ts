@@ -18,13 +18,13 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import type { FoundCall, NewCall } from '../contract/deferred-call-store.ts'
-import type { InstanceContext } from '../instance/instance-context.ts'
 import { describeUndo } from './compensation.ts'
 import { callStore, leaseOf, newCalls } from './enqueue.ts'
+import type { OutboxContext } from './host.ts'
 
 type Context = Pick<
-  InstanceContext,
-  'participant' | 'operations' | 'local' | 'facts' | 'settings' | 'callsForOthers' | 'received'
+  OutboxContext,
+  'participant' | 'checkOperation' | 'facts' | 'settings' | 'callsForOthers' | 'received'
 >
 
 interface ReservedCall {

@@ -1,6 +1,5 @@
 import { type CallKey, transactionOfCall } from '@verdict/protocol'
-import { unknownOperation } from '../instance/find-operation.ts'
-import type { InstanceContext } from '../instance/instance-context.ts'
+import type { OutboxContext } from './host.ts'
 
 /** Limit on the operations that are reported. Their names come from callers. */
 const maxReported = 100
@@ -10,10 +9,10 @@ const maxReported = 100
  * instance tries them.
  */
 export class UnknownCalls {
-  readonly #context: Pick<InstanceContext, 'participant' | 'operations' | 'emit'>
+  readonly #context: Pick<OutboxContext, 'participant' | 'operations' | 'emit' | 'describeUnknown'>
   readonly #reported = new Set<string>()
 
-  constructor(context: Pick<InstanceContext, 'participant' | 'operations' | 'emit'>) {
+  constructor(context: Pick<OutboxContext, 'participant' | 'operations' | 'emit' | 'describeUnknown'>) {
     this.#context = context
   }
 
@@ -26,7 +25,7 @@ export class UnknownCalls {
       this.#reported.add(operation)
       const what = `${participant}.${operation}`
       const error = new Error(
-        `${unknownOperation(what, operation, Object.keys(operations))} The call waits until such an instance is running.`,
+        `${this.#context.describeUnknown(operation)} The call waits until such an instance is running.`,
       )
       emit({ kind: 'failed', id: transactionOfCall(key), call: key, what: `a deferred call of ${what}`, error })
     }

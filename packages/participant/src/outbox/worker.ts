@@ -4,7 +4,6 @@ import {
   type GroupId,
   groupOf,
   makeId,
-  type OwnerName,
   parseId,
   type Reason,
   type TransactionId,
@@ -14,18 +13,14 @@ import { leftBehindMs } from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime'
 import type { CallTry, DeferredCallStore, DueOptions, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
 import { ResourceRefusal } from '../contract/resource.ts'
+import type { CallBacklog, DueCalls, TryResult } from '../core/job-types.ts'
 import { draining, notOpened } from '../core/reasons.ts'
-import { type AdmissionQueue, type Admittable, lockTimeoutFor } from '../instance/admission-queue.ts'
-import type { InstanceContext } from '../instance/instance-context.ts'
-import { tryOperation } from '../instance/run-operation.ts'
 import { WakeTimer } from '../wake-timer.ts'
 import { replaceByUndo } from './compensation.ts'
 import { dueTimeOf } from './core/cron.ts'
 import {
   advanceSchedule,
-  type CallBacklog,
   type CallSchedule,
-  type DueCalls,
   isQuiet,
   maxFound,
   maxTries,
@@ -35,10 +30,10 @@ import {
   type ScheduleLimits,
   scheduleWakeAtMs,
   stateAfter,
-  type TryResult,
   type Wanted,
 } from './core/worker.ts'
 import { leaseOf } from './enqueue.ts'
+import type { OutboxContext } from './host.ts'
 import { UnknownCalls } from './unknown-calls.ts'
 
 /** Limit on the groups whose calls are made. A namespace has few. */
@@ -55,8 +50,7 @@ const maxAbandonMs = 2_000
  * that is the only record, and a COMMIT without a reply needs no question.
  */
 export class DeferredCalls {
-  readonly #context: InstanceContext
-  readonly #admission: AdmissionQueue<Admittable>
+  readonly #context: OutboxContext
   readonly #store: DeferredCallStore | undefined
   readonly #limits: ScheduleLimits
   readonly #schedule: CallSchedule
@@ -76,12 +70,11 @@ export class DeferredCalls {
   #hasStarted = false
   #isAbandoned = false
 
-  constructor(context: InstanceContext, admission: AdmissionQueue<Admittable>) {
+  constructor(context: OutboxContext) {
     const { facts, settings, world } = context
     const quarter = Math.max(1, Math.floor(facts.capacity / 4))
     this.#context = context
     this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'woke' }))
-    this.#admission = admission
     this.#store = facts.calls
     this.#limits = { callsAtOnce: Math.min(settings.callsAtOnce, quarter), callLookMs: settings.callLookMs }
     this.#schedule = newSchedule(world.clock.nowMs())
@@ -208,23 +201,17 @@ export class DeferredCalls {
       return
     }
     const { wanted } = effect
-    const slot: Admittable = { owner: this.#context.participant as string as OwnerName }
+    // Before a try is counted: without a slot a call waits for the next look.
+    const release = await this.#context.admit(this.#context.settings.callBudgetMs)
     let found = false
     try {
-      // Before a try is counted: without a slot a call waits for the next look.
-      found = (await this.#admitted(slot)) && !this.#schedule.isStopped && (await this.#try(wanted))
+      found = release !== undefined && !this.#schedule.isStopped && (await this.#try(wanted))
     } catch (error) {
       this.#context.emit({ kind: 'failed', what: 'running a deferred call', error })
     }
-    this.#admission.release(slot)
+    release?.()
     this.#apply({ kind: 'ended', wanted, found })
     this.#context.changed()
-  }
-
-  /** Waits for a slot, as a branch does: otherwise the store would refuse a branch that has one. */
-  async #admitted(slot: Admittable): Promise<boolean> {
-    if (this.#admission.refusal(slot.owner) !== undefined) return false
-    return await this.#admission.admit(slot, this.#context.settings.callBudgetMs)
   }
 
   async #look(): Promise<DueCalls> {
@@ -322,7 +309,7 @@ export class DeferredCalls {
     const parts = parseId(transactionOfCall(of.key))
     const id = makeId({ ...parts, mark: 'once' }, world.random.bytes(12))
     const budgetMs = settings.callBudgetMs
-    const lockTimeoutMs = lockTimeoutFor(this.#context, budgetMs, budgetMs)
+    const lockTimeoutMs = this.#context.lockTimeoutFor(budgetMs)
     try {
       const open = await this.#opened.open(of, { id, lockTimeoutMs, budgetMs })
       if (open === undefined) return undefined
@@ -379,7 +366,7 @@ export class DeferredCalls {
         given,
         group,
       }
-      const ran = await Promise.race([tryOperation(this.#context, run), over.promise])
+      const ran = await Promise.race([this.#context.runOperation(run), over.promise])
       if (ran === undefined && this.#isAbandoned) return { kind: 'failed', reason: draining }
       if (ran === undefined) {
         this.#failed(of, operation, new Error(outOfTime.message))

@@ -12,12 +12,12 @@ import { labels, otherLabel, spanEvents } from '@verdict/protocol/telemetry'
 import type { Clock } from '@verdict/runtime'
 import { type ArrivedCall, type Branch, type BranchEffect, type BranchEvent, tooManyWaiting } from '../core/branch.ts'
 import type { Inbound } from '../core/inbound.ts'
+import type { TryResult } from '../core/job-types.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { Attempt, OutcomeAction, PendingOutcome } from '../core/outcome-action.ts'
 import type { Inquire } from '../core/recovery.ts'
 import type { ParticipantSettings } from '../core/settings.ts'
 import { lostBranch } from '../core/unsigned-vote.ts'
-import type { TryResult } from '../outbox/core/worker.ts'
 import { type Gauges, onePhaseLabels, ParticipantMetrics } from './metrics.ts'
 import {
   type Answer,

@@ -19,8 +19,8 @@ import {
   rpcSystem,
 } from '@verdict/protocol/telemetry'
 import type { OnePhaseAnswer } from '../core/branch.ts'
+import type { CallBacklog } from '../core/job-types.ts'
 import type { UnsignedVote } from '../core/unsigned-vote.ts'
-import type { CallBacklog } from '../outbox/core/worker.ts'
 import type { Answer, Traced } from './tracing.ts'
 import { version } from './version.ts'
 

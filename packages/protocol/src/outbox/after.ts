@@ -1,6 +1,5 @@
 import { kindOf } from '../model/describe-value.ts'
 import { maxDelayMs } from '../model/limits.ts'
-import { reservedOperations } from '../model/names.ts'
 import type { InputOf, ParticipantContract } from '../model/participant-contract.ts'
 import { ProtocolError } from '../model/protocol-error.ts'
 import { faultInOptions, type OptionNames } from '../options.ts'
@@ -91,14 +90,4 @@ export function checkOneArgument(what: string, input: unknown, others: readonly 
     'bad-payload',
     `${what} was given ${others.length + 1} arguments, but takes only one. Put them into one object or array.`,
   )
-}
-
-/** An object on which every name of an operation is a function. `others` are arguments after the first. */
-export function callsTo<C>(call: (operation: string, input: unknown, others: readonly unknown[]) => unknown): C {
-  const get = (_: object, name: string | symbol): unknown =>
-    // Awaiting the object, or logging it, must not call an operation.
-    typeof name === 'symbol' || reservedOperations.has(name)
-      ? undefined
-      : (input?: unknown, ...others: readonly unknown[]) => call(name, input, others)
-  return new Proxy({}, { get }) as C
 }

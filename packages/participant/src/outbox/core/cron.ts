@@ -11,6 +11,7 @@ import {
   type ParticipantName,
   parseGroupId,
 } from '@verdict/protocol'
+import type { ScheduleRow } from '../../core/job-types.ts'
 import { CronTimes } from './cron-times.ts'
 
 // Schedules (rule R33): which of their times has come, and how their rows move.
@@ -21,14 +22,6 @@ export interface Schedule {
   readonly text: string
   /** What is done about times at which no instance was running: the newest one is made up for, or none. */
   readonly missed: 'newest' | 'none'
-}
-
-/** What a store keeps of a schedule. */
-export interface ScheduleRow {
-  /** The text of the instance that has looked last. */
-  readonly text: string
-  /** The last time that was done, by the wall clock. It only grows. A new text counts from here, too. */
-  readonly lastMs: number
 }
 
 /** When an instance looks at a schedule, and what it knows besides the row. */

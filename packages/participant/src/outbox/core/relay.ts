@@ -1,19 +1,8 @@
-import { type GroupId, maxPassedCalls, type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
+import { maxPassedCalls, type Reason, reasonCodes } from '@verdict/protocol'
 import { backoffMs } from '@verdict/runtime'
+import type { Destination } from '../../core/job-types.ts'
 
 // Deferred calls that this store keeps for other participants (rule R31): when an instance passes some of them on, and how many.
-
-/** A participant to which stored deferred calls must be forwarded, with the group whose transactions deferred them. */
-export interface Destination {
-  readonly called: ParticipantName
-  readonly group: GroupId
-}
-
-/** A `Destination` that was found in the outbox, with the time for which its calls have been due. */
-export interface FoundDestination extends Destination {
-  /** How long its first call has been due, in ms. */
-  readonly dueForMs: number
-}
 
 /** A participant that did not reply is asked again after this time. */
 const silentPauseMs = 30_000

@@ -1,25 +1,8 @@
-import type { CallKey, Reason } from '@verdict/protocol'
+import type { CallKey } from '@verdict/protocol'
 import { backoffMs } from '@verdict/runtime'
+import type { CallState, DueCalls, TryResult } from '../../core/job-types.ts'
 
 // Deferred calls (rules R30, R32): what becomes of one after a try, and which one an instance tries next.
-
-/** How a try ended. */
-export type TryResult =
-  | { readonly kind: 'done' }
-  /** The service refused the call for good: another try would do the same. With `hasUndo` its undo takes its place. */
-  | { readonly kind: 'refused'; readonly reason: Reason; readonly hasUndo?: boolean }
-  | { readonly kind: 'failed'; readonly reason: Reason }
-
-/** The new state of a deferred call after an unsuccessful attempt. */
-export type CallState =
-  | { readonly state: 'waiting'; readonly pauseMs: number; readonly reason: Reason }
-  /**
-   * The call is not retried until an operator retries it. `isStopped`: an operator stopped it, which does not count as
-   * an attempt.
-   */
-  | { readonly state: 'failed'; readonly reason: Reason; readonly isStopped?: true }
-  /** The call never runs. The reason records which operator discarded it, and why. */
-  | { readonly state: 'discarded'; readonly reason: Reason }
 
 /** Tries of one call. With the pauses between them they take 13 hours: an operator is back after a night. */
 export const maxTries = 25
@@ -32,27 +15,6 @@ const longestPauseMs = 3_600_000
 export function stateAfter({ kind, reason }: Exclude<TryResult, { kind: 'done' }>, tries: number): CallState {
   if (kind === 'refused' || tries >= maxTries) return { state: 'failed', reason }
   return { state: 'waiting', pauseMs: backoffMs(firstPauseMs, tries - 1, longestPauseMs), reason }
-}
-
-/** The due calls that a poll of the outbox has found. */
-export interface DueCalls {
-  /** The number of calls that may run concurrently with other calls, at most `maxFound`. */
-  readonly count: number
-  /** Whether the last attempt of some call started but never finished. That call may have crashed its process. */
-  readonly hasInterrupted: boolean
-  /** Whether the store has no deferred call of the participant at all, due or not. */
-  readonly isEmpty: boolean
-}
-
-/** Metrics about deferred calls that need an operator's attention. */
-export interface CallBacklog {
-  /** The number of calls that have failed permanently. Counting may stop at the limit of the poll. */
-  readonly failed: number
-  /**
-   * How long the oldest call that no instance is running has been due, in ms, or 0 if there is none. Calls to
-   * operations that this instance lacks are included.
-   */
-  readonly dueForMs: number
 }
 
 /** Limit on the calls that one look counts. */

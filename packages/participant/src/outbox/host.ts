@@ -1,0 +1,56 @@
+import type { CallEnded, GroupId, Operation, ParticipantName, Reason, TransactionId } from '@verdict/protocol'
+import type { World } from '@verdict/runtime'
+import type { NewCall } from '../contract/deferred-call-store.ts'
+import type { AnyOperation } from '../contract/operation.ts'
+import type { ResourceFacts } from '../contract/resource.ts'
+import type { Ran, Run } from '../contract/run.ts'
+import type { ParticipantEvent } from '../core/observer-event.ts'
+import type { CompleteSettings } from '../core/settings.ts'
+import type { Instrumentation } from '../telemetry/instrumentation.ts'
+
+/** Everything that the outbox uses of its instance. */
+export interface OutboxHost {
+  readonly participant: ParticipantName
+  readonly operations: Readonly<Record<string, AnyOperation>>
+  readonly facts: ResourceFacts
+  readonly world: World
+  readonly settings: CompleteSettings
+  readonly instrumentation: Instrumentation
+  /** Counts an event, and passes it to the observer. */
+  readonly emit: (event: ParticipantEvent) => void
+  /** Reports an unexpected error of user code or of the resource. */
+  readonly threw: (id: TransactionId, what: string, error: unknown) => void
+  /** Called when work has ended, because a stopping instance waits until it is idle. */
+  readonly changed: () => void
+  /**
+   * Waits for a slot in the admission queue, as a branch does. Without a slot, a job could take the connection of a branch that has one.
+   * @returns the function that releases the slot, or undefined if none became free in time
+   */
+  readonly admit: (budgetMs: number) => Promise<(() => void) | undefined>
+  /** How long a statement may wait for a lock in a local transaction with this budget. */
+  readonly lockTimeoutFor: (budgetMs: number) => number
+  /** @throws Refusal if the instance lacks the operation, or if its schema rejects the input */
+  readonly checkOperation: (operation: Operation) => Promise<unknown>
+  /** The error message for an operation that the instance does not have. */
+  readonly describeUnknown: (operation: string) => string
+  /** Runs an operation in a session. Never rejects. */
+  readonly runOperation: (run: Run) => Promise<Ran>
+  /** Sends the reply to an operator's request through the leader of a group. */
+  readonly replyToOperator: (group: GroupId, reply: CallEnded) => void
+}
+
+/** Passes on the deferred calls that branches keep for other participants (rule R31). */
+export interface CallsForOthers {
+  /** Why none may be kept in transactions of this group. Undefined if they may. */
+  refusal(group: GroupId): Promise<Reason | undefined>
+  /** The store has these calls now. Some may be for this participant itself. */
+  kept(group: GroupId, calls: readonly NewCall[]): void
+}
+
+/** What the parts of the outbox share. */
+export interface OutboxContext extends OutboxHost {
+  /** Undefined if the store keeps no calls, or this process has no client to pass them on. */
+  readonly callsForOthers: CallsForOthers | undefined
+  /** Called when the store has committed calls of this transaction outside its branch, so that they are made at once. */
+  readonly received: (id: TransactionId, calls: readonly NewCall[]) => void
+}

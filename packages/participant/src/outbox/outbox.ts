@@ -1,0 +1,137 @@
+import type { CommitCallbacks, GroupId, KeptCall, Payload, Reason, TransactionId } from '@verdict/protocol'
+import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
+import type { Run } from '../contract/run.ts'
+import type { Inbound } from '../core/inbound.ts'
+import type { CallBacklog } from '../core/job-types.ts'
+import type { Schedule } from './core/cron.ts'
+import { Schedules } from './cron.ts'
+import { answerOperator } from './end-call.ts'
+import { Deferral, keepCalls } from './enqueue.ts'
+import type { OutboxContext, OutboxHost } from './host.ts'
+import { CallPasser, type PasserOptions } from './relay.ts'
+import { reservedOperations } from './requests.ts'
+import { DeferredCalls } from './worker.ts'
+
+// The only file of this folder that the rest of the participant imports. docs/internals/outbox.md describes how the parts work together.
+
+export { readSchedules, type Schedules } from './cron-options.ts'
+export type { OutboxHost } from './host.ts'
+export type { ConnectPassing } from './relay.ts'
+
+export interface OutboxOptions extends Omit<PasserOptions, 'groups'> {
+  readonly schedules: ReadonlyMap<string, Schedule>
+}
+
+/** The outbox of one instance. It collects the jobs of branches, runs them, relays them to other services, and creates them from schedules. */
+export class Outbox {
+  readonly #context: OutboxContext
+  readonly #worker: DeferredCalls
+  readonly #cron: Schedules
+  readonly #relay: CallPasser
+
+  constructor(host: OutboxHost, { schedules, own, connect }: OutboxOptions) {
+    this.#context = {
+      ...host,
+      callsForOthers: host.facts.calls &&
+        connect && {
+          refusal: (group) => this.#relay.refusal(group),
+          kept: (group, calls) => this.#relay.kept(group, calls),
+        },
+      received: (id, calls) => this.onCommitted(id, calls),
+    }
+    this.#worker = new DeferredCalls(this.#context)
+    this.#cron = new Schedules(this.#context, schedules, this.#worker)
+    this.#relay = new CallPasser(this.#context, { own, connect, groups: () => [...this.#worker.groups] })
+  }
+
+  /** Starts running jobs. The instance calls this when it accepts calls, so that the service's migrations have run. */
+  start(): void {
+    this.#worker.start()
+    this.#cron.start()
+    this.#relay.start()
+  }
+
+  /** Stops polling. Jobs that this instance commits itself are still run or relayed. */
+  drain(): void {
+    this.#cron.stop()
+    this.#worker.stop()
+    this.#relay.stop()
+  }
+
+  /** Rolls back the attempts that are still running, and disconnects the relay. */
+  async close(): Promise<void> {
+    await Promise.all([this.#worker.abandon(), this.#relay.close()])
+  }
+
+  /** Whether no job is being run or relayed. */
+  get isIdle(): boolean {
+    return this.#worker.isIdle && this.#relay.isIdle
+  }
+
+  /** The failed and overdue jobs that the last poll found. Undefined if this instance does not poll. */
+  get backlog(): CallBacklog | undefined {
+    const own = this.#worker.backlog
+    return own && { ...own, dueForMs: Math.max(own.dueForMs, this.#relay.dueForMs) }
+  }
+
+  /** Whether a branch of this instance can store jobs for other services. */
+  get canRelay(): boolean {
+    return this.#context.callsForOthers !== undefined && this.#context.facts.cannotPrepare === undefined
+  }
+
+  /** Whether a call with these arguments belongs to a transaction of the relay. A stopping instance accepts no other call. */
+  isRelaying(args: Payload): boolean {
+    return this.#relay.isPassing(args)
+  }
+
+  /**
+   * Collects the jobs that one run of an operation defers with `after`.
+   * @param onLate receives the error for a call that is deferred after the operation has returned
+   */
+  forOperation(callbacks: CommitCallbacks, onLate: (error: Error) => void): Deferral {
+    return new Deferral(this.#context, callbacks, onLate)
+  }
+
+  /** Adds the jobs that a client in this process has deferred to a branch. Returns the reason if they are refused. */
+  enqueue(run: Run, calls: readonly KeptCall[]): Promise<Reason | undefined> {
+    return keepCalls(this.#context, run, calls)
+  }
+
+  /** Runs a reserved operation of the outbox, such as `(defer)`. Returns undefined for any other operation. */
+  handleRequest({ id, operation: { name, args }, branch }: Run): Promise<unknown> | undefined {
+    const handle = Object.hasOwn(reservedOperations, name) ? reservedOperations[name] : undefined
+    return handle?.(this.#context, { id, args, deferred: branch.deferred })
+  }
+
+  /** A branch has committed these jobs. */
+  onCommitted(id: TransactionId, calls: readonly NewCall[]): void {
+    this.#worker.committed(id, calls)
+  }
+
+  /** The instance has received a message from this group, so it may run the group's jobs (rule R32). */
+  onGroupSeen(group: GroupId): void {
+    this.#worker.heard(group)
+  }
+
+  onOperatorRequest(request: Extract<Inbound, { kind: 'end-call' }>): void {
+    this.onGroupSeen(request.from)
+    void answerOperator(this.#context, request)
+  }
+
+  /**
+   * For tests: relays and runs all due jobs, and returns whether there was one.
+   * @param idle resolves when the instance is idle
+   * @param upTo jobs that wait until this time count as due
+   */
+  async runDue(idle: () => Promise<void>, upTo?: Date): Promise<boolean> {
+    this.#relay.hurry()
+    await idle()
+    const hasPassed = this.#relay.hasPassed()
+    return (await this.#worker.makeAll(upTo)) || hasPassed
+  }
+
+  /** For tests: deletes jobs without running them. */
+  drop(...gone: Parameters<DeferredCallStore['drop']>): Promise<void> {
+    return this.#worker.drop(...gone)
+  }
+}
