@@ -63,7 +63,7 @@ export interface CallTry {
   readonly forgiven: number
   /**
    * Whether the store has already counted this attempt. False for the first attempt by the instance that stored the
-   * call.
+   * call, if the store has no `claimNew`.
    */
   readonly isCounted: boolean
   /** Whether the call has failed permanently. Only an operator can resolve such a call. */
@@ -109,7 +109,8 @@ export interface ClaimOptions extends DueOptions {
 export interface DeferredCallStore {
   /**
    * Counts the calls that are due now, up to `limit`, and reports whether an interrupted call is due. It changes
-   * nothing.
+   * nothing. Its cost, and that of `claim`, must not grow with the number of calls that are not due, have failed, or
+   * belong to other operations or groups.
    */
   look(options: DueOptions, limit: number): Promise<DueCalls & CallBacklog>
 
@@ -119,6 +120,14 @@ export interface DeferredCallStore {
    * forever.
    */
   claim(options: ClaimOptions): Promise<CallTry | undefined>
+
+  /**
+   * Claims the first attempt of a call that this instance has just stored, whether or not its lease has ended. Like `claim`, it counts the attempt durably
+   * and hides the call for `leaseMs`. Returns undefined if the call does not exist, is locked, is not `waiting`, or has had an attempt. Without this method,
+   * a first attempt is counted only when it fails, so a crash during that attempt is not reported.
+   * @since 0.4
+   */
+  claimNew?(key: CallKey, leaseMs: number): Promise<CallTry | undefined>
 
   /**
    * Opens the local transaction in which the call runs, and locks the row of the call. Returns undefined if the call

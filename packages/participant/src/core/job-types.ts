@@ -1,4 +1,4 @@
-import type { GroupId, ParticipantName, Reason } from '@verdict/protocol'
+import type { CallKey, GroupId, ParticipantName, Reason } from '@verdict/protocol'
 
 // Plain data about deferred calls and schedules, which the outbox shares with the resources and with telemetry.
 
@@ -21,6 +21,30 @@ export interface DueCalls {
   readonly hasInterrupted: boolean
   /** Whether the store has no deferred call of the participant at all, due or not. */
   readonly isEmpty: boolean
+  /**
+   * The participant's own waiting calls, by operation and group. It has every pair that the poll asked for and that has a waiting call. It also has up to
+   * `limit` other pairs, so that the instance can report calls that it cannot run. Without this list, the instance asks for each operation in turn.
+   * @since 0.4
+   */
+  readonly queues?: readonly CallQueue[]
+}
+
+/**
+ * The waiting calls of one operation and one coordinator group. Calls for other participants belong to no queue.
+ * @since 0.4
+ */
+export interface CallQueue {
+  readonly operation: string
+  readonly group: GroupId
+  /** The number of due calls that have no unfinished attempt, up to the limit of the poll. It is 0 if the poll did not ask for this operation and group. */
+  readonly count: number
+  /** The earliest call that has no unfinished attempt, and how long it has been due, in ms. The time is negative if the call is not due yet. */
+  readonly first?: { readonly key: CallKey; readonly dueForMs: number }
+  /**
+   * The earliest due call whose last attempt started but never finished, and its attempts since an operator last retried it. A store that cannot see row locks
+   * may also return a call that is still running after its lease has ended.
+   */
+  readonly interrupted?: { readonly key: CallKey; readonly tries: number }
 }
 
 /** Metrics about deferred calls that need an operator's attention. */
