@@ -17,15 +17,12 @@ export {
   findDestinations,
   firstDue,
   firstForOthers,
-  foundCall,
   newRow,
   oldFailures,
   passedCall,
-  reportCalls,
-  selectCalls,
   showsTry,
-  tryAgain,
   waitingUntil,
   whileTheyFit,
 } from './outbox/job-rows.ts'
+export { foundCall, reportCalls, selectCalls, tryAgain } from './outbox/operator.ts'
 export { movedRows, selectSchedules } from './outbox/schedules.ts'

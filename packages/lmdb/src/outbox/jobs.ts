@@ -24,17 +24,14 @@ import {
   findDestinations,
   firstDue,
   firstForOthers,
-  foundCall,
   newRow,
   oldFailures,
   passedCall,
-  reportCalls,
-  selectCalls,
   showsTry,
-  tryAgain,
   waitingUntil,
   whileTheyFit,
 } from './job-rows.ts'
+import { foundCall, reportCalls, selectCalls, tryAgain } from './operator.ts'
 
 /** The deferred calls of a store. One process owns that, so locks and the order of calls are in memory. Inputs are on disk only. */
 export class DeferredCalls {
