@@ -17,6 +17,7 @@ export {
   findDestinations,
   firstDue,
   firstForOthers,
+  isNew,
   newRow,
   oldFailures,
   passedCall,

@@ -156,6 +156,7 @@ class Lmdb implements LmdbResource {
   readonly #calls: DeferredCallStore = {
     look: async (options, limit) => this.#store().journal.calls.look(options, limit),
     claim: async (options) => this.#store().journal.calls.claim(options),
+    claimNew: async (key, leaseMs) => this.#store().journal.calls.claimNew(key, leaseMs),
     open: async (of, options) => {
       const { calls } = this.#store().journal
       const branch = await this.open(options)

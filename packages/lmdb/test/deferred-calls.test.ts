@@ -116,3 +116,23 @@ test('an earlier release refuses the store only while a prepared branch has call
   await next.resource.stop()
   expect(await formatOf(store)).toBe(2)
 })
+
+test('a first attempt is claimed once, and a poll reports it as interrupted unless it is running', async () => {
+  await using store = new TestStore()
+  const note = deferring({ leaseMs: 60_000 })
+  const [{ key }] = note.calls
+  const queue = { operation: 'publish', group: groupOf(note.id), count: 0 }
+  const due = { groups: [queue.group], operations: ['publish'] }
+  const { resource, calls } = await start(store)
+  expect(await calls.claimNew?.(key, 0)).toBeUndefined()
+  await (await resource.open(options)).commit({ ...note, rowAlways: false })
+  expect((await calls.look(due, 10)).queues).toMatchObject([{ ...queue, first: { key } }])
+  const of = { key, tries: 1, forgiven: 0, isCounted: true }
+  expect(await Promise.all([calls.claimNew?.(key, 0), calls.claimNew?.(key, 0)])).toEqual([of, undefined])
+  expect(await calls.claimNew?.(key, 0)).toBeUndefined()
+  const open = await calls.open(of, options)
+  expect(await calls.look(due, 10)).toMatchObject({ hasInterrupted: false, isEmpty: false })
+  await open?.rollback()
+  expect((await calls.look(due, 10)).queues).toEqual([{ ...queue, interrupted: { key, tries: 1 } }])
+  await resource.stop()
+})

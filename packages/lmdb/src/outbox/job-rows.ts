@@ -1,5 +1,6 @@
 import type {
   CallBacklog,
+  CallQueue,
   CallState,
   CallTry,
   DueCalls,
@@ -103,40 +104,82 @@ function isDue({ state, dueMs, group, operation, called }: CallStatus, of: DueOp
   )
 }
 
+/** The result of a poll. A store that can see row locks passes `isLocked`, and locked calls are then not reported as due. */
 export function countDue(
   calls: Calls<CallStatus>,
   of: DueOptions,
   nowMs: number,
   limit: number,
+  isLocked: (key: CallKey) => boolean = () => false,
 ): DueCalls & CallBacklog {
   const all = [...calls]
-  const due = all.filter(([, call]) => isDue(call, of, nowMs))
-  const own = all.flatMap(([, call]) => (of.groups.includes(call.group) ? [call] : []))
-  const interrupted = due.filter(([, { begun }]) => begun).length
+  const waiting = all.filter(([, { called, state }]) => called === undefined && state === 'waiting')
+  const byQueue = Map.groupBy(waiting, ([, { group, operation }]) => `${group} ${operation}`)
+  const queues = [...byQueue.values()].map((members): CallQueue => {
+    const [, { operation, group }] = members[0] as (typeof members)[number]
+    const free = members.filter(([key]) => !isLocked(key)).sort(([, one], [, other]) => one.dueMs - other.dueMs)
+    const first = free.find(([, { begun }]) => !begun)
+    const interrupted = free.find(([, { begun, dueMs }]) => begun && dueMs <= nowMs)
+    const count = Math.min(limit, free.filter(([, call]) => !call.begun && isDue(call, of, nowMs)).length)
+    return {
+      ...{ operation, group, count },
+      ...(first && { first: { key: first[0], dueForMs: nowMs - first[1].dueMs } }),
+      ...(interrupted && {
+        interrupted: { key: interrupted[0], tries: interrupted[1].tries - interrupted[1].forgiven },
+      }),
+    }
+  })
+  const failed = all.filter(([, { state, group }]) => state === 'failed' && of.groups.includes(group)).length
+  return { ...summarizeQueues(queues, of, limit), isEmpty: all.length === 0, failed }
+}
+
+/**
+ * Derives the totals of a poll from all queues, and selects the queues that the poll returns. Of the queues that the poll did not ask for, those of its own
+ * groups come first, and then those that have been due for the longest time.
+ */
+export function summarizeQueues(
+  queues: readonly CallQueue[],
+  { groups, operations }: DueOptions,
+  limit: number,
+): Omit<DueCalls & CallBacklog, 'isEmpty' | 'failed'> {
+  const isOwn = ({ group }: CallQueue): boolean => groups.includes(group)
+  const isAsked = (queue: CallQueue): boolean => isOwn(queue) && operations.includes(queue.operation)
+  const age = ({ first, interrupted }: CallQueue): number =>
+    Math.max(first?.dueForMs ?? Number.MIN_SAFE_INTEGER, interrupted ? 0 : Number.MIN_SAFE_INTEGER)
+  const name = ({ group, operation }: CallQueue): string => `${group} ${operation}`
+  const sorted = queues.toSorted(
+    (one, other) =>
+      Number(isOwn(other)) - Number(isOwn(one)) || age(other) - age(one) || (name(one) < name(other) ? -1 : 1),
+  )
+  const asked = sorted.filter(isAsked)
+  const total = asked.reduce((sum, { count }) => sum + count, 0)
   return {
-    count: Math.min(limit, due.length - interrupted),
-    hasInterrupted: interrupted > 0,
-    isEmpty: all.length === 0,
-    failed: own.filter(({ state }) => state === 'failed').length,
-    dueForMs: own.reduce((longestMs, { state, begun, dueMs, called }) => {
-      return called === undefined && state === 'waiting' && !begun ? Math.max(longestMs, nowMs - dueMs) : longestMs
-    }, 0),
+    count: Math.min(limit, total),
+    hasInterrupted: asked.some(({ interrupted }) => interrupted !== undefined),
+    dueForMs: sorted.filter(isOwn).reduce((longestMs, { first }) => Math.max(longestMs, first?.dueForMs ?? 0), 0),
+    queues: [...asked, ...sorted.filter((queue) => !isAsked(queue)).slice(0, limit)],
   }
 }
 
-/** The call that has been due for the longest time. */
+/** The call that has been due for the longest time. Locked calls are skipped. */
 export function firstDue<Status extends CallStatus>(
   calls: Calls<Status>,
   of: DueOptions & { readonly isInterrupted: boolean },
   nowMs: number,
+  isLocked: (key: CallKey) => boolean = () => false,
 ): readonly [CallKey, Status] | undefined {
   let first: readonly [CallKey, Status] | undefined
   for (const one of calls) {
-    const [, call] = one
+    const [key, call] = one
     if (call.begun !== of.isInterrupted || !isDue(call, of, nowMs)) continue
-    if (first === undefined || call.dueMs < first[1].dueMs) first = one
+    if ((first === undefined || call.dueMs < first[1].dueMs) && !isLocked(key)) first = one
   }
   return first
+}
+
+/** Whether the call waits for its first attempt by the participant that stores it. */
+export function isNew({ called, state, tries }: CallStatus): boolean {
+  return called === undefined && state === 'waiting' && tries === 0
 }
 
 /** The participants for which calls are due to be passed on. */

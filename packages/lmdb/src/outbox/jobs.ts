@@ -24,6 +24,7 @@ import {
   findDestinations,
   firstDue,
   firstForOthers,
+  isNew,
   newRow,
   oldFailures,
   passedCall,
@@ -75,16 +76,17 @@ export class DeferredCalls {
   }
 
   look(options: DueOptions, limit: number): DueCalls & CallBacklog {
-    return countDue(this.#free(), options, this.#wallMs(), limit)
+    return countDue(this.#known, options, this.#wallMs(), limit, (key) => this.#locked.has(key))
   }
 
   async claim(options: ClaimOptions): Promise<CallTry | undefined> {
-    const nowMs = this.#wallMs()
-    const [key, call] = firstDue(this.#free(), options, nowMs) ?? []
-    if (key === undefined || call === undefined) return undefined
-    const { tries, forgiven } = call
-    await this.#change(key, beginTry(call, options.leaseMs, nowMs))
-    return { key, tries: tries + 1, forgiven, isCounted: true }
+    const first = firstDue(this.#free(), options, this.#wallMs())
+    return first && this.#begin(...first, options.leaseMs)
+  }
+
+  async claimNew(key: CallKey, leaseMs: number): Promise<CallTry | undefined> {
+    const call = this.#known.get(key)
+    return call && isNew(call) && !this.#locked.has(key) ? this.#begin(key, call, leaseMs) : undefined
   }
 
   /** Locks the row of a call, and reads it. Undefined if it is locked, gone, or another try has begun. */
@@ -166,6 +168,11 @@ export class DeferredCalls {
 
   *#free(): Iterable<readonly [CallKey, CallStatus]> {
     for (const one of this.#known) if (!this.#locked.has(one[0])) yield one
+  }
+
+  async #begin(key: CallKey, call: CallStatus, leaseMs: number): Promise<CallTry> {
+    await this.#change(key, beginTry(call, leaseMs, this.#wallMs()))
+    return { key, tries: call.tries + 1, forgiven: call.forgiven, isCounted: true }
   }
 
   #isFree(of: CallTry): boolean {

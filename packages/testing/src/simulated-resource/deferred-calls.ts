@@ -1,17 +1,19 @@
 import {
   beginTry,
+  type CallRow,
   countDue,
   endTry,
   findDestinations,
   firstDue,
   foundCall,
+  isNew,
   reportCalls,
   selectCalls,
   showsTry,
   tryAgain,
   waitingUntil,
 } from '@verdict/lmdb/internal'
-import type { DeferredCallStore } from '@verdict/participant'
+import type { CallTry, DeferredCallStore } from '@verdict/participant'
 import type { CallKey, ParticipantName } from '@verdict/protocol'
 import type { Backend } from './backend.ts'
 import type { SimulatedBranch } from './branch.ts'
@@ -47,17 +49,29 @@ export function simulatedCalls({ participant, open, branchOf, ask }: CallPorts):
 
   const rows = ({ server }: Backend) => server.tables.calls(participant())
 
+  /** Locks a call and counts an attempt, if the call exists and `accepts` it. */
+  async function begin(
+    backend: Backend,
+    key: CallKey,
+    leaseMs: number,
+    accepts: (row: CallRow) => boolean,
+  ): Promise<CallTry | undefined> {
+    const row = await backend.lockCall(participant(), key)
+    if (row === undefined || !accepts(row)) return undefined
+    await backend.changeCall(participant(), key, { ...row, ...beginTry(row, leaseMs, backend.server.wallMs) })
+    return { key, tries: row.tries + 1, forgiven: row.forgiven, isCounted: true }
+  }
+
   return {
+    // As in PostgreSQL, a poll cannot see row locks, and a claim skips locked rows.
     look: (options, limit) => query((backend) => countDue(rows(backend), options, backend.server.wallMs, limit)),
     claim: (options) =>
       change(async (backend) => {
-        const nowMs = backend.server.wallMs
-        const [key] = firstDue(rows(backend), options, nowMs) ?? []
-        const row = key && (await backend.lockCall(participant(), key))
-        if (key === undefined || row === undefined) return undefined
-        await backend.changeCall(participant(), key, { ...row, ...beginTry(row, options.leaseMs, nowMs) })
-        return { key, tries: row.tries + 1, forgiven: row.forgiven, isCounted: true }
+        const isLocked = (key: CallKey): boolean => backend.isCallLocked(participant(), key)
+        const [key] = firstDue(rows(backend), options, backend.server.wallMs, isLocked) ?? []
+        return key && begin(backend, key, options.leaseMs, () => true)
       }),
+    claimNew: (key, leaseMs) => change((backend) => begin(backend, key, leaseMs, isNew)),
     async open(of, options) {
       const branch = await open(options)
       const row = await branch.takeCall(of)
