@@ -167,6 +167,7 @@ class Lmdb implements LmdbResource {
       }
       const { operation, group, input, trace, undo } = row
       let isLocked = true
+      let isCommitting = false
       const unlock = (): void => {
         if (isLocked) calls.unlock(of.key)
         isLocked = false // another try may lock the row from now on
@@ -178,8 +179,12 @@ class Lmdb implements LmdbResource {
         ...(trace && { trace }),
         ...(undo && { undo: new Uint8Array(undo) as Payload }),
         session: branch.session,
-        commit: (deferred) => branch.commitCall(of.key, row, deferred).finally(unlock),
-        rollback: () => branch.rollback().finally(unlock),
+        commit: (deferred) => {
+          isCommitting = true
+          return branch.commitCall(of.key, row, deferred).finally(unlock)
+        },
+        // The row stays locked until a commit has been written. Otherwise a claim could write the deleted row back.
+        rollback: async () => (isCommitting ? undefined : branch.rollback().finally(unlock)),
       }
     },
     destinations: async (groups, limit) => this.#store().journal.calls.destinations(groups, limit),

@@ -136,3 +136,40 @@ test('a first attempt is claimed once, and a poll reports it as interrupted unle
   expect((await calls.look(due, 10)).queues).toEqual([{ ...queue, interrupted: { key, tries: 1 } }])
   await resource.stop()
 })
+
+/** Stores a call, and opens its first attempt with a lease that has already ended. */
+async function run(
+  { resource, calls }: Awaited<ReturnType<typeof start>>,
+  note: ReturnType<typeof deferring>,
+): Promise<OpenCall> {
+  await (await resource.open(options)).commit({ ...note, rowAlways: false })
+  const of = await calls.claimNew?.(note.calls[0].key, 0)
+  return (await calls.open(of as CallTry, options)) as OpenCall
+}
+
+test('a rollback during the commit of a call does not let a claim bring the call back', async () => {
+  await using store = new TestStore()
+  const started = await start(store)
+  const note = deferring()
+  const open = await run(started, note)
+  const committing = open.commit()
+  await open.rollback()
+  const claim = { groups: [groupOf(note.id)], operations: ['publish'], isInterrupted: true, leaseMs: 0 }
+  expect(await started.calls.claim(claim)).toBeUndefined()
+  expect(await committing).toEqual({ kind: 'committed' })
+  expect(await started.calls.find(note.calls[0].key)).toBeUndefined()
+  await started.resource.stop()
+})
+
+test('a hanging call that has locked the set of keys does not block the bookkeeping of another call', async () => {
+  await using store = new TestStore()
+  const started = await start(store)
+  const hanging = await run(started, deferring({ operation: 'hang' }))
+  await (hanging.session as LmdbSession).store.list()
+  await (hanging.session as LmdbSession).store.put('order', 7)
+  const [note, next] = [deferring(), deferring()]
+  expect(await (await run(started, note)).commit(next.calls)).toEqual({ kind: 'committed' })
+  const due = { groups: [groupOf(note.id)], operations: ['hang', 'publish'] }
+  expect(await started.calls.look(due, 10)).toMatchObject({ count: 1, hasInterrupted: false })
+  await started.resource.stop()
+})

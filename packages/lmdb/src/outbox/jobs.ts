@@ -14,19 +14,15 @@ import type {
 import type { CallKey, CallReport, GroupId, PassedCall, RetriedCalls } from '@verdict/protocol'
 import { decode, encode } from '../codec.ts'
 import type { Change, Environment } from '../environment.ts'
+import { CallIndex } from './job-index.ts'
 import {
   beginTry,
   type CallOrigin,
   type CallRow,
   type CallStatus,
-  countDue,
   endTry,
-  findDestinations,
-  firstDue,
-  firstForOthers,
   isNew,
   newRow,
-  oldFailures,
   passedCall,
   showsTry,
   waitingUntil,
@@ -38,7 +34,7 @@ import { foundCall, reportCalls, selectCalls, tryAgain } from './operator.ts'
 export class DeferredCalls {
   readonly #environment: Environment
   readonly #wallMs: () => number
-  readonly #known = new Map<CallKey, CallStatus>()
+  readonly #known = new CallIndex((key) => this.#locked.has(key))
   /** Calls whose rows a local transaction has locked, or whose rows are being written. */
   readonly #locked = new Set<CallKey>()
   /** Calls for others that a branch deletes when it is committed, by its transaction. */
@@ -63,7 +59,7 @@ export class DeferredCalls {
 
   /** The changes that delete what a schedule has left, but for the newest failures. */
   withoutOldFailures(due: DueTime): readonly Change[] {
-    return oldFailures(this.#free(), due).map((key) => ({ space: 'call', key, value: null }))
+    return this.#known.oldFailures(due).map((key) => ({ space: 'call', key, value: null }))
   }
 
   /** These changes are durable. */
@@ -76,11 +72,11 @@ export class DeferredCalls {
   }
 
   look(options: DueOptions, limit: number): DueCalls & CallBacklog {
-    return countDue(this.#known, options, this.#wallMs(), limit, (key) => this.#locked.has(key))
+    return this.#known.countDue(options, this.#wallMs(), limit)
   }
 
   async claim(options: ClaimOptions): Promise<CallTry | undefined> {
-    const first = firstDue(this.#free(), options, this.#wallMs())
+    const first = this.#known.firstDue(options, this.#wallMs())
     return first && this.#begin(...first, options.leaseMs)
   }
 
@@ -101,12 +97,12 @@ export class DeferredCalls {
   }
 
   destinations(groups: readonly GroupId[], limit: number): readonly FoundDestination[] {
-    return findDestinations(this.#free(), groups, this.#wallMs(), limit)
+    return this.#known.destinations(groups, this.#wallMs(), limit)
   }
 
   /** Locks calls for another participant until the branch of this transaction has ended, and reads them. */
   take(transaction: object, of: TakeOptions): readonly PassedCall[] {
-    const keys = firstForOthers(this.#free(), of, this.#wallMs())
+    const keys = this.#known.firstForOthers(of, this.#wallMs())
     const calls = whileTheyFit(
       keys.map((key) => passedCall(key, this.#read(key))),
       of.maxBytes,
@@ -166,6 +162,7 @@ export class DeferredCalls {
     this.written(changes)
   }
 
+  /** Scans all calls, so it is only for operators and tests. */
   *#free(): Iterable<readonly [CallKey, CallStatus]> {
     for (const one of this.#known) if (!this.#locked.has(one[0])) yield one
   }
