@@ -58,6 +58,15 @@ test('a service that also begins transactions is one user', async () => {
   expect(users.at(-1)).toMatchObject({ user: 'payments', roles: ['participant', 'client'] })
 })
 
+test('a service with a long name gets the client role under the prefix with which it relays calls', async () => {
+  const [eu, us] = ['payment-gateway-service-eu', 'payment-gateway-service-us']
+  const { out } = await printed('--manifest', manifest, '--participants', eu, '--clients', eu, '--json')
+  const publish = expect.arrayContaining([expect.stringMatching(/\.payment-gateway-service-$/)])
+  expect((JSON.parse(out) as GroupUsers).users.at(-1)).toMatchObject({ user: eu, publish })
+  const shared = await printed('--manifest', manifest, '--participants', `${eu},${us}`, '--clients', eu)
+  expect(shared).toMatchObject({ out: '', err: expect.stringContaining(`the same as those of ${us}`) })
+})
+
 test.each([
   [[], ['replica', 'operator']],
   [['--no-replica-operator'], ['replica']],

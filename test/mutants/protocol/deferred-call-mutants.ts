@@ -160,9 +160,27 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R31',
+    fault: 'the id in the key of a relayed job counts as its deferrer',
+    package: 'protocol',
+    code: 'if (parts.length === 1) return',
+    replacement: 'if (parts.length >= 1) return',
+    caughtBy: [test('testing/trusted-refusal', 'relays a charge under the transaction id of another client')],
+  },
+  {
+    rule: 'R31',
+    fault: 'a sender may claim any name that begins with its own',
+    package: 'protocol',
+    code: 'relayOwnerOf(claimed) === sender',
+    replacement: 'claimed.startsWith(sender)',
+    caughtBy: [
+      test('testing/trusted-refusal', 'has a name that is only a short prefix of the service that it claims to be'),
+    ],
+  },
+  {
+    rule: 'R31',
     fault: 'a client says who has refused a call that it undoes',
     package: 'participant',
-    code: '...(refusal && { undo: encodeRefusal(refusal, by) })',
+    code: '...(call.undo && { undo: receivedNote(call.undo, by) }),',
     replacement: '',
     caughtBy: [
       test('testing/undone-calls', 'names the client that has sent it, though it says that cards has refused'),

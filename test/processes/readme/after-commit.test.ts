@@ -197,7 +197,7 @@ test('an order is paid, or cancelled if the card is declined, also if the provid
   const { world } = verdict
   await using _cards = await defineCards(database.url).serve({ world, settings: { callBudgetMs: 500 } })
   await using _orders = await defineOrders(database.url).serve({ world })
-  await using client = await connect<{ cards: Cards; orders: Orders }>({ owner: 'shop', world })
+  await using client = await connect<{ cards: Cards; orders: Orders }>({ owner: 'checkout', world })
   const charge = async (id: number, url: string) => {
     process.env['CARDS_URL'] = url
     const otherwise = client.call('orders').cancel({ order: id })

@@ -1,5 +1,14 @@
 import type { Manifest } from '@verdict/coordinator'
-import { groupId, namespace, ownerName, participantName, permissionsOf, type Role } from '@verdict/protocol'
+import {
+  groupId,
+  namespace,
+  ownerName,
+  ProtocolError,
+  participantName,
+  permissionsOf,
+  type Role,
+} from '@verdict/protocol'
+import { relayOwnerOf } from '@verdict/protocol/internal'
 import { hasName, nameOf } from '../replica/replica-id.ts'
 
 /** Owner of the commands that log in as a replica, for example inside its container. */
@@ -50,7 +59,7 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
   const loginOf = (replica: string): string =>
     `${manifest.name}-${manifest.replicas.find((founder) => hasName(replica, founder)) ?? nameOf(replica)}`
   const owners = (kind: 'client' | 'tool' | 'operator', names: readonly string[]): [string, Role][] =>
-    names.map((name) => [name, { kind, owner: ownerName(name) }])
+    names.map((name) => [name, { kind, owner: ownerName(kind === 'client' ? clientOwner(name, parts) : name) }])
   const operatingReplicas = parts.replicaOperator === false ? [] : replicas
   const roles: readonly (readonly [user: string, role: Role])[] = [
     ...replicas.map((replica) => [loginOf(replica), { kind: 'replica', group, replica }] as const),
@@ -74,6 +83,21 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
     })
   }
   return { group, users: [...users.values()] }
+}
+
+/**
+ * The owner name of a user with the client role. A participant relays deferred calls under the first 24 characters of its name.
+ * @throws ProtocolError if another service or client has the same prefix, because NATS could not tell them apart
+ */
+function clientOwner(name: string, { participants = [], clients = [] }: ServiceNames): string {
+  const owner = relayOwnerOf(name)
+  if (owner === name || !participants.includes(name)) return name
+  const other = [...participants, ...clients].find((one) => one !== name && relayOwnerOf(one) === owner)
+  if (other === undefined) return owner
+  throw new ProtocolError(
+    'bad-name',
+    `${name} cannot be listed under --clients, because its first ${owner.length} characters are the same as those of ${other}. NATS checks only these characters when a service forwards a deferred call, so one could act as the other. Rename one of them.`,
+  )
 }
 
 /** Name of the variable that has a user's password in a server's configuration. */

@@ -2,7 +2,6 @@ import {
   type CallPassing,
   encodePayload,
   makeToken,
-  maxOwnerNameLength,
   type Nonce,
   type ParticipantName,
   type PassRequest,
@@ -12,6 +11,7 @@ import {
   reasonCodes,
   receiveOperation,
 } from '@verdict/protocol'
+import { relayOwnerOf } from '@verdict/protocol/internal'
 import { type ConnectOptions, connectClient, type Verdict } from '../connect.ts'
 import { isCommittedWithHazards, isInDoubt, isTransactionAborted } from '../core/errors.ts'
 import type { ResendTiming } from '../core/resend.ts'
@@ -43,7 +43,7 @@ const nothing = encodePayload(undefined, 'Nothing')
  * @throws what `connect` throws: an error of NATS if the participant may not begin transactions
  */
 export async function connectCallPassing({ participant, group, ...others }: PassingOptions): Promise<CallPassing> {
-  const owner = participant.slice(0, maxOwnerNameLength)
+  const owner = relayOwnerOf(participant)
   const connected = await connectClient({ ...others, owner, ...(group !== undefined && { group }) })
   const { context, client } = connected
   return {

@@ -1,5 +1,5 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import type { After, OperationContract, Reason, TransactionId } from '@verdict/protocol'
+import type { After, CallRefusal, OperationContract, TransactionId } from '@verdict/protocol'
 
 /** The context that every operation receives, in addition to the session of its resource. */
 export interface OperationContext {
@@ -30,11 +30,10 @@ export interface DeferredCallContext extends DeferringContext {
   /** The scheduled time of this call. The operation may actually run later. Undefined for a call by `tx.after`. */
   readonly dueAt?: Date
   /**
-   * In a compensation (`otherwise`), the reason why the original call was refused. Its `participant` is the service
-   * that reports the refusal, and NATS permissions protect that name. Check it if clients must not start the
-   * compensation themselves.
+   * In a compensation (`otherwise`), which call was refused, why, and who had deferred it. If clients must not start
+   * the compensation themselves, check its `participant`, `operation` and `deferredBy`.
    */
-  readonly refusal?: Reason
+  readonly refusal?: CallRefusal
 }
 
 /**

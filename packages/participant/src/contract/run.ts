@@ -1,5 +1,6 @@
 import type {
   CallKey,
+  CallRefusal,
   CommitCallbacks,
   GroupId,
   LocalBranch,
@@ -32,7 +33,7 @@ export interface DeferredContext {
   readonly key: CallKey
   readonly dueAt?: Date
   /** Why the operation was refused that this one undoes. */
-  readonly refusal?: Reason
+  readonly refusal?: CallRefusal
 }
 
 /** What operations see of their branch besides its session. */

@@ -1,7 +1,6 @@
 import {
   type CallEnd,
   decodeUndoNote,
-  encodeRefusal,
   type GroupId,
   type OwnerName,
   type ParticipantName,
@@ -11,6 +10,7 @@ import {
   transactionOfCall,
   undoKey,
 } from '@verdict/protocol'
+import { deferrerOf, encodeCallRefusal } from '@verdict/protocol/internal'
 import type { CallTry, DeferredCallStore, FoundCall, NewCall } from '../contract/deferred-call-store.ts'
 import type { OpenOptions } from '../contract/open-options.ts'
 import { Refusal } from '../contract/refusal.ts'
@@ -52,23 +52,36 @@ export async function passingRefusal(
   return { code: reasonCodes.keepsNoCalls, message, retryable: false }
 }
 
+interface UndoOptions extends OpenOptions {
+  /** How long the new calls are left to this instance. */
+  readonly leaseMs: number
+  /** If an operator starts the compensation, the call as the operator found it. */
+  readonly found?: Pick<FoundCall, 'operation'>
+}
+
 /**
  * Replaces a call by its undo, in one local transaction that deletes its row (rule R30). The store opens that only if no other try has begun since: such a
  * try may have had an effect elsewhere, which the undo would contradict. An undo that could not be passed on to its service is refused: the call keeps it.
- * @param leaseMs how long the new calls are left to this instance
  */
 export async function replaceByUndo(
   context: Pick<OutboxContext, 'participant' | 'facts' | 'callsForOthers'>,
   store: DeferredCallStore,
   of: CallTry,
-  refusal: Reason,
-  { leaseMs, ...options }: OpenOptions & { readonly leaseMs: number },
+  { code, message, retryable }: Reason,
+  { leaseMs, found, ...options }: UndoOptions,
 ): Promise<UndoResult> {
   const open = await store.open(of, options)
   if (open === undefined) return { kind: 'unknown' }
   try {
-    const calls = plannedUndo(context.participant, open.undo).map((call, index) => ({
-      ...{ ...call, key: undoKey(of.key, index + 1), undo: encodeRefusal(refusal, context.participant) },
+    const { participant } = context
+    const { operation } = open
+    // A call that waits to be relayed is listed as `service.operation`. Its receiver would have reported this participant as the deferrer.
+    const isForOther = found !== undefined && found.operation !== operation
+    const deferredBy = isForOther || open.undo === undefined ? participant : deferrerOf(participant, of.key, open.undo)
+    const refused = { participant, operation, key: of.key, deferredBy, byOperator: found !== undefined }
+    const undo = encodeCallRefusal({ code, message, retryable, ...refused })
+    const calls = plannedUndo(participant, open.undo).map((call, index) => ({
+      ...{ ...call, key: undoKey(of.key, index + 1), undo },
       ...(call.called === undefined && { leaseMs }),
     }))
     const reason = await passingRefusal(context, open.group, calls)
@@ -99,16 +112,17 @@ export async function endCall(
   context: EndContext,
   store: DeferredCallStore,
   { group, as }: Sender,
-  { last, state, undo }: FoundCall,
+  found: FoundCall,
   end: CallEnd,
 ): Promise<boolean> {
+  const { last, state, undo } = found
   const { how, by, because } = end
   if (state !== (how === 'stopped' ? 'waiting' : 'failed')) return false
   if (how === 'undone' && plannedUndo(context.participant, undo).length === 0) return false
   const reason = { code: reasonCodes.operatorAborted, message: `${by} (${as}): ${because}`, retryable: false }
   const isEnded =
     how === 'undone'
-      ? await beginUndo(context, store, group, last, reason)
+      ? await beginUndo(context, store, group, found, reason)
       : await store.settle(last, {
           reason,
           ...(how === 'stopped' ? { state: 'failed', isStopped: true } : { state: how }),
@@ -123,11 +137,12 @@ async function beginUndo(
   context: EndContext,
   store: DeferredCallStore,
   group: GroupId,
-  last: CallTry,
+  found: FoundCall,
   reason: Reason,
 ): Promise<boolean> {
   const { lockTimeoutMs, callBudgetMs } = context.settings
-  const ended = await replaceByUndo(context, store, last, reason, { lockTimeoutMs, budgetMs: callBudgetMs, leaseMs: 0 })
+  const options = { lockTimeoutMs, budgetMs: callBudgetMs, leaseMs: 0, found }
+  const ended = await replaceByUndo(context, store, found.last, reason, options)
   if (ended.kind === 'refused') throw new Refusal(ended.reason.code, ended.reason.message, ended.reason.retryable)
   if (ended.kind === 'unknown') return false
   if (ended.group !== group)

@@ -8,7 +8,6 @@ import {
   type LocalParticipant,
   maxDeferredBytes,
   maxDeferredInputBytes,
-  maxOwnerNameLength,
   type ParticipantName,
   type PassedCall,
   type Payload,
@@ -16,7 +15,7 @@ import {
   type Reason,
   reasonCodes,
 } from '@verdict/protocol'
-import { currentContext } from '@verdict/protocol/internal'
+import { currentContext, withKeeperName } from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Destination } from '../core/job-types.ts'
@@ -233,7 +232,8 @@ export class CallPasser implements CallsForOthers {
       const bytes = calls.reduce((sum, call) => sum + bytesOfCall(call), 0)
       count = calls.length
       isMore = count >= limit || bytes + maxDeferredInputBytes > maxDeferredBytes
-      return calls
+      const { participant } = this.#context
+      return calls.map((call) => (call.undo ? { ...call, undo: withKeeperName(call.undo, participant) } : call))
     }
     const connected = await this.#connected(to.group)
     if (connected.kind !== 'connected') return { kind: 'refused', reason: connected.reason }
@@ -309,10 +309,9 @@ function unconnected(group: GroupId, error?: unknown): Reason {
 }
 
 function mayNotPassOn(participant: ParticipantName, { message }: Error): Reason {
-  const owner = participant.slice(0, maxOwnerNameLength)
   return cutReason({
     code: reasonCodes.mayNotPassOn,
-    message: `${participant} cannot store deferred calls for other participants, because it is not permitted to begin transactions. Give its NATS user the permissions that \`verdict group permissions --participants ${participant} --clients ${owner}\` prints. ${message}`,
+    message: `${participant} cannot store deferred calls for other participants, because it is not permitted to begin transactions. Give its NATS user the permissions that \`verdict group permissions --participants ${participant} --clients ${participant}\` prints. ${message}`,
     retryable: true,
   })
 }

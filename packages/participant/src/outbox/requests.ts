@@ -6,7 +6,6 @@ import {
   decodePassedCalls,
   decodeUndoNote,
   deferOperation,
-  encodeRefusal,
   groupOf,
   ownerOf,
   type ParticipantName,
@@ -17,6 +16,7 @@ import {
   type ShownCall,
   type TransactionId,
 } from '@verdict/protocol'
+import { receivedNote } from '@verdict/protocol/internal'
 import type { FoundCall, NewCall } from '../contract/deferred-call-store.ts'
 import { describeUndo } from './compensation.ts'
 import { callStore, leaseOf, newCalls } from './enqueue.ts'
@@ -61,11 +61,12 @@ export const reservedOperations: Readonly<Record<string, (context: Context, call
     [receiveOperation]: async (context, { id, args, deferred }) => {
       const store = callStore(context)
       const by = ownerOf(id)
-      const calls = decodePassedCalls(args).map((call) => {
-        const { refusal } = decodeUndoNote(call.undo)
-        // NATS permissions protect the name of the sender. What it says of others proves nothing.
-        return { ...call, key: passedKey(call.key, by), ...(refusal && { undo: encodeRefusal(refusal, by) }) }
-      })
+      // NATS permissions protect the name of the sender. What it says of others proves nothing.
+      const calls = decodePassedCalls(args).map((call) => ({
+        ...call,
+        key: passedKey(call.key, by),
+        ...(call.undo && { undo: receivedNote(call.undo, by) }),
+      }))
       const leased = calls.map((call) => ({ ...leaseOf(context, call), ...call }))
       if (store.receive === undefined) {
         deferred.push(...leased)

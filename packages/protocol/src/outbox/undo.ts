@@ -1,11 +1,12 @@
 import { z } from 'zod'
 import { type Operation, operation } from '../model/branch-list.ts'
 import { describeValue } from '../model/describe-value.ts'
+import { maxTextLength } from '../model/limits.ts'
 import { type OwnerName, type ParticipantName, participant } from '../model/names.ts'
 import { decodePayload, encodePayload, type Payload } from '../model/payload.ts'
 import { ProtocolError } from '../model/protocol-error.ts'
-import { type Reason, reason } from '../model/reason.ts'
-import { listOf, objectOf } from '../model/schema.ts'
+import type { Reason } from '../model/reason.ts'
+import { boundedText, label, listOf, objectOf } from '../model/schema.ts'
 
 /** A call that is planned, and made later or never: `verdict.call('orders').cancel({ id })`. */
 export interface PlannedOperation {
@@ -13,12 +14,33 @@ export interface PlannedOperation {
   readonly operation: Operation
 }
 
+/**
+ * Tells a compensation why it runs. Check `participant` first: NATS permissions protect that name, and all other fields are that service's report.
+ * `operation`, `key`, `deferredBy` and `byOperator` are absent if version 0.3.0 started, received or runs the compensation.
+ * @since 0.4
+ */
+export interface CallRefusal extends Reason {
+  /** The service that refused the call. If an operator started the compensation, the service that stored the call at that time. */
+  readonly participant?: string
+  /** The operation that was refused. */
+  readonly operation?: string
+  /** The `key` of the refused call. Use it to find the call in logs and in other systems. The transaction id in it is not authenticated. */
+  readonly key?: string
+  /**
+   * Who chose the refused call and its compensation: the `owner` of the client, or the service whose operation deferred the call. If the call was forwarded
+   * from the caller's database, it is the service that owns that database.
+   */
+  readonly deferredBy?: string
+  /** Whether an operator started the compensation with `verdict call undo`. */
+  readonly byOperator?: boolean
+}
+
 /** What a deferred call has beside its input. Stores keep it as bytes. */
 export interface UndoNote {
   /** The undo of the call: these take its place if its operation refuses for good (rule R30). */
   readonly calls?: readonly PlannedOperation[]
   /** Of a call that is an undo itself: why the operation that it undoes was refused. */
-  readonly refusal?: Reason
+  readonly refusal?: CallRefusal
 }
 
 /** Calls of one undo. More work is a call that defers others. */
@@ -29,9 +51,24 @@ const maxRefusalLength = 300
 
 const planned: z.ZodType<PlannedOperation> = objectOf<PlannedOperation>()({ participant, operation })
 
+/** Characters of the key of a refused call. A relayed key has at most 200, plus the name of its sender. */
+const maxRefusedKeyLength = 256
+
+// New fields belong here and not in the note, because 0.3.0 ignores unknown fields of a refusal but rejects those of a note.
+const callRefusal: z.ZodType<CallRefusal> = objectOf<Omit<CallRefusal, 'status' | 'heldBy'>>()({
+  code: label(),
+  message: boundedText(0, maxTextLength),
+  retryable: z.boolean(),
+  participant: z.exactOptional(participant),
+  operation: z.exactOptional(label()),
+  key: z.exactOptional(boundedText(1, maxRefusedKeyLength)),
+  deferredBy: z.exactOptional(participant),
+  byOperator: z.exactOptional(z.boolean()),
+})
+
 const undoNote: z.ZodType<UndoNote> = objectOf<UndoNote>()({
   calls: z.exactOptional(listOf(planned, 1, maxUndoCalls)),
-  refusal: z.exactOptional(reason),
+  refusal: z.exactOptional(callRefusal),
 }).strict() // a field of a later release must not be dropped: the call would be undone in another way than its caller asked for
 
 /** What is wrong with the undo that a program gives. Undefined if nothing is. */
@@ -53,7 +90,12 @@ export function encodeUndo(given: PlannedOperation | readonly PlannedOperation[]
 
 /** @param by the participant that has refused. A name in the reason itself proves nothing. */
 export function encodeRefusal({ code, message, retryable }: Reason, by: ParticipantName | OwnerName): Payload {
-  const refusal = { code, message: message.slice(0, maxRefusalLength).toWellFormed(), retryable, participant: by }
+  return encodeCallRefusal({ code, message, retryable, participant: by })
+}
+
+/** Encodes the note of a compensation. The caller must have verified every field. */
+export function encodeCallRefusal(given: CallRefusal): Payload {
+  const refusal = { ...given, message: given.message.slice(0, maxRefusalLength).toWellFormed() }
   return encodePayload({ refusal }, 'The refusal of a deferred call')
 }
 

@@ -1,5 +1,5 @@
 import type { AnyOperation, Resource } from '@verdict/participant'
-import type { InputOf, OperationContract } from '@verdict/protocol'
+import type { CallRefusal, InputOf, OperationContract } from '@verdict/protocol'
 import type { FaultKind } from './fault.ts'
 
 /** A participant under test, as returned by `defineParticipant`. */
@@ -45,6 +45,12 @@ export interface Example {
    * @default none
    */
   readonly refusal?: string
+  /**
+   * The other fields of the `refusal` that a compensation receives. Set them if the operation checks them.
+   * @default none
+   * @since 0.4
+   */
+  readonly refusedCall?: Pick<CallRefusal, 'participant' | 'operation' | 'key' | 'deferredBy' | 'byOperator'>
   /**
    * The kinds of faults that are intentional. The report shows them, but they do not fail the test.
    * @default none

@@ -1,11 +1,11 @@
 import {
+  type CallRefusal,
   callKey,
   decodePacket,
   type Epoch,
   encodeDeferredCalls,
   encodePacket,
   encodePayload,
-  encodeRefusal,
   type GroupId,
   groupId,
   groupName,
@@ -22,6 +22,7 @@ import {
   receiveOperation,
   subjects,
 } from '@verdict/protocol'
+import { encodeCallRefusal, relayOwnerOf } from '@verdict/protocol/internal'
 import { type Bus, systemRandom } from '@verdict/runtime'
 import { Mailbox } from './mailbox.ts'
 import { type ScriptContext, ScriptedTransaction, type ScriptNames } from './scripted-transaction.ts'
@@ -40,6 +41,7 @@ export interface ScriptedCall {
   readonly input: unknown
   /** Of an undo: the code with which the call was refused that it undoes. */
   readonly refusal?: string | undefined
+  readonly refusedCall?: Partial<CallRefusal> | undefined
 }
 
 /** What a scripted transaction brings to the participant: the example, or a deferred call of it that is made after the commit. */
@@ -50,7 +52,8 @@ export class ScriptedPeers {
   readonly #bus: Bus
   readonly #participant: ParticipantName
   readonly #call: ScriptedCall
-  readonly #inbox = of.inbox(names.owner, makeToken<InboxToken>(systemRandom.bytes(12)))
+  readonly #names: ScriptNames
+  readonly #inbox: string
   readonly #answers = new Mailbox<Message>()
   readonly #words = new Mailbox<Message>()
 
@@ -58,15 +61,20 @@ export class ScriptedPeers {
     this.#bus = bus
     this.#participant = participantName(participant)
     this.#call = call
-    const inbox = this.#inbox.slice(this.#inbox.lastIndexOf('.') + 1) as InboxToken
-    bus.subscribe(of.answers(names.owner, inbox), ({ payload }) => this.#answers.push(decodePacket(payload).message))
+    // A participant accepts a refusal only from the service that it names.
+    this.#names = { ...names, owner: ownerName(relayOwnerOf(call.refusedCall?.participant ?? names.owner)) }
+    const inbox = makeToken<InboxToken>(systemRandom.bytes(12))
+    this.#inbox = of.inbox(this.#names.owner, inbox)
+    bus.subscribe(of.answers(this.#names.owner, inbox), ({ payload }) =>
+      this.#answers.push(decodePacket(payload).message),
+    )
     bus.subscribe(of.vote(decidingGroup, '*'), ({ payload }) => this.#words.push(decodePacket(payload).message))
   }
 
   /** Begins a new transaction. With `isLone` it has no other participant, and no group. */
   begin(isLone = false, brings: Brought = 'call'): ScriptedTransaction {
     const line: ScriptContext = {
-      names,
+      names: this.#names,
       subjects: of,
       participant: this.#participant,
       operation: this.#operationFor(brings),
@@ -82,14 +90,22 @@ export class ScriptedPeers {
   }
 
   #operationFor(brings: Brought): Operation {
-    const { operation, input, refusal } = this.#call
+    const { operation, input, refusal, refusedCall } = this.#call
     const args = encodePayload(input, `The input of ${this.#participant}.${operation}`)
     if (brings === 'call') return { name: operation, args }
     const call = { operation, input: args }
     const [deferring] = brings === 'deferred call' ? encodeDeferredCalls([{ n: 1, ...call }]) : []
     if (deferring !== undefined) return deferring
     const key = callKey(makeId({ ...names, mark: 'once' }, systemRandom.bytes(12)), 1)
-    const undo = refusal && { undo: encodeRefusal({ code: refusal, message: '', retryable: false }, this.#participant) }
+    const undo = refusal && {
+      undo: encodeCallRefusal({
+        code: refusal,
+        message: '',
+        retryable: false,
+        participant: names.owner,
+        ...refusedCall,
+      }),
+    }
     return { name: receiveOperation, args: encodePayload([{ key, ...call, ...undo }], 'A passed call') }
   }
 

@@ -33,7 +33,11 @@ export class TestEnvironment implements AsyncDisposable {
   constructor(test: Example, participant: string) {
     this.#test = test
     this.budgetMs = test.budgetMs ?? defaultBudgetMs
-    this.#peers = new ScriptedPeers(this.#bus, participant, { ...test.call, refusal: test.refusal })
+    this.#peers = new ScriptedPeers(this.#bus, participant, {
+      ...test.call,
+      refusal: test.refusal,
+      refusedCall: test.refusedCall,
+    })
   }
 
   /** Runs of the operation since the last reset, in all processes. */

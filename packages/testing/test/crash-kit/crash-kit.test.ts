@@ -162,10 +162,12 @@ describe('an operation that clients defer', () => {
           name: 'orders',
           resource: memoryResource(database),
           operations: {
-            cancel: (order: string, { table, refusal }) => table.put(order, refusal?.code ?? 'no undo'),
+            cancel: (order: string, { table, refusal }) =>
+              table.put(order, `${refusal?.code} by ${refusal?.participant} for ${refusal?.deferredBy}`),
           },
         }),
       refusal: 'declined',
+      refusedCall: { participant: 'cards', deferredBy: 'checkout' },
       call: { operation: 'cancel', input: 'a mug' },
       reset() {
         database = memoryDatabase({ 'a mug': 'ordered' })
@@ -173,7 +175,7 @@ describe('an operation that clients defer', () => {
       state: () => database.value('a mug'),
     })
     report.assert()
-    expect(database.value('a mug')).toBe('declined')
+    expect(database.value('a mug')).toBe('declined by cards for checkout')
     expect(String(report)).not.toContain('(not reached)')
   })
 

@@ -1,0 +1,54 @@
+import { z } from 'zod'
+import { ownerOf } from '../model/id.ts'
+import { maxOwnerNameLength } from '../model/limits.ts'
+import { type OwnerName, type ParticipantName, participant } from '../model/names.ts'
+import { decodePayload, encodePayload, type Payload } from '../model/payload.ts'
+import { type CallKey, transactionOfCall } from './deferred-call.ts'
+import { decodeUndoNote, encodeCallRefusal, encodeRefusal } from './undo.ts'
+
+// Who deferred a job and who refused it, as far as NATS permissions prove it (rule R31).
+
+/** The owner name under which a participant relays jobs. Participant names can be longer than owner names, so it may be only a prefix. */
+export function relayOwnerOf(name: string): OwnerName {
+  return name.slice(0, maxOwnerNameLength) as OwnerName
+}
+
+/** Returns the name that a sender claims if its owner name entitles it to that name, and otherwise the owner name. */
+function verifiedName(claimed: string | undefined, sender: string): string {
+  return claimed !== undefined && relayOwnerOf(claimed) === sender ? claimed : sender
+}
+
+/** The note of a relayed job as its receiver stores it. A refusal in the name of another service is attributed to the sender instead. */
+export function receivedNote(note: Payload, sender: OwnerName): Payload {
+  const { refusal } = decodeUndoNote(note)
+  if (refusal === undefined) return note
+  const isOwn = verifiedName(refusal.participant, sender) === refusal.participant
+  return isOwn ? encodeCallRefusal(refusal) : encodeRefusal(refusal, sender)
+}
+
+/**
+ * Adds the keeper's full name to the compensation of a job that it relays, if the job's key will have only a prefix of that name. The name is stored in the
+ * planned calls because 0.3.0 ignores unknown fields there, but rejects them at the top level of the note.
+ */
+export function withKeeperName(note: Payload, keeper: ParticipantName): Payload {
+  if (keeper.length <= maxOwnerNameLength) return note
+  const [first, ...others] = decodeUndoNote(note).calls ?? []
+  return first === undefined ? note : encodePayload({ calls: [{ ...first, keeper }, ...others] }, 'A compensation')
+}
+
+const namedKeeper = z.object({ calls: z.tuple([z.object({ keeper: participant })], z.unknown()) })
+
+/**
+ * Returns who deferred a job that `own` stores. It follows from the key, whose last part the participant wrote itself, in every release:
+ *
+ * - `ID.NUMBER`: the client that owns the transaction.
+ * - `ID.HASH`: an operation of `own`.
+ * - `ID.….OWNER`: the sender that relayed the job. The sender chose the rest of the key, so the id proves nothing.
+ */
+export function deferrerOf(own: ParticipantName, key: CallKey, note: Payload): string {
+  const [, ...parts] = key.split('.')
+  const last = parts.at(-1) ?? ''
+  if (parts.length === 1) return /^\d{1,10}$/.test(last) ? ownerOf(transactionOfCall(key)) : own
+  const named = namedKeeper.safeParse(decodePayload(note, 'The compensation of a deferred call'))
+  return verifiedName(named.data?.calls[0].keeper, last)
+}
