@@ -24,8 +24,16 @@ class Instance {
     this.send({ kind: 'looked', found: [] })
   }
 
+  /** The participants that were asked whether they accept calls. All reply at once, except those in `mute`. */
+  readonly asked: Destination[] = []
+  mute: readonly Destination[] = []
+
   send(event: PassingEvent): readonly PassingEffect[] {
-    return advancePassing(this.schedule, event, this.nowMs)
+    return advancePassing(this.schedule, event, this.nowMs).flatMap((effect) => {
+      if (effect.kind !== 'ask') return [effect]
+      this.asked.push(effect.to)
+      return this.mute.includes(effect.to) ? [] : this.send({ kind: 'replied', to: effect.to })
+    })
   }
 
   kept(...found: Destination[]): readonly PassingEffect[] {
@@ -44,9 +52,11 @@ class Instance {
 }
 
 const passing = (to: Destination, given: object = {}): PassingEffect => ({
-  ...{ kind: 'pass', to, asksFirst: true, limit: maxPassedCalls, skip: 0 },
+  ...{ kind: 'pass', to, limit: maxPassedCalls, skip: 0 },
   ...given,
 })
+const services = (length: number): Destination[] =>
+  Array.from({ length }, (_, n) => ({ called: participantName(`service-${n}`), group }))
 const passed = (isMore = false): PassingEnd => ({ kind: 'passed', isMore })
 const refused = (retryable: boolean): PassingEnd => ({
   kind: 'refused',
@@ -58,15 +68,16 @@ describe('an instance that keeps calls for others', () => {
     const instance = new Instance()
     expect(instance.kept(mailer)).toEqual([passing(mailer)])
     expect(instance.kept(mailer, stock)).toEqual([passing(stock)])
-    expect(instance.ended(mailer, passed())).toEqual([passing(mailer, { asksFirst: false })])
-    expect(instance.ended(mailer, passed(true))).toEqual([passing(mailer, { asksFirst: false })])
+    expect(instance.ended(mailer, passed())).toEqual([passing(mailer)])
+    expect(instance.ended(mailer, passed(true))).toEqual([passing(mailer)])
     expect(instance.ended(mailer, passed())).toEqual([])
+    expect(instance.asked).toEqual([mailer, stock])
   })
 
   test('asks a silent participant every 30 s, whatever is kept for it meanwhile, and delays no other', () => {
     const instance = new Instance()
     instance.kept(mailer)
-    expect(instance.ended(mailer, { kind: 'silent' })).toEqual([])
+    expect(instance.ended(mailer, { kind: 'silent' })).toMatchObject([{ kind: 'report' }])
     for (let kept = 0; kept < 100; kept += 1) expect(instance.kept(mailer)).toEqual([])
     expect(instance.kept(stock)).toEqual([passing(stock)])
     instance.ended(stock, passed())
@@ -95,6 +106,41 @@ describe('an instance that keeps calls for others', () => {
     expect(reports).toMatchObject([report, report])
   })
 
+  test('reports the first failure of any kind, a change of its cause, and the first failure after a success', () => {
+    const instance = new Instance()
+    instance.kept(mailer)
+    const ends = [refused(true), refused(true), { kind: 'silent' }, refused(false), passed(), refused(false)] as const
+    const reported = ends.map((end) => instance.ended(mailer, end).some(({ kind }) => kind === 'report'))
+    expect(reported).toEqual([true, false, true, true, false, true])
+  })
+
+  test('passes calls on at once while any number of other participants do not reply', () => {
+    const instance = new Instance()
+    instance.mute = services(50)
+    expect(instance.kept(...instance.mute, mailer)).toEqual([passing(mailer)])
+  })
+
+  test('passes calls on within half a second while eight transactions hang, and at once while they are retried', () => {
+    const instance = new Instance()
+    const hanging = services(8)
+    instance.kept(...hanging)
+    expect(instance.kept(mailer)).toEqual([])
+    expect([instance.wake(), instance.nowMs]).toEqual([[passing(mailer)], 500])
+    instance.ended(mailer, passed())
+    expect(instance.wake()).toEqual([{ kind: 'look' }])
+    instance.nowMs = 10_000
+    for (const to of hanging) instance.ended(to, refused(true))
+    expect(instance.wake()).toHaveLength(8)
+    expect(instance.kept(mailer)).toEqual([passing(mailer)])
+  })
+
+  test('never has more than sixteen transactions open, and keeps polling meanwhile', () => {
+    const instance = new Instance()
+    expect(instance.kept(...services(30))).toHaveLength(8)
+    expect(instance.wake()).toHaveLength(8)
+    expect([instance.wake(), instance.wake()]).toEqual([[], [{ kind: 'look' }]])
+  })
+
   test('finds the call that is refused, and passes the others on', () => {
     const instance = new Instance()
     instance.kept(mailer)
@@ -102,7 +148,7 @@ describe('an instance that keeps calls for others', () => {
     expect(instance.wake()).toContainEqual(passing(mailer, { limit: 1 }))
     instance.ended(mailer, refused(false))
     expect(instance.wake()).toContainEqual(passing(mailer, { limit: 1, skip: 1 }))
-    expect(instance.ended(mailer, passed(true))).toEqual([passing(mailer, { asksFirst: false, limit: 2, skip: 1 })])
+    expect(instance.ended(mailer, passed(true))).toEqual([passing(mailer, { limit: 2, skip: 1 })])
   })
 
   test('passes a good call on behind several that are refused for good', () => {
@@ -123,7 +169,7 @@ describe('an instance that keeps calls for others', () => {
 
   test('begins at most eight transactions at a time, and lets none wait for ever', () => {
     const instance = new Instance()
-    const all = Array.from({ length: 9 }, (_, n): Destination => ({ called: participantName(`service-${n}`), group }))
+    const all = services(9)
     expect(instance.kept(...all)).toHaveLength(8)
     expect(instance.ended(all[0] as Destination, passed(true))).toEqual([passing(all[8] as Destination)])
   })
@@ -133,7 +179,7 @@ describe('an instance that keeps calls for others', () => {
     instance.kept(mailer)
     expect(instance.send({ kind: 'draining' })).toEqual([])
     expect(instance.kept(stock)).toEqual([passing(stock)])
-    expect(instance.ended(mailer, { kind: 'silent' })).toEqual([])
+    expect(instance.ended(mailer, { kind: 'silent' })).toMatchObject([{ kind: 'report' }])
     expect(passingWakeAtMs(instance.schedule)).toBeUndefined()
   })
 

@@ -46,21 +46,20 @@ export async function connectCallPassing({ participant, group, ...others }: Pass
   const owner = relayOwnerOf(participant)
   const connected = await connectClient({ ...others, owner, ...(group !== undefined && { group }) })
   const { context, client } = connected
+  const ask = (to: ParticipantName) => findInstance(context, connected.group, to)
   return {
-    async pass(asked) {
-      const found = asked.asksFirst ? await findInstance(context, connected.group, asked.to) : 'found'
-      return found === 'found' ? await passOn(client, asked) : found
-    },
+    ask,
+    pass: async (asked) => (asked.asksFirst ? await ask(asked.to) : undefined) ?? (await passOn(client, asked)),
     close: () => client.close(),
   }
 }
 
-/** Asks all instances of a participant whether one takes calls. */
+/** Asks all instances of a participant whether one takes calls. Returns undefined if one does. */
 async function findInstance(
   { world, inbox, subjects, owner }: ClientContext,
   group: Group,
   participant: ParticipantName,
-): Promise<'found' | PassResult> {
+): Promise<Exclude<PassResult, { kind: 'passed' }> | undefined> {
   await group.refreshEpoch()
   const id = group.newId('once')
   const nonce = makeToken<Nonce>(world.random.bytes(12))
@@ -76,7 +75,7 @@ async function findInstance(
     timing: once,
     deadlineMs: world.clock.nowMs() + replyMs,
   })
-  if (asked.kind === 'answered') return 'found'
+  if (asked.kind === 'answered') return undefined
   if (asked.garbled !== undefined) return { kind: 'refused', reason: asked.garbled }
   return asked.why === 'unreachable' ? { kind: 'silent' } : { kind: 'refused', reason: busy(participant) }
 }

@@ -45,7 +45,7 @@ const giveUpMs = 10_000
 /** Limit on the clients, one for each group. A namespace has few. */
 const maxClients = 8
 
-/** Transactions that pass calls on at the same time, each to another participant, and at most a quarter of the branches that the resource takes. */
+/** Transactions that pass calls on at the same time, each to another participant, and at most a quarter of the resource's branches. As many slow ones may be open besides. */
 const maxAtOnce = 8
 
 /** How long a stop waits for transactions that pass calls on. What becomes of them is in the rows. */
@@ -204,8 +204,14 @@ export class CallPasser implements CallsForOthers {
           error: new Error(effect.reason.message),
         })
         return
+      case 'ask': {
+        const end = await this.#ask(effect.to).catch(unexpected)
+        this.#apply(end === undefined ? { kind: 'replied', to: effect.to } : { kind: 'ended', to: effect.to, end })
+        this.#context.changed()
+        return
+      }
       case 'pass':
-        this.#apply({ kind: 'ended', to: effect.to, end: await this.#pass(effect) })
+        this.#apply({ kind: 'ended', to: effect.to, end: await this.#pass(effect).catch(unexpected) })
         this.#context.changed()
     }
   }
@@ -221,7 +227,14 @@ export class CallPasser implements CallsForOthers {
     }
   }
 
-  async #pass({ to, asksFirst, limit, skip }: Extract<PassingEffect, { kind: 'pass' }>): Promise<PassingEnd> {
+  /** Asks whether an instance of the destination accepts calls. Returns undefined if one does. */
+  async #ask(to: Destination): Promise<PassingEnd | undefined> {
+    const connected = await this.#connected(to.group)
+    if (connected.kind !== 'connected') return { kind: 'refused', reason: connected.reason }
+    return await connected.passing.ask?.(to.called)
+  }
+
+  async #pass({ to, limit, skip }: Extract<PassingEffect, { kind: 'pass' }>): Promise<PassingEnd> {
     let count = 0
     let isMore = false
     const take = async (): Promise<readonly PassedCall[]> => {
@@ -237,7 +250,7 @@ export class CallPasser implements CallsForOthers {
     }
     const connected = await this.#connected(to.group)
     if (connected.kind !== 'connected') return { kind: 'refused', reason: connected.reason }
-    const end = await connected.passing.pass({ from: this.#own, to: to.called, asksFirst, take })
+    const end = await connected.passing.pass({ from: this.#own, to: to.called, asksFirst: false, take })
     if (end.kind !== 'passed') return end
     this.#hasPassed ||= count > 0
     return { ...end, isMore }
@@ -291,6 +304,12 @@ export class CallPasser implements CallsForOthers {
     })
     return connecting
   }
+}
+
+/** An unexpected error must not leave a destination waiting forever. */
+function unexpected(error: unknown): PassingEnd {
+  const reason = cutReason({ code: reasonCodes.clientAborted, message: describeError(error), retryable: true })
+  return { kind: 'refused', reason }
 }
 
 function textOf(args: Payload): string {

@@ -23,6 +23,11 @@ export type PassResult =
 
 /** Begins the transactions by which an instance passes calls on, as a client in the name of its participant. */
 export interface CallPassing {
+  /**
+   * Asks whether an instance of the participant accepts calls, without opening a branch. Returns undefined if one does.
+   * @since 0.4
+   */
+  ask?(to: ParticipantName): Promise<Exclude<PassResult, { kind: 'passed' }> | undefined>
   /** Never rejects. */
   pass(request: PassRequest): Promise<PassResult>
   /** Waits for the transaction that runs. */

@@ -23,18 +23,27 @@ const longestPauseMs = 30_000
 /** Calls that may be refused one after another until the called service counts as the cause. */
 const maxSkipped = 64
 
-/** Failures in a row until an operator is told, if the cause may pass by itself. */
-const failuresUntilReport = 5
+/** A failure that continues with the same cause is reported again after this time. */
+const reportAgainMs = 600_000
 
-/** The same for a participant that does not reply: every 10 minutes. */
-const silencesUntilReport = 20
+/** A transaction that takes this long counts as slow, and so does the next one to the same participant. */
+const slowMs = 500
 
 /** The calls for one participant. They are passed on by one transaction after another, so a participant that is down delays no other. */
 interface Line {
   readonly to: Destination
   /** Whether calls may wait for it. */
   isWanted: boolean
-  isPassing: boolean
+  /** `asking`: whether an instance accepts calls. That needs no branch, so any number of lines may ask at once. */
+  step: 'idle' | 'asking' | 'passing'
+  /** Whether an instance has replied since the last transaction. */
+  hasReplied: boolean
+  /** When its last transaction began. */
+  beganAtMs: number
+  /** Whether its last finished transaction was slow. */
+  wasSlow: boolean
+  /** The last failure that was reported, until the next success. */
+  reported: { readonly code: string; readonly atMs: number } | undefined
   notBeforeMs: number
   /** When it last took calls. */
   tookAtMs: number
@@ -48,8 +57,10 @@ interface Line {
 /** What an instance knows of calls for others. Plain data, changed by this file only. */
 export interface PassingSchedule {
   readonly lines: Map<string, Line>
-  /** Transactions at the same time, each to another participant. */
+  /** Transactions at the same time, each to another participant. Slow ones are counted separately, so there may be twice as many in total. */
   readonly atOnce: number
+  /** The time of the last event. */
+  nowMs: number
   /** Whether there was a call for another participant. */
   isUsed: boolean
   isLooking: boolean
@@ -68,6 +79,8 @@ export type PassingEnd =
 export type PassingEvent =
   /** A branch was committed here that keeps calls for these. */
   | { readonly kind: 'kept' | 'looked'; readonly found: readonly Destination[] }
+  /** An instance of the participant has replied that it accepts calls. If none does, the event is `ended`. */
+  | { readonly kind: 'replied'; readonly to: Destination }
   | { readonly kind: 'ended'; readonly to: Destination; readonly end: PassingEnd }
   /** `draining`: the instance stops, and still passes on what it keeps. It may be the only one for a long time. */
   | { readonly kind: 'woke' | 'draining' | 'stopped' }
@@ -78,18 +91,14 @@ export type PassingEffect =
   | { readonly kind: 'look' }
   /** An operator should know why the calls wait. */
   | { readonly kind: 'report'; readonly to: Destination; readonly reason: Reason }
-  | {
-      readonly kind: 'pass'
-      readonly to: Destination
-      readonly asksFirst: boolean
-      readonly limit: number
-      readonly skip: number
-    }
+  | { readonly kind: 'ask'; readonly to: Destination }
+  | { readonly kind: 'pass'; readonly to: Destination; readonly limit: number; readonly skip: number }
 
 export function newPassingSchedule(nowMs: number, atOnce: number): PassingSchedule {
   return {
     lines: new Map(),
     atOnce,
+    nowMs,
     isUsed: false,
     isLooking: false,
     lookAtMs: nowMs,
@@ -100,19 +109,18 @@ export function newPassingSchedule(nowMs: number, atOnce: number): PassingSchedu
 
 /** Whether nothing is being passed on, and no look is under way. */
 export function isPassingIdle(schedule: PassingSchedule): boolean {
-  return !schedule.isLooking && countPassing(schedule) === 0
-}
-
-/** How many transactions are under way. */
-function countPassing({ lines }: PassingSchedule): number {
-  return [...lines.values()].filter(({ isPassing }) => isPassing).length
+  return !schedule.isLooking && [...schedule.lines.values()].every(({ step }) => step === 'idle')
 }
 
 /** When to send the event `woke`. Undefined while another event will come first. */
 export function passingWakeAtMs(schedule: PassingSchedule): number | undefined {
-  if (schedule.isDraining || countPassing(schedule) >= schedule.atOnce) return undefined
-  const waiting = [...schedule.lines.values()].filter(({ isWanted, isPassing }) => isWanted && !isPassing)
-  const times = waiting.map(({ notBeforeMs }) => notBeforeMs)
+  if (schedule.isDraining) return undefined
+  const lines = [...schedule.lines.values()]
+  const waiting = lines.filter(({ isWanted, step }) => isWanted && step === 'idle')
+  // A transaction that becomes slow makes room for a line that waits.
+  const open = waiting.length === 0 ? [] : lines.filter(({ step }) => step === 'passing')
+  const changes = [...waiting.map(({ notBeforeMs }) => notBeforeMs), ...open.map(({ beganAtMs }) => beganAtMs + slowMs)]
+  const times = changes.filter((atMs) => atMs > schedule.nowMs)
   if (!schedule.isLooking) times.push(schedule.lookAtMs)
   return times.length === 0 ? undefined : Math.min(...times)
 }
@@ -124,6 +132,7 @@ export function advancePassing(
   nowMs: number,
 ): readonly PassingEffect[] {
   const effects: PassingEffect[] = []
+  schedule.nowMs = nowMs
   switch (event.kind) {
     case 'kept':
       schedule.isUsed = true
@@ -136,10 +145,16 @@ export function advancePassing(
       schedule.lookAtMs = nowMs + (schedule.isUsed ? lookPauseMs : emptyPauseMs)
       for (const to of event.found) {
         const line = lineTo(schedule, to)
-        if (!line.isWanted && !line.isPassing) line.skip = 0
+        if (!line.isWanted && line.step === 'idle') line.skip = 0
         line.isWanted = true
       }
       break
+    case 'replied': {
+      const line = lineTo(schedule, event.to)
+      line.step = 'idle'
+      line.hasReplied = true
+      break
+    }
     case 'ended':
       effects.push(...ended(schedule, event, nowMs))
       break
@@ -166,7 +181,8 @@ function lineTo({ lines }: PassingSchedule, to: Destination): Line {
   const known = lines.get(nameOf(to))
   if (known !== undefined) return known
   const line: Line = {
-    ...{ to, isWanted: false, isPassing: false, notBeforeMs: 0, tookAtMs: Number.NEGATIVE_INFINITY },
+    ...{ to, isWanted: false, step: 'idle', notBeforeMs: 0, tookAtMs: Number.NEGATIVE_INFINITY },
+    ...{ hasReplied: false, beganAtMs: 0, wasSlow: false, reported: undefined },
     ...{ failures: 0, limit: maxPassedCalls, skip: 0 },
   }
   lines.set(nameOf(to), line)
@@ -182,10 +198,12 @@ function ended(
   // The others come first now.
   schedule.lines.delete(nameOf(to))
   schedule.lines.set(nameOf(to), line)
-  line.isPassing = false
+  if (line.step === 'passing') line.wasSlow = nowMs >= line.beganAtMs + slowMs
+  line.step = 'idle'
   if (end.kind === 'passed') {
     line.tookAtMs = nowMs
     line.failures = 0
+    line.reported = undefined
     line.limit = Math.min(maxPassedCalls, line.limit * 2)
     line.isWanted ||= end.isMore
     return []
@@ -195,7 +213,7 @@ function ended(
   line.failures += 1
   if (end.kind === 'silent') {
     line.notBeforeMs = nowMs + silentPauseMs
-    return line.failures % silencesUntilReport === 0 ? [{ kind: 'report', to, reason: silent(to) }] : []
+    return report(line, silent(to), nowMs)
   }
   const { reason } = end
   line.notBeforeMs = nowMs + backoffMs(firstPauseMs, line.failures - 1, longestPauseMs)
@@ -205,25 +223,44 @@ function ended(
     line.limit = 1
     if (line.skip <= maxSkipped) line.notBeforeMs = nowMs + firstPauseMs
   }
-  return line.failures === (reason.retryable ? failuresUntilReport : 1) ? [{ kind: 'report', to, reason }] : []
+  return report(line, reason, nowMs)
+}
+
+/** Reports the first failure, every change of its cause, and a lasting failure at intervals. */
+function report(line: Line, reason: Reason, nowMs: number): readonly PassingEffect[] {
+  if (line.reported?.code === reason.code && nowMs < line.reported.atMs + reportAgainMs) return []
+  line.reported = { code: reason.code, atMs: nowMs }
+  return [{ kind: 'report', to: line.to, reason }]
 }
 
 function silent({ called }: Destination): Reason {
-  const message = `No instance of ${called} has replied for 10 minutes. Check that the service is running under this name and in the same namespace.`
+  const message = `No instance of ${called} has replied, so its calls wait and will be forwarded later. Check that the service is running under this name and in the same namespace.`
   return { code: reasonCodes.unreachable, message, retryable: true }
+}
+
+/** Whether the line may begin a transaction. Slow transactions have a separate limit, so that participants that hang leave room for the others. */
+function hasRoom({ atOnce, nowMs }: PassingSchedule, open: readonly Line[], line: Line): boolean {
+  const slow = open.filter(({ wasSlow, beganAtMs }) => wasSlow || nowMs >= beganAtMs + slowMs).length
+  return open.length < 2 * atOnce && (line.wasSlow ? slow : open.length - slow) < atOnce
 }
 
 function proceed(schedule: PassingSchedule, nowMs: number): readonly PassingEffect[] {
   const effects: PassingEffect[] = []
-  let room = schedule.atOnce - countPassing(schedule)
+  const open = [...schedule.lines.values()].filter(({ step }) => step === 'passing')
   for (const line of schedule.lines.values()) {
-    if (room === 0) break
-    if (!line.isWanted || line.isPassing || nowMs < line.notBeforeMs) continue
-    room -= 1
-    line.isPassing = true
-    line.isWanted = false // unless more is kept meanwhile
+    if (!line.isWanted || line.step !== 'idle' || nowMs < line.notBeforeMs) continue
     const { to, limit, skip } = line
-    effects.push({ kind: 'pass', to, asksFirst: nowMs - line.tookAtMs > recentMs, limit, skip })
+    if (!line.hasReplied && nowMs - line.tookAtMs > recentMs) {
+      line.step = 'asking'
+      effects.push({ kind: 'ask', to })
+    } else if (hasRoom(schedule, open, line)) {
+      open.push(line)
+      line.step = 'passing'
+      line.beganAtMs = nowMs
+      line.hasReplied = false
+      line.isWanted = false // unless more is kept meanwhile
+      effects.push({ kind: 'pass', to, limit, skip })
+    }
   }
   if (schedule.isDraining || schedule.isLooking || nowMs < schedule.lookAtMs) return effects
   schedule.isLooking = true
