@@ -174,13 +174,20 @@ class EventLog {
     )
   }
 
-  /** Logs a failure. `what` is an operation's name or one of a few words, and each is counted separately. */
-  #failed({ what, id, error, call, retryInMs }: Extract<ParticipantEvent, { kind: 'failed' }>): void {
+  /**
+   * Logs a failure. `what` is an operation's name or one of a few words, and each is counted separately. The first and the last failure of a deferred call are
+   * always logged, and so is an interruption, because each call is separate work that someone may be waiting for.
+   */
+  #failed({ what, id, error, call, attempt, retryInMs }: Extract<ParticipantEvent, { kind: 'failed' }>): void {
     const again = retryInMs === undefined ? '' : `; retrying in ${Math.ceil(retryInMs / 1_000)} s`
-    const of = { ...(id !== undefined && { transaction: id }), ...(call !== undefined && { call }) }
-    this.#sometimes(`failed ${what}`, (count) =>
-      this.#log.error({ ...of, err: error, count }, `failed: ${what}${again}`),
-    )
+    const of = {
+      ...(id !== undefined && { transaction: id }),
+      ...(call !== undefined && { call }),
+      ...(attempt !== undefined && { attempt }),
+    }
+    const count = this.#count(`failed ${what}`)
+    if (isPowerOfTwo(count) || attempt === 1 || (attempt !== undefined && retryInMs === undefined))
+      this.#log.error({ ...of, err: error, count }, `failed: ${what}${again}`)
   }
 
   #inDoubt({ group, ids }: Extract<ParticipantEvent, { kind: 'in-doubt' }>): void {
@@ -198,9 +205,14 @@ class EventLog {
     return count
   }
 
-  #sometimes(key: string, write: (count: number) => void): void {
+  #count(key: string): number {
     const count = (this.#seen.get(key) ?? 0) + 1
     this.#seen.set(key, count)
+    return count
+  }
+
+  #sometimes(key: string, write: (count: number) => void): void {
+    const count = this.#count(key)
     if (isPowerOfTwo(count)) write(count)
   }
 }

@@ -1,73 +1,80 @@
-import { callKey } from '@verdict/protocol'
+import { callKey, groupOf } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
+import { readPoll } from '../src/outbox/core/poll.ts'
+import { defaultAttempts, stateAfter } from '../src/outbox/core/retry.ts'
 import {
-  advanceSchedule,
+  advanceWorker,
+  type DueJobs,
+  freshWaitMs,
+  type Job,
   maxFound,
-  maxTries,
-  newSchedule,
-  type ScheduleEffect,
-  type ScheduleEvent,
-  scheduleWakeAtMs,
-  stateAfter,
-  type Wanted,
+  newWorker,
+  type WorkerEffect,
+  type WorkerEvent,
+  type WorkerState,
+  workerWakeAtMs,
 } from '../src/outbox/core/worker.ts'
 import { id } from './names.ts'
 
 const reason = { code: 'declined', message: 'no', retryable: false }
-const limits = { callsAtOnce: 4, callLookMs: 2_000 }
 const key = (n: number) => callKey(id, n)
-const keys = (count: number) => Array.from({ length: count }, (_, n) => key(n + 1))
-const tries = (...wanted: readonly Wanted[]): ScheduleEffect[] => wanted.map((one) => ({ kind: 'try', wanted: one }))
-const fresh = (n: number): Wanted => ({ kind: 'fresh', key: key(n) })
-const due: Wanted = { kind: 'due' }
-const interrupted: Wanted = { kind: 'interrupted' }
+const runs = (...jobs: readonly Job[]): WorkerEffect[] => jobs.map((job) => ({ kind: 'run', job }))
+const fresh = (n: number, operation = 'send'): Job => ({ kind: 'fresh', operation, key: key(n) })
+const due: Job = { kind: 'due', operation: 'send' }
+const interrupted: Job = { kind: 'interrupted', operation: 'send' }
+const suspect = (operation: string): Job => ({ kind: 'suspect', operation })
+const poll = { kind: 'poll' }
 
-/** A schedule that has looked once and found nothing, and a clock that the test moves. */
+function limits(slots = 16, concurrency: Record<string, number> = { send: 4, charge: 4 }) {
+  return { slots, concurrency: new Map(Object.entries(concurrency)), pollMs: 2_000 }
+}
+
+/** A worker that has polled once and found nothing, and a clock that the test moves. */
 class Instance {
-  readonly schedule = newSchedule(0)
-  readonly #limits: typeof limits
+  readonly state: WorkerState
   nowMs = 0
 
-  constructor(callsAtOnce = limits.callsAtOnce) {
-    this.#limits = { ...limits, callsAtOnce }
-    this.send({ kind: 'woke' })
-    this.looked(0)
+  constructor(...given: Parameters<typeof limits>) {
+    this.state = newWorker(0, limits(...given))
+    this.send({ kind: 'timer' })
+    this.polled({})
   }
 
   get wakeAtMs(): number | undefined {
-    return scheduleWakeAtMs(this.schedule, this.#limits)
+    return workerWakeAtMs(this.state)
   }
 
-  send(event: ScheduleEvent): readonly ScheduleEffect[] {
-    return advanceSchedule(this.schedule, event, this.nowMs, this.#limits)
+  send(event: WorkerEvent): readonly WorkerEffect[] {
+    return advanceWorker(this.state, event, this.nowMs)
   }
 
-  looked(count: number, hasInterrupted = false, isEmpty = false): readonly ScheduleEffect[] {
-    return this.send({ kind: 'looked', found: { count, hasInterrupted, isEmpty } })
+  polled(found: Record<string, DueJobs>, nextDueInMs?: number): readonly WorkerEffect[] {
+    return this.send({ kind: 'polled', due: new Map(Object.entries(found)), isEmpty: false, nextDueInMs })
   }
 
-  committed(count: number): readonly ScheduleEffect[] {
-    return this.send({ kind: 'committed', keys: keys(count) })
+  committed(count: number, operation = 'send'): readonly WorkerEffect[] {
+    const jobs = Array.from({ length: count }, (_, n) => ({ operation, key: key(n + 1) }))
+    return this.send({ kind: 'committed', jobs })
   }
 
-  ended(wanted: Wanted, found = true): readonly ScheduleEffect[] {
-    return this.send({ kind: 'ended', wanted, found })
+  ended(job: Job, wasClaimed = true): readonly WorkerEffect[] {
+    return this.send({ kind: 'ended', job, wasClaimed })
   }
 
-  /** Moves the clock to the next `woke`. */
-  wake(): readonly ScheduleEffect[] {
+  /** Moves the clock to the next timer. */
+  wake(): readonly WorkerEffect[] {
     this.nowMs = this.wakeAtMs ?? Number.NaN
-    return this.send({ kind: 'woke' })
+    return this.send({ kind: 'timer' })
   }
 }
 
-describe('a call that was tried', () => {
-  test('waits twice as long after each failure, up to an hour, and fails after the last try', () => {
-    const states = Array.from({ length: maxTries }, (_, n) => stateAfter({ kind: 'failed', reason }, n + 1))
+describe('a job whose attempt has failed', () => {
+  test('waits twice as long after each failure, up to an hour, and fails after the last attempt', () => {
+    const states = Array.from({ length: defaultAttempts }, (_, n) => stateAfter({ kind: 'failed', reason }, n + 1))
     const pauses = states.flatMap((one) => (one.state === 'waiting' ? one.pauseMs : []))
     expect(pauses.slice(0, 4)).toEqual([1_000, 2_000, 4_000, 8_000])
     expect(pauses.slice(-2)).toEqual([3_600_000, 3_600_000])
-    expect(pauses.length).toBe(maxTries - 1)
+    expect(pauses.length).toBe(defaultAttempts - 1)
     expect(pauses.reduce((sum, ms) => sum + ms) / 3_600_000).toBeCloseTo(13, 0)
     expect(states.at(-1)).toEqual({ state: 'failed', reason })
   })
@@ -75,98 +82,188 @@ describe('a call that was tried', () => {
   test('fails at once if its service refused it', () => {
     expect(stateAfter({ kind: 'refused', reason }, 1)).toEqual({ state: 'failed', reason })
   })
+
+  test('waits an hour, however many attempts it has had', () => {
+    expect(stateAfter({ kind: 'failed', reason }, 999_999, 1_000_000)).toMatchObject({ pauseMs: 3_600_000 })
+  })
 })
 
 describe('an instance', () => {
-  test('tries at once what was committed here, as many as it may at a time', () => {
+  test('runs the jobs that it has committed at once, up to the concurrency of their operation', () => {
     const instance = new Instance()
-    expect(instance.committed(6)).toEqual(tries(fresh(1), fresh(2), fresh(3), fresh(4)))
-    expect(instance.ended(fresh(2))).toEqual(tries(fresh(5)))
-    expect(instance.ended(fresh(1), false)).toEqual(tries(fresh(6)))
+    expect(instance.committed(6)).toEqual(runs(fresh(1), fresh(2), fresh(3), fresh(4)))
+    expect(instance.ended(fresh(2))).toEqual(runs(fresh(5)))
+    expect(instance.ended(fresh(1), false)).toEqual(runs(fresh(6)))
     expect(instance.ended(fresh(3))).toEqual([])
   })
 
-  test('looks for others at its interval', () => {
+  test('starts no job of an operation that it lacks', () => {
+    const instance = new Instance()
+    expect(instance.committed(1, 'removed')).toEqual([])
+    instance.wake()
+    expect(instance.polled({ removed: { count: 5 } })).toEqual([])
+  })
+
+  test('polls at its interval', () => {
     const instance = new Instance()
     expect(instance.wakeAtMs).toBe(2_000)
-    expect(instance.wake()).toEqual([{ kind: 'look' }])
+    expect(instance.wake()).toEqual([poll])
     expect(instance.wakeAtMs).toBeUndefined()
-    expect(instance.looked(0)).toEqual([])
+    expect(instance.polled({})).toEqual([])
     expect(instance.wakeAtMs).toBe(4_000)
   })
 
-  test('looks rarely until its participant has a call', () => {
-    const unused = newSchedule(0)
-    const send = (event: ScheduleEvent, nowMs: number) => advanceSchedule(unused, event, nowMs, limits)
-    expect(send({ kind: 'woke' }, 0)).toEqual([{ kind: 'look' }])
-    const found = { count: 0, hasInterrupted: false, isEmpty: true }
-    send({ kind: 'looked', found }, 0)
-    expect(scheduleWakeAtMs(unused, limits)).toBe(30_000)
-    send({ kind: 'committed', keys: [] }, 10_000)
-    expect(scheduleWakeAtMs(unused, limits)).toBe(12_000)
-    expect(send({ kind: 'woke' }, 12_000)).toEqual([{ kind: 'look' }])
-    send({ kind: 'looked', found }, 12_000)
-    expect(scheduleWakeAtMs(unused, limits)).toBe(14_000)
+  test('polls rarely until its participant has a job', () => {
+    const unused = newWorker(0, limits())
+    expect(advanceWorker(unused, { kind: 'timer' }, 0)).toEqual([poll])
+    const empty = { kind: 'polled', due: new Map(), isEmpty: true } as const
+    advanceWorker(unused, empty, 0)
+    expect(workerWakeAtMs(unused)).toBe(30_000)
+    advanceWorker(unused, { kind: 'committed', jobs: [] }, 10_000)
+    expect(workerWakeAtMs(unused)).toBe(12_000)
+    expect(advanceWorker(unused, { kind: 'timer' }, 12_000)).toEqual([poll])
+    advanceWorker(unused, empty, 12_000)
+    expect(workerWakeAtMs(unused)).toBe(14_000)
   })
 
-  test('leaves half of its places to what is committed meanwhile', () => {
+  test('polls when a delayed job or a retry becomes due, but at most five times a second', () => {
     const instance = new Instance()
+    instance.committed(1)
+    instance.send({ kind: 'ended', job: fresh(1), wasClaimed: true, retryInMs: 1_000 })
+    expect(instance.wakeAtMs).toBe(1_000)
     instance.wake()
-    expect(instance.looked(9)).toEqual(tries(due, due))
-    expect(instance.committed(3)).toEqual(tries(fresh(1), fresh(2)))
-    expect(instance.ended(due)).toEqual(tries(due))
-    expect(instance.ended(fresh(1))).toEqual(tries(fresh(3)))
+    instance.send({ kind: 'committed', jobs: [], nextDueInMs: 500 })
+    instance.polled({}, 700)
+    expect(instance.wakeAtMs).toBe(1_500)
+    instance.wake()
+    instance.polled({}, 1)
+    expect(instance.wakeAtMs).toBe(1_700)
   })
 
-  test('looks again at once if there were more than a look counts', () => {
+  test('keeps polling, and knows the wait of new jobs, while all slots of an operation are taken', () => {
     const instance = new Instance()
+    instance.committed(9)
     instance.wake()
-    instance.looked(maxFound)
-    for (let left = maxFound - 2; left > 1; left -= 1) expect(instance.ended(due)).toEqual(tries(due))
-    expect(instance.ended(due)).toEqual([...tries(due), { kind: 'look' }])
+    expect(instance.polled({ send: { count: 50 } })).toEqual([])
+    expect(instance.wake()).toEqual([poll])
+    expect(freshWaitMs(instance.state, instance.nowMs)).toBe(4_000)
   })
 
-  test('stops taking what others have taken', () => {
+  test('shares the slots of an operation between a backlog and new jobs', () => {
     const instance = new Instance()
     instance.wake()
-    instance.looked(9)
+    expect(instance.polled({ send: { count: 9 } })).toEqual(runs(due, due, due, due))
+    expect(instance.committed(3)).toEqual([])
+    expect(instance.ended(due)).toEqual(runs(fresh(1)))
+    expect(instance.ended(due)).toEqual(runs(fresh(2)))
+    expect(instance.ended(due)).toEqual(runs(due))
+    expect(instance.ended(fresh(1))).toEqual(runs(fresh(3)))
+  })
+
+  test('polls again at once if more jobs are due than a poll counts', () => {
+    const instance = new Instance()
+    instance.wake()
+    instance.polled({ send: { count: maxFound } })
+    for (let left = maxFound - 4; left > 1; left -= 1) expect(instance.ended(due)).toEqual(runs(due))
+    expect(instance.ended(due)).toEqual([...runs(due), poll])
+  })
+
+  test('stops claiming when other instances have taken the jobs', () => {
+    const instance = new Instance()
+    instance.wake()
+    instance.polled({ send: { count: 9 } })
     expect(instance.ended(due, false)).toEqual([])
     expect(instance.ended(due, false)).toEqual([])
     expect(instance.wakeAtMs).toBe(4_000)
   })
 
-  test('tries an interrupted call alone', () => {
+  test('retries an interrupted job beside other jobs, and then polls for the next one', () => {
     const instance = new Instance()
-    instance.committed(2)
+    instance.committed(1)
     instance.wake()
-    expect(instance.looked(3, true)).toEqual([])
-    expect(instance.ended(fresh(1))).toEqual([])
-    expect(instance.ended(fresh(2))).toEqual(tries(interrupted))
-    expect(instance.committed(1)).toEqual([])
-    expect(instance.wakeAtMs).toBeUndefined()
-    expect(instance.ended(interrupted)).toEqual(tries(due, due, fresh(1)))
+    expect(instance.polled({ send: { count: 1, interrupted: 'interrupted' } })).toEqual(runs(interrupted, due))
+    expect(instance.committed(1, 'charge')).toEqual(runs(fresh(1, 'charge')))
+    expect(instance.ended(interrupted)).toEqual([poll])
   })
 
-  test('that may try none at a time leaves all to others', () => {
+  test('retries jobs that may crash the process one at a time', () => {
+    const instance = new Instance()
+    instance.wake()
+    const found = { count: 0, interrupted: 'suspect' } as const
+    expect(instance.polled({ send: found, charge: found })).toEqual(runs(suspect('send')))
+    expect(instance.committed(1, 'charge')).toEqual(runs(fresh(1, 'charge')))
+    expect(instance.ended(suspect('send'))).toEqual([...runs(suspect('charge')), poll])
+  })
+
+  test('without slots leaves all jobs to other instances', () => {
     const instance = new Instance(0)
     expect(instance.committed(2)).toEqual([])
     expect(instance.wakeAtMs).toBeUndefined()
   })
 
-  test('makes only what is committed here while it drains', () => {
+  test('runs only the jobs that it has committed while it drains', () => {
     const instance = new Instance()
     instance.committed(5)
     expect(instance.send({ kind: 'draining' })).toEqual([])
-    expect(instance.looked(9)).toEqual([])
-    expect(instance.ended(fresh(1))).toEqual(tries(fresh(5)))
+    expect(instance.polled({ charge: { count: 9 } })).toEqual([])
+    expect(instance.ended(fresh(1))).toEqual(runs(fresh(5)))
     expect(instance.wakeAtMs).toBeUndefined()
   })
 
-  test('begins nothing once it stops', () => {
+  test('starts nothing once it has stopped', () => {
     const instance = new Instance()
     instance.committed(5)
     expect(instance.send({ kind: 'stopped' })).toEqual([])
     expect(instance.ended(fresh(1))).toEqual([])
     expect(instance.wakeAtMs).toBeUndefined()
+  })
+})
+
+describe('operations whose jobs hang', () => {
+  const names = Array.from({ length: 12 }, (_, n) => `operation${n}`)
+
+  test('leave a slot to each other operation, until a quarter of the slots is used for that', () => {
+    const instance = new Instance(32, Object.fromEntries(names.map((name) => [name, 8])))
+    expect(names.map((name) => instance.committed(1_000, name).length)).toEqual([8, 8, 8, 1, 1, 1, 1, 1, 1, 1, 1, 0])
+  })
+
+  test('leave a slot to another operation even if their concurrency would take all', () => {
+    const instance = new Instance(2, { send: 2, charge: 2 })
+    expect(instance.committed(9)).toEqual(runs(fresh(1)))
+    expect(instance.committed(9, 'charge')).toEqual(runs(fresh(1, 'charge')))
+  })
+
+  test('take turns with the others if there is only one slot', () => {
+    const instance = new Instance(1)
+    instance.committed(9)
+    expect(instance.committed(1, 'charge')).toEqual([])
+    expect(instance.ended(fresh(1))).toEqual(runs(fresh(1, 'charge')))
+  })
+})
+
+describe('the result of a poll', () => {
+  const group = groupOf(id)
+  const runnable = { operations: ['send', 'charge'], groups: [group] }
+  const totals = { count: 1, hasInterrupted: true, isEmpty: false }
+
+  test('does not take a job for interrupted that is still running here', () => {
+    const found = {
+      ...totals,
+      queues: [{ operation: 'send', group, count: 0, interrupted: { key: key(1), tries: 1 } }],
+    }
+    expect(readPoll(found, runnable, new Set([key(1)])).due.size).toBe(0)
+    expect(readPoll(found, runnable, new Set()).due.get('send')).toEqual({ count: 0, interrupted: 'interrupted' })
+  })
+
+  test('makes a job a suspect when it is interrupted after more than one attempt', () => {
+    const found = {
+      ...totals,
+      queues: [{ operation: 'send', group, count: 0, interrupted: { key: key(1), tries: 2 } }],
+    }
+    expect(readPoll(found, runnable, new Set()).due.get('send')?.interrupted).toBe('suspect')
+  })
+
+  test('applies to every operation if the store reports no queues', () => {
+    expect([...readPoll(totals, runnable, new Set()).due.keys()]).toEqual(['send', 'charge'])
   })
 })

@@ -175,9 +175,13 @@ describe('a call with an undo', () => {
       opened += 1
       if (opened !== 2) return
       const group = groupOf(transactionOfCall(of.key))
-      await calls.advance([group], new Date(Date.now() + 60_000))
+      await calls.settle(of, {
+        state: 'waiting',
+        pauseMs: 0,
+        reason: { code: 'lease-ended', message: '', retryable: true },
+      })
       const claiming = { groups: [group], operations: ['charge'], isInterrupted: false, leaseMs: 0 }
-      expect(await calls.claim(claiming)).toMatchObject({ tries: 1, isCounted: true })
+      expect(await calls.claim(claiming)).toMatchObject({ tries: 2, isCounted: true })
       provider = 'pays'
     }
     await order('10')

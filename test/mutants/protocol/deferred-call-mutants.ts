@@ -4,6 +4,22 @@ import type { ProtocolMutant } from './rule.ts'
 /** Calls that are made after the commit of the transaction that has deferred them. */
 export const deferredCallMutants: readonly ProtocolMutant[] = [
   {
+    rule: 'R30',
+    fault: 'an interrupted job runs again though it has used all its attempts',
+    package: 'participant',
+    code: 'wasInterrupted && this.#number > attempts',
+    replacement: 'wasInterrupted && this.#number > attempts + 1',
+    caughtBy: [test('testing/job-isolation', 'fails without running again if it has only one attempt')],
+  },
+  {
+    rule: 'R30',
+    fault: 'a job uses up its attempts without having run',
+    package: 'participant',
+    code: 'this.#hasOpened ? attempts : Math.max(attempts, defaultAttempts)',
+    replacement: 'attempts',
+    caughtBy: [test('testing/job-isolation', 'still runs if beginning its transaction fails once')],
+  },
+  {
     rule: 'R29',
     fault: 'a branch ends as one that has only read, though it has deferred calls',
     package: 'participant',

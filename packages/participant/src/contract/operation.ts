@@ -27,6 +27,12 @@ export interface DeferredCallContext extends DeferringContext {
    * deferred.
    */
   readonly key: string
+  /**
+   * The number of this attempt, from 1. It starts at 1 again when an operator retries the call. Undefined if the call
+   * was not deferred.
+   * @since 0.4
+   */
+  readonly attempt?: number
   /** The scheduled time of this call. The operation may actually run later. Undefined for a call by `tx.after`. */
   readonly dueAt?: Date
   /**

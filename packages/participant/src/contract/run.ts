@@ -31,6 +31,7 @@ export interface DeferredContext {
   /** The transaction that has deferred the call. */
   readonly id: TransactionId
   readonly key: CallKey
+  readonly attempt: number
   readonly dueAt?: Date
   /** Why the operation was refused that this one undoes. */
   readonly refusal?: CallRefusal
@@ -55,8 +56,8 @@ export interface BranchLife {
 export interface Ran {
   readonly result: RunResult
   readonly isRefusal: boolean
-  /** What a deferred call threw, if the service's developers should see it: only its caller knows when it is tried again. */
-  readonly unexpected?: { readonly error: unknown }
+  /** What a deferred call threw. The outbox reports it, because it knows when the call is retried. */
+  readonly thrown?: { readonly error: unknown }
 }
 
 export type RunResult =

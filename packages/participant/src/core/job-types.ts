@@ -58,6 +58,12 @@ export interface CallBacklog {
   readonly dueForMs: number
 }
 
+/** What the gauges of an instance show about its outbox. */
+export interface OutboxBacklog extends CallBacklog {
+  /** How long the oldest job has been due that the instance cannot run, because it lacks the operation or has not heard from the group, in ms. */
+  readonly strandedForMs: number
+}
+
 /** A participant to which stored deferred calls must be forwarded, with the group whose transactions deferred them. */
 export interface Destination {
   readonly called: ParticipantName

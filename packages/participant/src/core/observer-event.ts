@@ -23,6 +23,8 @@ export type ParticipantEvent =
       readonly error: unknown
       /** The deferred call that failed, if the failure happened in one. */
       readonly call?: CallKey
+      /** The number of the attempt that failed, from 1. */
+      readonly attempt?: number
       /** The delay until the call is retried. Absent if it is not retried, or if the delay is unknown. */
       readonly retryInMs?: number
     }

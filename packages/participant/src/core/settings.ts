@@ -101,13 +101,19 @@ export interface ParticipantSettings {
    */
   readonly maxDoubts: number
   /**
-   * How many deferred calls the instance runs concurrently, limited to a quarter of the resource's `capacity`. Set it
-   * to 0 to leave deferred calls to other instances.
+   * How many deferred calls of one operation the instance runs concurrently, limited to a quarter of the resource's
+   * `capacity`. An operation can set its own `concurrency`. Set this to 0 to leave all deferred calls to other instances.
    */
   readonly callsAtOnce?: number
   /**
-   * The time limit for one attempt of a deferred call. An attempt is one local transaction, which holds its locks until
-   * it finishes.
+   * How many deferred calls of all operations together the instance runs concurrently, limited to half of the
+   * resource's `capacity`. If you set only `callsAtOnce`, that number is also the total.
+   * @since 0.4
+   */
+  readonly totalCallsAtOnce?: number
+  /**
+   * The time limit for one attempt of a deferred call, unless its operation sets `budgetMs`. An attempt is one local
+   * transaction, which holds its locks until it finishes. Values above 24 days count as 24 days.
    */
   readonly callBudgetMs?: number
   /**
@@ -151,6 +157,7 @@ export const defaultSettings: CompleteSettings = {
   maxEndings: 10_000,
   maxDoubts: 4_096,
   callsAtOnce: 8,
+  totalCallsAtOnce: 32,
   callBudgetMs: 30_000,
   callLookMs: 2_000,
 }
@@ -170,5 +177,12 @@ export function readSettings(given: Partial<ParticipantSettings> = {}): Complete
       `settings.${name} is ${describeValue(value)}: expected a number, 0 or more.`,
     )
   }
-  return { ...defaultSettings, ...Object.fromEntries(said) }
+  if (given.totalCallsAtOnce === 0 && given.callsAtOnce !== 0)
+    throw new ParticipantError(
+      'bad-definition',
+      'settings.totalCallsAtOnce is 0: expected 1 or more. To leave deferred calls to other instances, set callsAtOnce to 0.',
+    )
+  // In 0.3.0, callsAtOnce limited all operations together.
+  const totalCallsAtOnce = given.callsAtOnce ?? defaultSettings.totalCallsAtOnce
+  return { ...defaultSettings, totalCallsAtOnce, ...Object.fromEntries(said) }
 }

@@ -53,6 +53,7 @@ export interface InstanceOptions {
   readonly connectPassing: OutboxOptions['connect']
   readonly resource: Resource<object>
   readonly schedules: OutboxOptions['schedules']
+  readonly jobOptions: OutboxOptions['jobOptions']
   readonly namespace: Namespace
   readonly world: World
   readonly settings: CompleteSettings
@@ -201,6 +202,7 @@ export class Instance {
     const admission = new AdmissionQueue<Admittable>(this.#context)
     const outbox: Outbox = new Outbox(outboxHost(this.#context, admission), {
       schedules: options.schedules,
+      jobOptions: options.jobOptions,
       own: { name: participant, accept: (work) => accept(this.id, work) },
       connect: connectPassing,
     })

@@ -2,12 +2,13 @@ import type { CommitCallbacks, GroupId, KeptCall, Payload, Reason, TransactionId
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Run } from '../contract/run.ts'
 import type { Inbound } from '../core/inbound.ts'
-import type { CallBacklog } from '../core/job-types.ts'
+import type { OutboxBacklog } from '../core/job-types.ts'
 import type { Schedule } from './core/cron.ts'
 import { Schedules } from './cron.ts'
 import { answerOperator } from './end-call.ts'
 import { Deferral, keepCalls } from './enqueue.ts'
 import type { OutboxContext, OutboxHost } from './host.ts'
+import { defaultBudgetMs, type JobOptions } from './job-options.ts'
 import { CallPasser, type PasserOptions } from './relay.ts'
 import { reservedOperations } from './requests.ts'
 import { DeferredCalls } from './worker.ts'
@@ -16,10 +17,12 @@ import { DeferredCalls } from './worker.ts'
 
 export { readSchedules, type Schedules } from './cron-options.ts'
 export type { OutboxHost } from './host.ts'
+export { type DeferredCallOptions, readJobOptions } from './job-options.ts'
 export type { ConnectPassing } from './relay.ts'
 
 export interface OutboxOptions extends Omit<PasserOptions, 'groups'> {
   readonly schedules: ReadonlyMap<string, Schedule>
+  readonly jobOptions: JobOptions
 }
 
 /** The outbox of one instance. It collects the jobs of branches, runs them, relays them to other services, and creates them from schedules. */
@@ -29,9 +32,10 @@ export class Outbox {
   readonly #cron: Schedules
   readonly #relay: CallPasser
 
-  constructor(host: OutboxHost, { schedules, own, connect }: OutboxOptions) {
+  constructor(host: OutboxHost, { schedules, jobOptions, own, connect }: OutboxOptions) {
     this.#context = {
       ...host,
+      settings: { ...host.settings, callBudgetMs: defaultBudgetMs(host.settings) },
       callsForOthers: host.facts.calls &&
         connect && {
           refusal: (group) => this.#relay.refusal(group),
@@ -39,7 +43,7 @@ export class Outbox {
         },
       received: (id, calls) => this.onCommitted(id, calls),
     }
-    this.#worker = new DeferredCalls(this.#context)
+    this.#worker = new DeferredCalls(this.#context, jobOptions)
     this.#cron = new Schedules(this.#context, schedules, this.#worker)
     this.#relay = new CallPasser(this.#context, { own, connect, groups: () => [...this.#worker.groups] })
   }
@@ -69,7 +73,7 @@ export class Outbox {
   }
 
   /** The failed and overdue jobs that the last poll found. Undefined if this instance does not poll. */
-  get backlog(): CallBacklog | undefined {
+  get backlog(): OutboxBacklog | undefined {
     const own = this.#worker.backlog
     return own && { ...own, dueForMs: Math.max(own.dueForMs, this.#relay.dueForMs) }
   }

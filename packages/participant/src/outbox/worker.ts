@@ -1,102 +1,88 @@
-import {
-  CommitCallbacks,
-  decodeUndoNote,
-  type GroupId,
-  groupOf,
-  makeId,
-  parseId,
-  type Reason,
-  type TransactionId,
-  transactionOfCall,
-} from '@verdict/protocol'
-import { leftBehindMs } from '@verdict/protocol/internal'
+import { type CallKey, type GroupId, groupOf, type TransactionId } from '@verdict/protocol'
 import { inRootContext } from '@verdict/runtime'
-import type { CallTry, DeferredCallStore, DueOptions, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
-import { ResourceRefusal } from '../contract/resource.ts'
-import type { CallBacklog, DueCalls, TryResult } from '../core/job-types.ts'
-import { draining, notOpened } from '../core/reasons.ts'
+import type { CallTry, DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
+import type { OutboxBacklog } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'
-import { replaceByUndo } from './compensation.ts'
-import { dueTimeOf } from './core/cron.ts'
+import { Attempt } from './attempt.ts'
+import { type Runnable, readPoll } from './core/poll.ts'
 import {
-  advanceSchedule,
-  type CallSchedule,
+  advanceWorker,
+  freshWaitMs,
   isQuiet,
+  type Job,
   maxFound,
-  maxTries,
-  newSchedule,
-  type ScheduleEffect,
-  type ScheduleEvent,
-  type ScheduleLimits,
-  scheduleWakeAtMs,
-  stateAfter,
-  type Wanted,
+  newWorker,
+  type Poll,
+  type WorkerEffect,
+  type WorkerEvent,
+  type WorkerState,
+  workerWakeAtMs,
 } from './core/worker.ts'
-import { leaseOf } from './enqueue.ts'
+import { firstLeaseMs } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
-import { UnknownCalls } from './unknown-calls.ts'
+import { attemptLimits, type JobOptions, unreachableConcurrency, workerLimits } from './job-options.ts'
+import { StrandedJobs } from './stranded-jobs.ts'
 
-/** Limit on the groups whose calls are made. A namespace has few. */
+/** The most groups whose jobs an instance runs. A namespace has few. */
 const maxGroups = 1_024
 
-/** How much longer than its time a call is left to the instance that tries it. */
+/** How much longer than its time limit a polled job is hidden from other instances. */
 const leaseGraceMs = 15_000
 
-/** The longest that a stop waits for the store to end the tries that it has aborted. */
+/** The longest lease, so that a job with a very long time limit is retried soon after a crash. While an attempt runs, its row lock keeps others out. */
+const maxLeaseMs = 3_600_000
+
+/** The longest that a stop waits for the store to end the attempts that it has aborted. */
 const maxAbandonMs = 2_000
 
-/**
- * Makes deferred calls (rules R30, R32). Drives `core/deferred-calls.ts`. Each try is one local transaction, which also deletes the row of the call: so
- * that is the only record, and a COMMIT without a reply needs no question.
- */
+/** Polls for jobs, claims them and runs them (rules R30, R32). It performs the effects of `core/worker.ts`. */
 export class DeferredCalls {
   readonly #context: OutboxContext
-  readonly #store: DeferredCallStore | undefined
-  readonly #limits: ScheduleLimits
-  readonly #schedule: CallSchedule
+  readonly #options: JobOptions
+  readonly #state: WorkerState
   /**
-   * The groups that this instance has received something from. Calls of others wait: the database may be a copy of one that another environment uses, and
-   * both would make them.
+   * The groups that this instance has received a message from. Jobs of other groups wait, because the database may be a copy of one that another environment
+   * uses, and both would run them.
    */
   readonly #groups = new Set<GroupId>()
-  readonly #running = new Set<AbortController>()
+  readonly #attempts = new Map<Attempt, CallKey>()
   readonly #performing = new Set<Promise<void>>()
   readonly #whenQuiet = new Set<() => void>()
-  readonly #unknown: UnknownCalls
-  #hasCheckedStore = false
-  /** What the last look has found for an operator. */
-  #backlog: CallBacklog | undefined
+  readonly #stranded: StrandedJobs
   readonly #timer: WakeTimer
+  #lastPoll: { readonly failed: number; readonly dueForMs: number } | undefined
   #hasStarted = false
-  #isAbandoned = false
 
-  constructor(context: OutboxContext) {
-    const { facts, settings, world } = context
-    const quarter = Math.max(1, Math.floor(facts.capacity / 4))
+  constructor(context: OutboxContext, options: JobOptions) {
+    const { clock } = context.world
     this.#context = context
-    this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'woke' }))
-    this.#store = facts.calls
-    this.#limits = { callsAtOnce: Math.min(settings.callsAtOnce, quarter), callLookMs: settings.callLookMs }
-    this.#schedule = newSchedule(world.clock.nowMs())
-    this.#unknown = new UnknownCalls(context)
+    this.#options = options
+    this.#timer = new WakeTimer(clock, () => this.#apply({ kind: 'timer' }))
+    this.#state = newWorker(clock.nowMs(), workerLimits(context, options))
+    this.#stranded = new StrandedJobs(context)
   }
 
-  get backlog(): CallBacklog | undefined {
-    return this.#backlog
+  /** The jobs that need an operator's attention. Undefined before the first poll. */
+  get backlog(): OutboxBacklog | undefined {
+    if (this.#lastPoll === undefined) return undefined
+    const { failed, dueForMs } = this.#lastPoll
+    const waitMs = freshWaitMs(this.#state, this.#context.world.clock.nowMs())
+    return { failed, dueForMs: Math.max(dueForMs, waitMs), strandedForMs: this.#stranded.dueForMs }
   }
 
-  /** Whether no call is being made. */
+  /** Whether no job is running. */
   get isIdle(): boolean {
-    return this.#schedule.running === 0
+    return this.#state.running === 0
   }
 
-  /** The instance accepts calls from now on, so what a migration changes is in place. */
   start(): void {
+    for (const message of unreachableConcurrency(this.#context, this.#options))
+      this.#context.emit({ kind: 'failed', what: 'applying the option outbox', error: new Error(message) })
     this.#hasStarted = true
-    this.#apply({ kind: 'woke' })
+    this.#apply({ kind: 'timer' })
   }
 
-  /** The groups that this instance has received something from, in that order. */
+  /** The groups that this instance has received a message from, in that order. */
   get groups(): ReadonlySet<GroupId> {
     return this.#groups
   }
@@ -105,63 +91,65 @@ export class DeferredCalls {
     if (this.#groups.size < maxGroups) this.#groups.add(group)
   }
 
-  /** Other instances will keep calls, so this one looks for them often from now on. */
+  /** Other instances will store jobs, so this one polls at the normal interval from now on. */
   expect(): void {
-    this.#apply({ kind: 'committed', keys: [] })
+    this.#apply({ kind: 'committed', jobs: [] })
   }
 
-  /** A branch with these calls is committed. Those that need not wait are made at once. */
+  /** A branch with these jobs has committed. Those without a delay run at once. */
   committed(id: TransactionId, calls: readonly NewCall[]): void {
     if (calls.length > 0) this.heard(groupOf(id))
-    this.#kept(groupOf(id), calls)
+    this.#stored(groupOf(id), calls)
   }
 
-  /** The store has these calls now. */
-  #kept(group: GroupId, calls: readonly NewCall[]): void {
+  #stored(group: GroupId, calls: readonly NewCall[]): void {
     if (calls.length === 0) return
-    this.#context.callsForOthers?.kept(group, calls)
-    this.#unknown.check(calls.filter(({ called }) => called === undefined))
-    const keys = calls.flatMap(({ key, leaseMs }) => (leaseMs === undefined ? [] : key))
-    this.#apply({ kind: 'committed', keys })
+    const { callsForOthers, world } = this.#context
+    callsForOthers?.kept(group, calls)
+    const own = calls.filter(({ called }) => called === undefined)
+    this.#stranded.checkOperations(own)
+    const wallMs = world.clock.wallMs()
+    const dueInMs = ({ at, delayMs = Infinity }: NewCall): number =>
+      at === undefined ? delayMs : at.getTime() - wallMs
+    const nextDueInMs = own.reduce((soonestMs, call) => Math.min(soonestMs, dueInMs(call)), Infinity)
+    this.#apply({ kind: 'committed', jobs: own.filter(({ leaseMs }) => leaseMs !== undefined), nextDueInMs })
   }
 
   /**
-   * Makes all calls that are due, and resolves once there is none. For tests.
-   * @param upTo the calls that wait until then are due now
+   * For tests: runs all due jobs, and resolves once there is none.
+   * @param upTo jobs that wait until this time count as due
    * @returns whether there was one
    */
   async makeAll(upTo?: Date): Promise<boolean> {
-    if (this.#store === undefined || this.#limits.callsAtOnce === 0) return false
-    let isFirst = true
-    while (true) {
+    const store = this.#context.facts.calls
+    if (store === undefined || this.#state.limits.slots === 0) return false
+    for (let isFirst = true; ; isFirst = false) {
       await this.#quiet()
-      if (isFirst && upTo !== undefined) await this.#store.advance([...this.#groups], upTo)
-      const found = await this.#look()
-      if ((found.count === 0 && !found.hasInterrupted) || this.#schedule.isDraining) return !isFirst
-      isFirst = false
-      this.#apply({ kind: 'looked', found })
+      if (isFirst && upTo !== undefined) await store.advance([...this.#groups], upTo)
+      const poll = await this.#poll(store)
+      if (poll.due.size === 0 || this.#state.isDraining) return !isFirst
+      this.#apply({ kind: 'polled', ...poll })
     }
   }
 
-  /** Deletes calls without making them. For tests. */
+  /** For tests: deletes jobs without running them. */
   async drop(...gone: Parameters<DeferredCallStore['drop']>): Promise<void> {
-    await this.#store?.drop(...gone)
+    await this.#context.facts.calls?.drop(...gone)
   }
 
-  /** Begins no further call but those that this instance keeps itself. */
+  /** Starts no further job, except those that this instance commits itself. */
   stop(): void {
     this.#timer.cancel()
     this.#apply({ kind: 'draining' })
   }
 
   /**
-   * Ends the tries that still run, without effect. Other instances try the calls again. A store that does not answer is waited for briefly: the end of the
-   * resource, which follows, closes its connections.
+   * Rolls back the attempts that are still running, so that other instances retry the jobs. It waits only briefly for a store that does not answer, because
+   * stopping the resource afterwards closes its connections.
    */
   async abandon(): Promise<void> {
     this.#apply({ kind: 'stopped' })
-    this.#isAbandoned = true
-    for (const call of this.#running) call.abort(stopping())
+    for (const attempt of this.#attempts.keys()) attempt.abandon()
     const late = Promise.withResolvers<void>()
     const { settings, world } = this.#context
     const timer = world.clock.after(Math.min(maxAbandonMs, settings.drainMs), late.resolve)
@@ -177,250 +165,80 @@ export class DeferredCalls {
   }
 
   #checkQuiet(): void {
-    if (!isQuiet(this.#schedule)) return
+    if (this.#whenQuiet.size === 0 || !isQuiet(this.#state)) return
     for (const resolve of this.#whenQuiet) resolve()
     this.#whenQuiet.clear()
   }
 
-  #apply(event: ScheduleEvent): void {
-    if (this.#store === undefined || !this.#hasStarted) return
-    const { clock } = this.#context.world
-    const effects = advanceSchedule(this.#schedule, event, clock.nowMs(), this.#limits)
-    // An operation belongs to no message or trace that happened to come before it.
-    for (const effect of effects) {
-      const performing = inRootContext(() => this.#perform(effect)).finally(() => this.#performing.delete(performing))
+  #apply(event: WorkerEvent): void {
+    const store = this.#context.facts.calls
+    if (store === undefined || !this.#hasStarted) return
+    for (const effect of advanceWorker(this.#state, event, this.#context.world.clock.nowMs())) {
+      // A job does not belong to the message or trace that happened to come before it.
+      const performing = inRootContext(() => this.#perform(store, effect)).finally(() =>
+        this.#performing.delete(performing),
+      )
       this.#performing.add(performing)
     }
-    this.#timer.setTo(scheduleWakeAtMs(this.#schedule, this.#limits))
+    this.#timer.setTo(workerWakeAtMs(this.#state))
     this.#checkQuiet()
   }
 
-  async #perform(effect: ScheduleEffect): Promise<void> {
-    if (effect.kind === 'look') {
-      this.#apply({ kind: 'looked', found: await this.#look() })
+  async #perform(store: DeferredCallStore, effect: WorkerEffect): Promise<void> {
+    if (effect.kind === 'poll') {
+      this.#apply({ kind: 'polled', ...(await this.#poll(store)) })
       return
     }
-    const { wanted } = effect
-    // Before a try is counted: without a slot a call waits for the next look.
-    const release = await this.#context.admit(this.#context.settings.callBudgetMs)
-    let found = false
-    try {
-      found = release !== undefined && !this.#schedule.isStopped && (await this.#try(wanted))
-    } catch (error) {
-      this.#context.emit({ kind: 'failed', what: 'running a deferred call', error })
-    }
-    release?.()
-    this.#apply({ kind: 'ended', wanted, found })
+    this.#apply({ kind: 'ended', job: effect.job, ...(await this.#run(store, effect.job)) })
     this.#context.changed()
   }
 
-  async #look(): Promise<DueCalls> {
+  async #poll(store: DeferredCallStore): Promise<Poll> {
+    const runnable: Runnable = { groups: [...this.#groups], operations: Object.keys(this.#context.operations) }
+    // An attempt that ends during the poll may still be in its result.
+    const running = [...this.#attempts.values()]
     try {
-      const found = await this.#opened.look(this.#due, maxFound)
-      this.#backlog = found
-      if (found.dueForMs > 0 && found.count === 0 && !found.hasInterrupted) await this.#checkStore()
-      return found
+      const found = await store.look(runnable, maxFound)
+      this.#lastPoll = { failed: found.failed, dueForMs: found.dueForMs }
+      await this.#stranded.checkPoll(found, runnable, store)
+      return readPoll(found, runnable, new Set([...running, ...this.#attempts.values()]))
     } catch (error) {
       this.#context.emit({ kind: 'failed', what: 'looking for deferred calls', error })
-      return { count: 0, hasInterrupted: false, isEmpty: false }
+      return { due: new Map(), isEmpty: false }
     }
   }
 
-  /** Calls are due, and none of them is of an operation of this instance. They may have been kept before its start. */
-  async #checkStore(): Promise<void> {
-    if (this.#hasCheckedStore) return
-    this.#hasCheckedStore = true
-    for (const group of this.#groups) {
-      const { calls } = await this.#opened.list(group)
-      // The name of a call for another participant has a dot.
-      this.#unknown.check(calls.filter((call) => call.group === group && !call.operation.includes('.')))
-    }
-  }
-
-  get #opened(): DeferredCallStore {
-    if (this.#store === undefined)
-      throw new Error('Broken invariant: a store without deferred calls is asked for them.')
-    return this.#store
-  }
-
-  get #due(): DueOptions {
-    return { groups: [...this.#groups], operations: Object.keys(this.#context.operations) }
-  }
-
-  /** Tries one call. Returns whether there was one. */
-  async #try(wanted: Wanted): Promise<boolean> {
-    const { callBudgetMs } = this.#context.settings
-    const of =
-      wanted.kind === 'fresh'
-        ? { key: wanted.key, tries: 1, forgiven: 0, isCounted: false }
-        : await this.#opened.claim({
-            ...this.#due,
-            isInterrupted: wanted.kind === 'interrupted',
-            leaseMs: callBudgetMs + leaseGraceMs,
-          })
-    if (of === undefined) return false
-    const tries = of.tries - of.forgiven
-    const made = tries > maxTries ? spent : await this.#make(of)
-    const result = made?.kind === 'refused' && made.hasUndo ? await this.#undo(of, made.reason) : made
-    if (result === undefined || result.kind === 'done') return true
-    const after = stateAfter(result, tries)
-    const isSettled = await this.#opened.settle(of, after)
-    if (isSettled && after.state === 'failed') {
-      // Without the message of the reason: it is meant for callers, and may have their data.
-      const { participant } = this.#context
-      const error = new Error(
-        `${JSON.stringify(after.reason.code)}. Run \`verdict call list ${participant}\` to see the reason, and \`verdict call retry ${participant} ${of.key}\` to retry the call.`,
-      )
-      // The manual of 0.3.0 told operators to watch their logs for these exact words.
-      this.#context.emit({ kind: 'failed', id: transactionOfCall(of.key), what: 'a deferred call, for good', error })
-    }
-    return true
-  }
-
-  /** Replaces a call that was refused for good by its undo. Undefined if its row decides later. */
-  async #undo(of: CallTry, refusal: Reason): Promise<TryResult | undefined> {
-    const { participant, settings, emit } = this.#context
-    const { leaseMs = 0 } = leaseOf(this.#context, {})
-    const options = { lockTimeoutMs: settings.lockTimeoutMs, budgetMs: settings.callBudgetMs, leaseMs }
+  async #run(store: DeferredCallStore, job: Job): Promise<{ wasClaimed: boolean; retryInMs?: number | undefined }> {
+    const { operation, kind } = job
+    const limits = attemptLimits(this.#context, this.#options.get(operation))
+    // The slot comes before the claim, so that a job without a slot waits for the next poll and uses up no attempt.
+    const release = await this.#context.admit(limits.budgetMs)
+    let attempt: Attempt | undefined
     try {
-      const ended = await replaceByUndo(this.#context, this.#opened, of, refusal, options)
-      if (ended.kind === 'undone') this.#kept(ended.group, ended.calls)
-      if (ended.kind === 'refused') {
-        const { code } = ended.reason
-        const error = new Error(
-          `${JSON.stringify(code)}. Run \`verdict call show ${participant} ${of.key}\` to see the reason.`,
-        )
-        emit({ kind: 'failed', id: transactionOfCall(of.key), what: 'undoing a deferred call', error })
-        return { kind: 'failed', reason: ended.reason }
-      }
-      return ended.kind === 'undone' ? { kind: 'done' } : undefined
+      if (release === undefined || this.#state.isStopped) return { wasClaimed: false }
+      const of = await this.#claim(store, job, limits.budgetMs)
+      if (of === undefined) return { wasClaimed: false }
+      const claimed = { of, operation, ...limits, wasInterrupted: kind === 'interrupted' || kind === 'suspect' }
+      attempt = new Attempt(this.#context, store, claimed, (group, calls) => this.#stored(group, calls))
+      this.#attempts.set(attempt, of.key)
+      if (this.#state.isStopped) attempt.abandon()
+      return { wasClaimed: true, retryInMs: await attempt.run() }
     } catch (error) {
-      // The call is tried again, and refused again.
-      if (!(error instanceof ResourceRefusal))
-        this.#context.threw(transactionOfCall(of.key), 'undoing a deferred call', error)
-      return { kind: 'failed', reason: error instanceof ResourceRefusal ? error.reason : notOpened }
-    }
-  }
-
-  /** Makes a call in its local transaction. Undefined if its row decides later: another instance has it, or the COMMIT had no reply. */
-  async #make(of: CallTry): Promise<TryResult | undefined> {
-    const { settings, world } = this.#context
-    // Each try is a local transaction of its own, with an id by which its locks and its session are told from those of others.
-    const parts = parseId(transactionOfCall(of.key))
-    const id = makeId({ ...parts, mark: 'once' }, world.random.bytes(12))
-    const budgetMs = settings.callBudgetMs
-    const lockTimeoutMs = this.#context.lockTimeoutFor(budgetMs)
-    try {
-      const open = await this.#opened.open(of, { id, lockTimeoutMs, budgetMs })
-      if (open === undefined) return undefined
-      const call = { id: transactionOfCall(of.key), operation: open.operation, trace: open.trace, attempt: of.tries }
-      return await this.#context.instrumentation.deferred(call, () => this.#run(of, id, open))
-    } catch (error) {
-      // A store without room says nothing of the call. The row of an uncounted try is as it was, and is found when its lease has ended.
-      if (error instanceof ResourceRefusal && !of.isCounted) return undefined
-      if (!(error instanceof ResourceRefusal)) this.#context.threw(id, 'opening a deferred call', error)
-      return { kind: 'failed', reason: error instanceof ResourceRefusal ? error.reason : notOpened }
-    }
-  }
-
-  async #run(of: CallTry, id: TransactionId, open: OpenCall): Promise<TryResult | undefined> {
-    const { settings, world, emit } = this.#context
-    const { session, operation, group, input } = open
-    const leftMs = settings.callBudgetMs
-    const call = new AbortController()
-    const over = Promise.withResolvers<void>()
-    call.signal.addEventListener('abort', () => over.resolve())
-    const timer = world.clock.after(leftMs, () => call.abort(new DOMException('The call timed out.', 'TimeoutError')))
-    this.#running.add(call)
-    if (this.#isAbandoned) call.abort(stopping())
-    const ended = Promise.withResolvers<void>()
-    // No other branch waits for the end of this one.
-    const finish = async () => ({ kind: 'written' }) as const
-    const deferred: NewCall[] = []
-    const leftUntilMs = world.clock.nowMs() + leftMs + leftBehindMs
-    let isCommitted = false
-    const branch = {
-      get isOver() {
-        return isCommitted || world.clock.nowMs() >= leftUntilMs
-      },
-      ended: ended.promise,
-      callbacks: new CommitCallbacks(),
-      finish,
-      deferred,
-    }
-    try {
-      const { calls: undo, refusal } = decodeUndoNote(open.undo)
-      const dueAt = dueTimeOf(of.key)
-      const given = {
-        ...{ id: transactionOfCall(of.key), key: of.key },
-        ...(dueAt && { dueAt }),
-        ...(refusal && { refusal }),
-      }
-      const run = {
-        id,
-        session,
-        operation: { name: operation, args: input },
-        leftMs,
-        signal: call.signal,
-        branch,
-        given,
-        group,
-      }
-      const ran = await Promise.race([this.#context.runOperation(run), over.promise])
-      if (ran === undefined && this.#isAbandoned) return { kind: 'failed', reason: draining }
-      if (ran === undefined) {
-        this.#failed(of, operation, new Error(outOfTime.message))
-        return { kind: 'failed', reason: outOfTime }
-      }
-      const { result, isRefusal, unexpected } = ran
-      if (unexpected !== undefined) this.#failed(of, operation, unexpected.error)
-      if (result.kind === 'refused' && isRefusal) return { ...result, hasUndo: undo !== undefined }
-      if (result.kind === 'refused') return { kind: 'failed', reason: result.reason }
-      const committed = await open.commit(deferred)
-      if (committed.kind === 'refused') return { kind: 'failed', reason: committed.reason }
-      if (committed.kind === 'busy') return undefined
-      isCommitted = true
-      this.#kept(group, deferred)
-      // A callback that never ends must not keep the instance from stopping.
-      await Promise.race([
-        branch.callbacks.run((error) => emit({ kind: 'failed', id, what: 'an afterCommit callback', error })),
-        over.promise,
-      ])
-      return { kind: 'done' }
+      this.#context.emit({ kind: 'failed', what: 'running a deferred call', error })
+      return { wasClaimed: false }
     } finally {
-      timer.cancel()
-      this.#running.delete(call)
-      await open.rollback()
-      ended.resolve()
+      if (attempt !== undefined) this.#attempts.delete(attempt)
+      release?.()
     }
   }
 
-  /** Reports a try that failed unexpectedly. */
-  #failed({ key, tries, forgiven }: CallTry, operation: string, error: unknown): void {
-    const { participant, instrumentation, emit } = this.#context
-    const after = stateAfter({ kind: 'failed', reason: outOfTime }, tries - forgiven)
-    const retryInMs = after.state === 'waiting' ? after.pauseMs : undefined
-    instrumentation.threw(error)
-    emit({
-      ...{ kind: 'failed', id: transactionOfCall(key), what: `${participant}.${operation}`, error, call: key },
-      ...(retryInMs !== undefined && { retryInMs }),
-    })
+  async #claim(store: DeferredCallStore, job: Job, budgetMs: number): Promise<CallTry | undefined> {
+    if (job.kind !== 'fresh') {
+      const leaseMs = Math.min(budgetMs + leaseGraceMs, maxLeaseMs)
+      const due = { groups: [...this.#groups], operations: [job.operation] }
+      return await store.claim({ ...due, isInterrupted: job.kind !== 'due', leaseMs })
+    }
+    if (store.claimNew === undefined) return { key: job.key, tries: 1, forgiven: 0, isCounted: false }
+    return await store.claimNew(job.key, firstLeaseMs(this.#context.settings))
   }
-}
-
-const stopping = (): DOMException => new DOMException('The instance is stopping.', 'AbortError')
-
-const outOfTime = {
-  code: 'budget-spent',
-  message: 'The operation did not return within the time limit for one attempt (settings.callBudgetMs of serve).',
-  retryable: true,
-} as const
-
-const spent: TryResult = {
-  kind: 'failed',
-  reason: {
-    code: 'budget-spent',
-    message: 'The last attempt started but never finished. The call may have crashed its process on every attempt.',
-    retryable: false,
-  },
 }

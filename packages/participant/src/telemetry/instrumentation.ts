@@ -167,6 +167,11 @@ export class Instrumentation {
     return nonce === undefined ? this.#tracing.operation(effect.operation.name, run) : run()
   }
 
+  /** Counts an attempt of a deferred call that has failed, or was found interrupted. */
+  attemptFailed(operation: string, code: string): void {
+    this.#metrics.attemptFailed(operation, code)
+  }
+
   /** Traces one try of a deferred call, and counts it as a call of its operation. Without a result it is unknown whether that was committed. */
   async deferred(call: TracedTry, run: () => Promise<TryResult | undefined>): Promise<TryResult | undefined> {
     const atMs = this.#instance.clock.nowMs()

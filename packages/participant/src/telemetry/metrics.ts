@@ -19,7 +19,7 @@ import {
   rpcSystem,
 } from '@verdict/protocol/telemetry'
 import type { OnePhaseAnswer } from '../core/branch.ts'
-import type { CallBacklog } from '../core/job-types.ts'
+import type { OutboxBacklog } from '../core/job-types.ts'
 import type { UnsignedVote } from '../core/unsigned-vote.ts'
 import type { Answer, Traced } from './tracing.ts'
 import { version } from './version.ts'
@@ -33,7 +33,7 @@ export interface Gauges {
   /** The number of stuck branches. */
   readonly troubles: (kind: TroubleKind) => number
   /** What the last look for deferred calls has found. Undefined if this instance leaves them to others. */
-  readonly calls: () => CallBacklog | undefined
+  readonly calls: () => OutboxBacklog | undefined
 }
 
 type Ending = Outcome | 'discarded' | 'hazard'
@@ -61,6 +61,7 @@ export class ParticipantMetrics {
   readonly #here: Attributes
   readonly #meter: Meter
   readonly #calls: Histogram
+  readonly #failedAttempts: Counter
   readonly #votes: Counter
   readonly #preparing: Histogram
   readonly #applying: Histogram
@@ -80,6 +81,7 @@ export class ParticipantMetrics {
     this.#here = { [labels.participant]: participant }
     this.#meter = meter
     this.#calls = histogram(metrics.participantCall)
+    this.#failedAttempts = counter(metrics.participantFailedAttempts)
     this.#votes = counter(metrics.participantVotes)
     this.#preparing = histogram(metrics.participantPrepare)
     this.#applying = histogram(metrics.participantApply)
@@ -98,6 +100,15 @@ export class ParticipantMetrics {
       [conventions.rpcSystem]: rpcSystem,
       [conventions.rpcMethod]: isKnown ? methodName(this.#participant, operation) : otherLabel,
       ...(kind === 'value' ? {} : { [conventions.errorType]: errorType }),
+    })
+  }
+
+  /** An attempt of a deferred call has failed, or was found interrupted. */
+  attemptFailed(operation: string, code: string): void {
+    this.#failedAttempts.add(1, {
+      ...this.#here,
+      [conventions.rpcMethod]: methodName(this.#participant, operation),
+      [conventions.errorType]: code === 'interrupted' || code === 'commit-unknown' ? code : codeLabel(code),
     })
   }
 
@@ -172,6 +183,13 @@ export class ParticipantMetrics {
         read: (result: ObservableResult) => {
           const found = calls()
           if (found !== undefined) result.observe(found.dueForMs / msPerSecond, this.#here)
+        },
+      },
+      {
+        instrument: gauge(metrics.participantStrandedCallsAge),
+        read: (result: ObservableResult) => {
+          const found = calls()
+          if (found !== undefined) result.observe(found.strandedForMs / msPerSecond, this.#here)
         },
       },
     ]

@@ -217,6 +217,8 @@ export type MetricKey =
   | 'participantTroubled'
   | 'participantFailedCalls'
   | 'participantDueCallsAge'
+  | 'participantStrandedCallsAge'
+  | 'participantFailedAttempts'
   | 'refusals'
   | 'unusable'
 
@@ -315,6 +317,16 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'verdict.participant.calls.due.age',
     's',
     'How long the oldest due deferred call has been waiting for an instance to run it.',
+  ),
+  participantStrandedCallsAge: amount(
+    'verdict.participant.calls.stranded.age',
+    's',
+    'How long the oldest deferred call has been due that this instance cannot run, because it lacks the operation or has not heard from the group.',
+  ),
+  participantFailedAttempts: amount(
+    'verdict.participant.calls.failed_attempts',
+    '{attempt}',
+    'Attempts of deferred calls that failed or were refused. The error type `interrupted` counts attempts that a crash ended.',
   ),
 
   /** Of every role, each by its own meter. */

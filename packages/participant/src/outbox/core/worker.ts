@@ -1,188 +1,268 @@
 import type { CallKey } from '@verdict/protocol'
-import { backoffMs } from '@verdict/runtime'
-import type { CallState, DueCalls, TryResult } from '../../core/job-types.ts'
 
-// Deferred calls (rules R30, R32): what becomes of one after a try, and which one an instance tries next.
+// Decides which jobs an instance runs next, and when it polls (rules R30, R32). Each operation has its own queue, so that it delays only its own jobs.
 
-/** Tries of one call. With the pauses between them they take 13 hours: an operator is back after a night. */
-export const maxTries = 25
-
-const firstPauseMs = 1_000
-
-const longestPauseMs = 3_600_000
-
-/** @param tries how often the call was tried, this time included */
-export function stateAfter({ kind, reason }: Exclude<TryResult, { kind: 'done' }>, tries: number): CallState {
-  if (kind === 'refused' || tries >= maxTries) return { state: 'failed', reason }
-  return { state: 'waiting', pauseMs: backoffMs(firstPauseMs, tries - 1, longestPauseMs), reason }
-}
-
-/** Limit on the calls that one look counts. */
+/** The number of due jobs that one poll counts for an operation. */
 export const maxFound = 100
 
-/** How many times longer an instance pauses between looks until it has seen a call: most services never have any. */
+/** How many times longer an instance waits between polls until it has seen a job, because most services never have any. */
 const unusedFactor = 15
 
-/** Calls that are remembered until they are tried. Any instance finds the others by a look, 15 s later. */
+/** The shortest wait for a poll that is made because a job becomes due. It bounds the polls when many jobs become due one after another. */
+const minPollPauseMs = 200
+
+/** The new jobs of one operation that are remembered until they run. A poll finds further jobs when their lease has ended. */
 const maxFresh = 10_000
 
-/** Which call a try takes: one that this instance has kept itself, the first that is due, or the first interrupted one. */
-export type Wanted = { readonly kind: 'fresh'; readonly key: CallKey } | { readonly kind: 'due' | 'interrupted' }
+/** The share of the slots that is kept free for operations that have no job running. */
+const reservedShare = 1 / 4
 
-/** What an instance knows of deferred calls. Plain data, changed by this file only. */
-export interface CallSchedule {
-  /** Calls that were committed here and not tried yet, the oldest first. */
-  readonly fresh: Set<CallKey>
-  /** Calls that the last look has found, less those that were taken since. */
-  found: DueCalls
-  /** Whether the last look found as many as it counts, so that there may be more. */
-  isMore: boolean
-  isLooking: boolean
-  lookAtMs: number
-  /** Whether the participant has had a call since the instance started. */
-  isUsed: boolean
-  /** Tries that are under way. */
+/**
+ * A job to claim. `fresh`: this instance has committed it. `due`: the earliest due job. `interrupted`: the earliest job whose last attempt never finished.
+ * `suspect`: the same, for a job that was attempted more than once, and so may be what crashes its process.
+ */
+export type Job =
+  | { readonly kind: 'fresh'; readonly operation: string; readonly key: CallKey }
+  | { readonly kind: 'due' | 'interrupted' | 'suspect'; readonly operation: string }
+
+/** What a poll has found for one operation. */
+export interface DueJobs {
+  readonly count: number
+  readonly interrupted?: 'interrupted' | 'suspect' | undefined
+}
+
+/** The result of a poll. */
+export interface Poll {
+  readonly due: ReadonlyMap<string, DueJobs>
+  /** Whether the store has no job of the participant at all. */
+  readonly isEmpty: boolean
+  /** The time until the next waiting job becomes due, if it is known. */
+  readonly nextDueInMs?: number | undefined
+}
+
+interface Queue {
+  readonly operation: string
+  readonly concurrency: number
+  /** Jobs that were committed here and have not run yet, oldest first, with the time of their commit. */
+  readonly fresh: Map<CallKey, number>
+  /** The jobs that the last poll found, less those that were claimed since. */
+  due: number
+  /** Whether the last poll stopped counting, so that more jobs may be due. */
+  hasMore: boolean
+  interrupted: DueJobs['interrupted']
+  readonly running: Record<Job['kind'], number>
+  /** The number of the last attempt that this queue started, counted over all queues. */
+  lastStart: number
+}
+
+export interface WorkerLimits {
+  /** The attempts that may run concurrently, over all operations. With 0, the instance neither runs jobs nor polls. */
+  readonly slots: number
+  /** The attempts that may run concurrently, for each operation of the instance. */
+  readonly concurrency: ReadonlyMap<string, number>
+  /** The longest pause between two polls, once the participant has had a job. */
+  readonly pollMs: number
+}
+
+/** Plain data, changed by this file only. */
+export interface WorkerState {
+  readonly limits: WorkerLimits
+  /** The queues of the operations that have had a job. */
+  readonly queues: Map<string, Queue>
   running: number
-  /** Those of them that a look has found. */
-  runningFound: number
-  /** Whether an interrupted call is being tried, and nothing beside it. */
-  isAlone: boolean
-  /** Whether it only makes what is committed here, and looks for nothing. */
+  started: number
+  isPolling: boolean
+  pollAtMs: number
+  /** Whether the participant has had a job since the instance started. */
+  isUsed: boolean
+  /** Whether the instance only runs the jobs that it commits itself. */
   isDraining: boolean
   isStopped: boolean
 }
 
-export interface ScheduleLimits {
-  /** Tries of one instance at a time. With 0 it tries none. */
-  readonly callsAtOnce: number
-  /** The pause between two looks, once there was a call. */
-  readonly callLookMs: number
-}
-
-export type ScheduleEvent =
-  /** A transaction with deferred calls was committed here. `keys` are those that may be made at once. */
-  | { readonly kind: 'committed'; readonly keys: readonly CallKey[] }
-  | { readonly kind: 'looked'; readonly found: DueCalls }
-  /** A try has ended. `found`: whether there was such a call, which no other instance had taken. */
-  | { readonly kind: 'ended'; readonly wanted: Wanted; readonly found: boolean }
-  | { readonly kind: 'woke' }
-  /** The instance stops. It still makes the calls that are committed here: it may be the only one for a long time. */
+export type WorkerEvent =
+  /** A transaction with jobs was committed here. `jobs` may run at once, and the first of the others is due in `nextDueInMs`. */
+  | {
+      readonly kind: 'committed'
+      readonly jobs: readonly { readonly operation: string; readonly key: CallKey }[]
+      readonly nextDueInMs?: number | undefined
+    }
+  | ({ readonly kind: 'polled' } & Poll)
+  /** An attempt has ended. `wasClaimed` is false if there was no such job, or if another instance had it. */
+  | { readonly kind: 'ended'; readonly job: Job; readonly wasClaimed: boolean; readonly retryInMs?: number | undefined }
+  | { readonly kind: 'timer' }
+  /** The instance is stopping. It still runs the jobs that it commits, because no other instance may run for a long time. */
   | { readonly kind: 'draining' }
   | { readonly kind: 'stopped' }
 
-export type ScheduleEffect = { readonly kind: 'look' } | { readonly kind: 'try'; readonly wanted: Wanted }
+export type WorkerEffect = { readonly kind: 'poll' } | { readonly kind: 'run'; readonly job: Job }
 
-const nothing: DueCalls = { count: 0, hasInterrupted: false, isEmpty: true }
-
-export function newSchedule(nowMs: number): CallSchedule {
+export function newWorker(nowMs: number, limits: WorkerLimits): WorkerState {
   return {
-    fresh: new Set(),
-    found: nothing,
-    isMore: false,
-    isLooking: false,
-    lookAtMs: nowMs,
-    isUsed: false,
+    limits,
+    queues: new Map(),
     running: 0,
-    runningFound: 0,
-    isAlone: false,
+    started: 0,
+    isPolling: false,
+    pollAtMs: nowMs,
+    isUsed: false,
     isDraining: false,
     isStopped: false,
   }
 }
 
-/** Whether no call is being made, and none is known that is due. */
-export function isQuiet({ fresh, found, isMore, isLooking, running, isStopped }: CallSchedule): boolean {
-  const knowsNone = fresh.size === 0 && found.count === 0 && !found.hasInterrupted && !isMore
-  return running === 0 && !isLooking && (knowsNone || isStopped)
+/** Whether no job is running, and none is known to be due. */
+export function isQuiet({ queues, isPolling, running, isStopped }: WorkerState): boolean {
+  const isEmpty = ({ fresh, due, interrupted }: Queue): boolean => fresh.size + due === 0 && interrupted === undefined
+  return running === 0 && !isPolling && (isStopped || [...queues.values()].every(isEmpty))
 }
 
-/** When to send the event `woke`. Undefined while another event will come first. */
-export function scheduleWakeAtMs(schedule: CallSchedule, { callsAtOnce }: ScheduleLimits): number | undefined {
-  const { isDraining, isLooking, isAlone, found, lookAtMs } = schedule
-  const waits = isDraining || isLooking || isAlone || found.hasInterrupted || found.count > 0
-  return waits || callsAtOnce === 0 ? undefined : lookAtMs
+/** When to send the event `timer`. The instance polls even while all slots are taken, so that its metrics stay current. */
+export function workerWakeAtMs({ isDraining, isPolling, pollAtMs, limits }: WorkerState): number | undefined {
+  return isDraining || isPolling || limits.slots === 0 ? undefined : pollAtMs
 }
 
-/** Advances the schedule in place, and returns the effects to perform. The same state, event and time always give the same result. */
-export function advanceSchedule(
-  schedule: CallSchedule,
-  event: ScheduleEvent,
-  nowMs: number,
-  limits: ScheduleLimits,
-): readonly ScheduleEffect[] {
+/** How long the oldest job that was committed here has waited for a slot. A poll cannot tell, because the job's lease hides it. */
+export function freshWaitMs({ queues }: WorkerState, nowMs: number): number {
+  return Math.max(0, ...[...queues.values()].map(({ fresh }) => nowMs - (fresh.values().next().value ?? nowMs)))
+}
+
+/** The slots that operations with a running job may take together, while this many other operations have none. */
+export function sharedSlots(slots: number, idleOperations: number): number {
+  return Math.max(1, slots - Math.min(idleOperations, Math.ceil(slots * reservedShare)))
+}
+
+/** Advances the state in place, and returns the effects to perform. The same state, event and time always give the same result. */
+export function advanceWorker(state: WorkerState, event: WorkerEvent, nowMs: number): readonly WorkerEffect[] {
+  if (state.limits.slots === 0) return []
   switch (event.kind) {
     case 'committed':
-      for (const key of event.keys) if (schedule.fresh.size < maxFresh) schedule.fresh.add(key)
-      schedule.isUsed = true
-      schedule.lookAtMs = Math.min(schedule.lookAtMs, nowMs + limits.callLookMs)
+      for (const { operation, key } of event.jobs) {
+        const fresh = queueOf(state, operation)?.fresh
+        if (fresh !== undefined && fresh.size < maxFresh) fresh.set(key, nowMs)
+      }
+      state.isUsed = true
+      schedulePoll(state, nowMs, event.nextDueInMs)
       break
-    case 'looked':
-      schedule.isLooking = false
-      schedule.found = schedule.isDraining ? nothing : event.found
-      schedule.isMore = schedule.found.count >= maxFound
-      schedule.isUsed ||= !event.found.isEmpty
-      schedule.lookAtMs = nowMs + limits.callLookMs * (schedule.isUsed ? 1 : unusedFactor)
+    case 'polled':
+      state.isPolling = false
+      state.isUsed ||= !event.isEmpty
+      setDue(state, state.isDraining ? new Map() : event.due)
+      schedulePoll(state, nowMs, event.nextDueInMs)
       break
     case 'ended':
-      ended(schedule, event)
+      ended(state, event, nowMs)
       break
     case 'draining':
     case 'stopped':
-      schedule.isDraining = true
-      schedule.isStopped ||= event.kind === 'stopped'
-      schedule.found = nothing
-      schedule.isMore = false
+      state.isDraining = true
+      state.isStopped ||= event.kind === 'stopped'
+      setDue(state, new Map())
       break
-    case 'woke':
+    case 'timer':
       break
   }
-  return schedule.isStopped || limits.callsAtOnce === 0 ? [] : proceed(schedule, nowMs, limits)
+  return state.isStopped ? [] : [...startJobs(state, nowMs), ...startPoll(state, nowMs)]
 }
 
-function ended(schedule: CallSchedule, { wanted, found }: Extract<ScheduleEvent, { kind: 'ended' }>): void {
-  schedule.running -= 1
-  if (wanted.kind === 'interrupted') schedule.isAlone = false
-  if (wanted.kind !== 'due') return
-  schedule.runningFound -= 1
-  if (found) return
-  // Other instances have taken what the look found.
-  schedule.found = { ...schedule.found, count: 0 }
-  schedule.isMore = false
+/** Undefined for an operation that the instance does not have. */
+function queueOf({ queues, limits }: WorkerState, operation: string): Queue | undefined {
+  const concurrency = limits.concurrency.get(operation)
+  if (concurrency !== undefined && !queues.has(operation)) {
+    const running = { fresh: 0, due: 0, interrupted: 0, suspect: 0 }
+    const empty = { due: 0, hasMore: false, interrupted: undefined, lastStart: 0 }
+    queues.set(operation, { operation, concurrency, fresh: new Map(), running, ...empty })
+  }
+  return queues.get(operation)
 }
 
-function proceed(schedule: CallSchedule, nowMs: number, limits: ScheduleLimits): readonly ScheduleEffect[] {
-  if (schedule.isAlone) return []
-  if (schedule.found.hasInterrupted) {
-    // Beside a call that ends its process, others would be interrupted, too, and use up their tries.
-    if (schedule.running > 0) return []
-    schedule.found = { ...schedule.found, hasInterrupted: false }
-    schedule.isAlone = true
-    schedule.running = 1
-    return [{ kind: 'try', wanted: { kind: 'interrupted' } }]
+function setDue(state: WorkerState, due: Poll['due']): void {
+  for (const operation of due.keys()) queueOf(state, operation)
+  for (const queue of state.queues.values()) {
+    const found = due.get(queue.operation)
+    queue.due = found?.count ?? 0
+    queue.hasMore = queue.due >= maxFound
+    queue.interrupted = found?.interrupted
   }
-  const effects: ScheduleEffect[] = []
-  for (let wanted = next(schedule, limits); wanted !== undefined; wanted = next(schedule, limits)) {
-    schedule.running += 1
-    effects.push({ kind: 'try', wanted })
-  }
-  if (schedule.isDraining || schedule.isLooking || schedule.found.count > 0) return effects
-  if (nowMs < schedule.lookAtMs && !schedule.isMore) return effects
-  schedule.isLooking = true
-  schedule.isMore = false
-  return [...effects, { kind: 'look' }]
 }
 
-/** Takes the next call to try. Those that a look has found get half of the places, since they may all fail, each after its whole time. */
-function next(schedule: CallSchedule, { callsAtOnce }: ScheduleLimits): Wanted | undefined {
-  const { fresh, found, running, runningFound } = schedule
-  if (running >= callsAtOnce) return undefined
-  if (found.count > 0 && runningFound < Math.ceil(callsAtOnce / 2)) {
-    schedule.found = { ...found, count: found.count - 1 }
-    schedule.runningFound += 1
-    return { kind: 'due' }
+function schedulePoll(state: WorkerState, nowMs: number, dueInMs = Infinity): void {
+  const intervalMs = state.limits.pollMs * (state.isUsed ? 1 : unusedFactor)
+  state.pollAtMs = Math.min(state.pollAtMs, nowMs + intervalMs, nowMs + Math.max(minPollPauseMs, dueInMs))
+}
+
+function ended(state: WorkerState, event: Extract<WorkerEvent, { kind: 'ended' }>, nowMs: number): void {
+  const { job, wasClaimed, retryInMs } = event
+  const queue = state.queues.get(job.operation)
+  if (queue === undefined) throw new Error('Broken invariant: an attempt has ended that was never started.')
+  state.running -= 1
+  queue.running[job.kind] -= 1
+  if (retryInMs !== undefined) schedulePoll(state, nowMs, retryInMs)
+  if (job.kind === 'due' && !wasClaimed) {
+    // Other instances have claimed what the poll found.
+    queue.due = 0
+    queue.hasMore = false
   }
-  const [key] = fresh
+  // A poll reports only the first interrupted job of an operation.
+  if ((job.kind === 'interrupted' || job.kind === 'suspect') && wasClaimed) state.pollAtMs = nowMs
+}
+
+function runningIn({ running: { fresh, due, interrupted, suspect } }: Queue): number {
+  return fresh + due + interrupted + suspect
+}
+
+/** Gives each free slot to the operation that has the fewest jobs running. Operations with equally many take turns. */
+function startJobs(state: WorkerState, nowMs: number): readonly WorkerEffect[] {
+  const effects: WorkerEffect[] = []
+  for (let job = takeNext(state, nowMs); job !== undefined; job = takeNext(state, nowMs))
+    effects.push({ kind: 'run', job })
+  return effects
+}
+
+function takeNext(state: WorkerState, nowMs: number): Job | undefined {
+  const { slots, concurrency } = state.limits
+  const queues = [...state.queues.values()].sort((a, b) => runningIn(a) - runningIn(b) || a.lastStart - b.lastStart)
+  const shared = sharedSlots(slots, concurrency.size - queues.filter((queue) => runningIn(queue) > 0).length)
+  // If suspects ran together, one that crashes the process would use up the attempts of the others.
+  const mayRunSuspect = queues.every(({ running }) => running.suspect === 0)
+  for (const queue of queues) {
+    const running = runningIn(queue)
+    if (running >= queue.concurrency || state.running >= (running === 0 ? slots : shared)) continue
+    const job = takeFrom(queue, mayRunSuspect)
+    if (job === undefined) continue
+    state.running += 1
+    state.started += 1
+    queue.running[job.kind] += 1
+    queue.lastStart = state.started
+    if (queue.due === 0 && queue.hasMore) {
+      queue.hasMore = false
+      state.pollAtMs = nowMs
+    }
+    return job
+  }
+  return undefined
+}
+
+/** While new jobs are waiting, polled jobs get half of the operation's slots, so that neither a backlog nor a stream of new jobs starves the other. */
+function takeFrom(queue: Queue, mayRunSuspect: boolean): Job | undefined {
+  const { operation, fresh, due, interrupted, running } = queue
+  if (interrupted === 'interrupted' || (interrupted === 'suspect' && mayRunSuspect)) {
+    queue.interrupted = undefined
+    return { kind: interrupted, operation }
+  }
+  const [key] = fresh.keys()
+  if (due > 0 && (key === undefined || running.due <= running.fresh)) {
+    queue.due -= 1
+    return { kind: 'due', operation }
+  }
   if (key === undefined) return undefined
   fresh.delete(key)
-  return { kind: 'fresh', key }
+  return { kind: 'fresh', operation, key }
+}
+
+function startPoll(state: WorkerState, nowMs: number): readonly WorkerEffect[] {
+  if (state.isDraining || state.isPolling || nowMs < state.pollAtMs) return []
+  state.isPolling = true
+  state.pollAtMs = Infinity // Events during the poll, and its result, set the next time.
+  return [{ kind: 'poll' }]
 }

@@ -1,0 +1,264 @@
+import {
+  CommitCallbacks,
+  decodeUndoNote,
+  type GroupId,
+  makeId,
+  parseId,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+  transactionOfCall,
+} from '@verdict/protocol'
+import { leftBehindMs } from '@verdict/protocol/internal'
+import type { CallTry, DeferredCallStore, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
+import { isRefusal } from '../contract/refusal.ts'
+import { ResourceRefusal } from '../contract/resource.ts'
+import type { TryResult } from '../core/job-types.ts'
+import { draining, notOpened } from '../core/reasons.ts'
+import { replaceByUndo } from './compensation.ts'
+import { dueTimeOf } from './core/cron.ts'
+import { defaultAttempts, stateAfter } from './core/retry.ts'
+import { leaseOf } from './enqueue.ts'
+import type { OutboxContext } from './host.ts'
+
+/** A job that this instance has claimed. */
+export interface ClaimedJob {
+  readonly of: CallTry
+  readonly operation: string
+  readonly budgetMs: number
+  readonly attempts: number
+  /** Whether the attempt before this one never finished. */
+  readonly wasInterrupted: boolean
+}
+
+/**
+ * One attempt of a job (rule R30). It is one local transaction, which also deletes the job's row. That row is the only record, so the instance does not need
+ * to find out what became of a COMMIT that got no reply.
+ */
+export class Attempt {
+  readonly #context: OutboxContext
+  readonly #store: DeferredCallStore
+  readonly #job: ClaimedJob
+  readonly #onStored: (group: GroupId, calls: readonly NewCall[]) => void
+  readonly #id: TransactionId
+  /** The number of this attempt since the job was deferred, or since an operator retried it. */
+  readonly #number: number
+  readonly #controller = new AbortController()
+  #isAbandoned = false
+  #hasOpened = false
+  /** What the operation threw, if the log may show it. */
+  #thrown: { readonly error: unknown } | undefined
+
+  /** @param onStored receives the jobs that the attempt has committed */
+  constructor(
+    context: OutboxContext,
+    store: DeferredCallStore,
+    job: ClaimedJob,
+    onStored: (group: GroupId, calls: readonly NewCall[]) => void,
+  ) {
+    this.#context = context
+    this.#store = store
+    this.#job = job
+    this.#onStored = onStored
+    this.#id = transactionOfCall(job.of.key)
+    this.#number = job.of.tries - job.of.forgiven
+  }
+
+  /** Rolls the attempt back, because the instance is stopping. */
+  abandon(): void {
+    this.#isAbandoned = true
+    this.#controller.abort(new DOMException('The instance is stopping.', 'AbortError'))
+  }
+
+  /**
+   * Runs the attempt, reports a failure, and stores it.
+   * @returns the pause until the next attempt, if one was scheduled
+   */
+  async run(): Promise<number | undefined> {
+    const { of, attempts, wasInterrupted } = this.#job
+    if (wasInterrupted) this.#report('interrupted', new Error(interrupted.message), { attempt: this.#number - 1 })
+    const isSpent = wasInterrupted && this.#number > attempts
+    const made: TryResult | undefined = isSpent ? { kind: 'refused', reason: interrupted } : await this.#open()
+    const result = made?.kind === 'refused' && made.hasUndo ? await this.#compensate(made.reason) : made
+    if (result === undefined || result.kind === 'done') return undefined
+    // A job with few attempts must not fail permanently just because Verdict could not begin its transaction.
+    const after = stateAfter(result, this.#number, this.#hasOpened ? attempts : Math.max(attempts, defaultAttempts))
+    const retryInMs = after.state === 'waiting' ? after.pauseMs : undefined
+    if (result.kind === 'failed') {
+      const error = this.#thrown === undefined ? this.#errorFor(result.reason) : this.#thrown.error
+      this.#report(result.reason.code, error, { ...(retryInMs !== undefined && { retryInMs }) })
+    }
+    if (!(await this.#store.settle(of, after))) return undefined
+    if (after.state === 'failed') this.#reportPermanentFailure(after.reason)
+    return retryInMs
+  }
+
+  /** Runs the operation in its local transaction. Undefined if the row decides later: another instance has it, or the COMMIT got no reply. */
+  async #open(): Promise<TryResult | undefined> {
+    const { world, instrumentation, lockTimeoutFor } = this.#context
+    const { of, budgetMs } = this.#job
+    // Each attempt has its own id, which tells its locks and its session from those of other attempts.
+    const id = makeId({ ...parseId(this.#id), mark: 'once' }, world.random.bytes(12))
+    try {
+      const open = await this.#store.open(of, { id, lockTimeoutMs: lockTimeoutFor(budgetMs), budgetMs })
+      if (open === undefined) {
+        // Another instance's claim may have locked the row for a moment. Release the job, or it would count as interrupted. This does nothing if it has moved on.
+        if (of.isCounted) await this.#store.settle(of, { state: 'waiting', pauseMs: 0, reason: notOpened })
+        return undefined
+      }
+      this.#hasOpened = true
+      const call = { id: this.#id, operation: open.operation, trace: open.trace, attempt: of.tries }
+      return await instrumentation.deferred(call, () => this.#runOperation(id, open))
+    } catch (error) {
+      // A store without room says nothing about the job. The row of an uncounted attempt is unchanged, and a poll finds it when its lease has ended.
+      if (error instanceof ResourceRefusal && !of.isCounted) return undefined
+      return this.#failedInStore(error)
+    }
+  }
+
+  async #runOperation(id: TransactionId, open: OpenCall): Promise<TryResult | undefined> {
+    const { world, emit, instrumentation, runOperation } = this.#context
+    const { of, budgetMs: leftMs } = this.#job
+    const { session, operation: name, group, input: args } = open
+    const { signal } = this.#controller
+    const aborted = Promise.withResolvers<void>()
+    signal.addEventListener('abort', () => aborted.resolve())
+    const timer = world.clock.after(leftMs, () =>
+      this.#controller.abort(new DOMException('The call timed out.', 'TimeoutError')),
+    )
+    const ended = Promise.withResolvers<void>()
+    const deferred: NewCall[] = []
+    const leftUntilMs = world.clock.nowMs() + leftMs + leftBehindMs
+    let isCommitted = false
+    const branch = {
+      get isOver() {
+        return isCommitted || world.clock.nowMs() >= leftUntilMs
+      },
+      ended: ended.promise,
+      callbacks: new CommitCallbacks(),
+      // No other branch waits for the end of this one.
+      finish: async () => ({ kind: 'written' }) as const,
+      deferred,
+    }
+    try {
+      if (this.#isAbandoned) {
+        this.#hasOpened = false
+        return { kind: 'failed', reason: draining }
+      }
+      const { calls: undo, refusal } = decodeUndoNote(open.undo)
+      const dueAt = dueTimeOf(of.key)
+      const given = {
+        ...{ id: this.#id, key: of.key, attempt: this.#number },
+        ...(dueAt && { dueAt }),
+        ...(refusal && { refusal }),
+      }
+      const run = { id, session, operation: { name, args }, leftMs, signal, branch, given, group }
+      const ran = await Promise.race([runOperation(run), aborted.promise])
+      if (ran === undefined && this.#isAbandoned) return { kind: 'failed', reason: draining }
+      if (ran === undefined) {
+        instrumentation.threw(new Error(outOfTime.message))
+        return { kind: 'failed', reason: outOfTime }
+      }
+      const { result, thrown } = ran
+      if (thrown !== undefined && !isRefusal(thrown.error)) instrumentation.threw(thrown.error)
+      if (result.kind === 'refused' && ran.isRefusal) {
+        instrumentation.attemptFailed(name, result.reason.code)
+        return { ...result, hasUndo: undo !== undefined }
+      }
+      this.#thrown = thrown && (isRefusal(thrown.error) ? { error: this.#errorForRefusal(thrown.error) } : thrown)
+      if (result.kind === 'refused') return { kind: 'failed', reason: result.reason }
+      const committed = await open.commit(deferred)
+      if (committed.kind === 'refused') return { kind: 'failed', reason: committed.reason }
+      if (committed.kind === 'busy') this.#report('commit-unknown', new Error(commitUnknown))
+      if (committed.kind === 'busy') return undefined
+      isCommitted = true
+      this.#onStored(group, deferred)
+      // A callback that never ends must not keep the instance from stopping.
+      await Promise.race([
+        branch.callbacks.run((error) => emit({ kind: 'failed', id, what: 'an afterCommit callback', error })),
+        aborted.promise,
+      ])
+      return { kind: 'done' }
+    } finally {
+      timer.cancel()
+      await open.rollback()
+      ended.resolve()
+    }
+  }
+
+  /** Replaces a job that was refused by its compensation. If that fails, the job is retried and refused again. Undefined if the row decides later. */
+  async #compensate(refusal: Reason): Promise<TryResult | undefined> {
+    const { participant, settings, emit } = this.#context
+    const { of, budgetMs } = this.#job
+    const { leaseMs = 0 } = leaseOf(this.#context, {})
+    emit({ kind: 'refused', id: this.#id, reason: refusal })
+    try {
+      const options = { lockTimeoutMs: settings.lockTimeoutMs, budgetMs, leaseMs }
+      const ended = await replaceByUndo(this.#context, this.#store, of, refusal, options)
+      if (ended.kind === 'undone') this.#onStored(ended.group, ended.calls)
+      if (ended.kind === 'refused') {
+        const { code } = ended.reason
+        const error = new Error(
+          `${JSON.stringify(code)}. Run \`verdict call show ${participant} ${of.key}\` to see the reason.`,
+        )
+        emit({ kind: 'failed', id: this.#id, what: 'undoing a deferred call', error })
+        return { kind: 'failed', reason: ended.reason }
+      }
+      return ended.kind === 'undone' ? { kind: 'done' } : undefined
+    } catch (error) {
+      return this.#failedInStore(error)
+    }
+  }
+
+  #failedInStore(error: unknown): TryResult {
+    this.#thrown = { error }
+    return { kind: 'failed', reason: error instanceof ResourceRefusal ? error.reason : notOpened }
+  }
+
+  #errorFor({ code, message }: Reason): Error {
+    return new Error(`${JSON.stringify(code)}: ${message}`)
+  }
+
+  /** The message of a refusal stays out of the log, because it is meant for callers and may contain their data. */
+  #errorForRefusal({ code }: { readonly code: string }): Error {
+    const cause =
+      code === reasonCodes.invalidInput ? "The operation's schema rejected the input" : 'The call was refused'
+    const command = `verdict call show ${this.#context.participant} ${this.#job.of.key}`
+    return new Error(`${cause} (${JSON.stringify(code)}). Run \`${command}\` to see the reason.`)
+  }
+
+  #report(code: string, error: unknown, more: { readonly attempt?: number; readonly retryInMs?: number } = {}): void {
+    const { participant, instrumentation, emit } = this.#context
+    const { of, operation } = this.#job
+    instrumentation.attemptFailed(operation, code)
+    const what = `${participant}.${operation}`
+    emit({ kind: 'failed', id: this.#id, what, error, call: of.key, attempt: this.#number, ...more })
+  }
+
+  #reportPermanentFailure({ code }: Reason): void {
+    const { participant, emit } = this.#context
+    const { key } = this.#job.of
+    const error = new Error(
+      `${JSON.stringify(code)}. Run \`verdict call list ${participant}\` to see the reason, and \`verdict call retry ${participant} ${key}\` to retry the call.`,
+    )
+    // The manual of 0.3.0 told operators to watch their logs for these exact words.
+    emit({ kind: 'failed', id: this.#id, what: 'a deferred call, for good', error, call: key, attempt: this.#number })
+  }
+}
+
+const outOfTime: Reason = {
+  code: 'budget-spent',
+  message:
+    'The operation did not return within the time limit for one attempt (its budgetMs in the option outbox, or settings.callBudgetMs of serve).',
+  retryable: true,
+}
+
+const interrupted: Reason = {
+  code: 'budget-spent',
+  message:
+    'The last attempt started but never finished, so its process or its database connection was lost. The call may have taken effect in other systems, or may itself crash the process.',
+  retryable: false,
+}
+
+const commitUnknown =
+  'The database did not reply to the COMMIT of the attempt. If the commit failed, the call is retried when its lease has ended.'
