@@ -37,9 +37,20 @@ export const tables: readonly string[] = [
   ) engine = innodb comment 'Identifies this database, also after a failover. Leave its row out of a copy that is used beside it.'`,
 ]
 
+/** The index that keeps the waiting calls of each operation in the order in which they are due. Tables that 0.3.0 has created lack it. */
+export const queueIndex = 'verdict_call_queue'
+
+const queueColumns = '(participant, state, begun, called, group_id, operation, due)'
+
+/** Creates `queueIndex`, which needs the INDEX privilege. The table stays readable and writable while the server builds the index. */
+export const createQueueIndex: string = `create index ${queueIndex} on verdict_call ${queueColumns} algorithm = inplace lock = none`
+
+/** The same for a user who has the ALTER privilege instead. */
+export const addQueueIndex: string = `alter table verdict_call add index ${queueIndex} ${queueColumns}, algorithm = inplace, lock = none`
+
 /**
- * The tables that have come since version 1, which an earlier release still uses: they have no version. All times are in UTC. By the index each group has its
- * due calls in their order.
+ * The tables that have come since version 1, which an earlier release still uses: they have no version. All times are in UTC. The index `verdict_call_due` keeps
+ * the calls of each group in the order in which they are due. Instances of 0.3.0 name it in their statements.
  */
 export const laterTables: readonly string[] = [
   `create table if not exists verdict_call (
@@ -59,7 +70,8 @@ export const laterTables: readonly string[] = [
     otherwise longblob,
     trace text character set utf8mb4,
     primary key (call_key, participant),
-    key verdict_call_due (participant, state, begun, called, group_id, due)
+    key verdict_call_due (participant, state, begun, called, group_id, due),
+    key ${queueIndex} ${queueColumns}
   ) engine = innodb comment 'Calls that wait for a commit, or whose tries have failed. Kept by Verdict; a deleted row is a call that is never made.'`,
   `create table if not exists verdict_schedule (
     participant ${name(30)} not null,
@@ -69,6 +81,19 @@ export const laterTables: readonly string[] = [
     last datetime(3) not null,
     primary key (participant, group_id, name)
   ) engine = innodb comment 'The last time of each schedule. Kept by Verdict; a schedule whose row is deleted counts from then on.'`,
+]
+
+/** Adds `queueIndex` unless it exists. MySQL has no ADD INDEX IF NOT EXISTS. The short timeouts keep writers from queueing behind the statement. */
+const addMissingQueueIndex: readonly string[] = [
+  `set @verdict_upgrade = if(exists(select 1 from information_schema.statistics
+    where table_schema = database() and table_name = 'verdict_call' and index_name = '${queueIndex}'),
+    'do 0', '${createQueueIndex}')`,
+  'set @verdict_table_wait = @@lock_wait_timeout, @verdict_row_wait = @@innodb_lock_wait_timeout',
+  'prepare verdict_upgrade from @verdict_upgrade',
+  'set lock_wait_timeout = 1, innodb_lock_wait_timeout = 1',
+  'execute verdict_upgrade',
+  'set lock_wait_timeout = @verdict_table_wait, innodb_lock_wait_timeout = @verdict_row_wait',
+  'deallocate prepare verdict_upgrade',
 ]
 
 /** The version of the tables that this version of Verdict uses. */
@@ -94,12 +119,15 @@ const rights: readonly (readonly [rights: string, table: string])[] = [
 
 /**
  * Returns the SQL that creates Verdict's tables, for services whose user may not create tables. Run it in the service's
- * database, with your own migrations. If the tables exist, `mysql()` creates nothing.
+ * database, with your own migrations. If the tables exist, `mysql()` creates nothing. The SQL also upgrades the tables
+ * of an earlier release, and can be run more than once.
  */
 export function schemaSql({ user }: MysqlSchemaOptions = {}): string {
   const grants =
     user === undefined ? [] : rights.map(([what, table]) => `grant ${what} on ${table} to ${quotedUser(user)}`)
-  return [...tables, ...laterTables, ...grants].map((statement) => `${statement};\n`).join('\n')
+  return [...tables, ...laterTables, ...grants, ...addMissingQueueIndex]
+    .map((statement) => `${statement};\n`)
+    .join('\n')
 }
 
 /** `'app'@'%'` for `app@%`, as GRANT takes it. */

@@ -9,6 +9,7 @@ import {
 } from '@verdict/sql'
 import type { Connection } from './connection.ts'
 import { findMissing } from './migrate.ts'
+import { findMissingIndex } from './outbox/queue-index.ts'
 import { readLimit } from './reserved-connections.ts'
 import { seeUncommitted } from './row-lookup.ts'
 import { obstacleIn, readVariables, weaknessesIn } from './server-settings.ts'
@@ -36,6 +37,7 @@ export async function examineServer(
       ...(obstacle ? [as('error')(obstacle)] : []),
       ...weaknessesIn(kind, variables, durability).map(as(durability === 'weak' ? 'warning' : 'error')),
       ...findScarceConnections([limit]),
+      ...(missing.includes('verdict_call') ? [] : await findMissingIndex(connection)),
     ],
     connectionsLeft: Math.max(0, limit.most - limit.taken),
     ...(old.length > 0 && { old }),

@@ -28,6 +28,7 @@ export const errorNumbers = {
   encryptionRequired: 3159,
   tableAccessDenied: 1142,
   unknownTable: 1146,
+  unknownIndex: 1176,
   globalVariable: 1229,
   readOnlyVariable: 1238,
   diskFull: 1021,

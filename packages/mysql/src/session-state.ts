@@ -21,6 +21,8 @@ export interface InitialState {
   readonly setRole: string
   /** Whether the user has any role to choose from. */
   readonly hasRoles: boolean
+  /** Whether the server has the variable `innodb_snapshot_isolation`, as MariaDB has since 10.11.8. */
+  readonly knowsSnapshotIsolation: boolean
 }
 
 /** These variables change by themselves, or with USE. */
@@ -43,7 +45,8 @@ export async function readInitialState(session: NewSession): Promise<InitialStat
     const isLost = after.get(name) !== value && !volatile.test(name)
     if (encoding.test(name) || (isLost && (await canAssign(session, name, assignment)))) assignments.push(assignment)
   }
-  return { assignments: [...assignments, ...userVariables], ...roles }
+  const knowsSnapshotIsolation = before.has('innodb_snapshot_isolation')
+  return { assignments: [...assignments, ...userVariables], ...roles, knowsSnapshotIsolation }
 }
 
 /** Text arrives as bytes if the session has no character set for results. */
@@ -53,7 +56,7 @@ async function rowsOf(session: NewSession, text: string): Promise<readonly Row[]
   return (await session.query(text))[0] as Row[]
 }
 
-async function readRoles(session: NewSession): Promise<Omit<InitialState, 'assignments'>> {
+async function readRoles(session: NewSession): Promise<Pick<InitialState, 'setRole' | 'hasRoles'>> {
   const [{ role, roles } = {}] = await rowsOf(
     session,
     'select current_role() as role, (select count(*) from information_schema.applicable_roles) as roles',

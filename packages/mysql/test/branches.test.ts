@@ -11,6 +11,7 @@ import { hasTriedToWrite } from '../src/hidden-writes.ts'
 import { type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
 import type { BranchSession } from '../src/session.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
+import { describeQueues } from './queue-rules.ts'
 
 // What one branch may do, on a server and with a pool as services have them.
 
@@ -468,6 +469,11 @@ describe.each([
   })
 
   describeCalls(kind, () => Started.on())
+  describeQueues(
+    kind,
+    () => Started.on(),
+    () => server.url,
+  )
 
   describe('with unusual settings', () => {
     beforeAll(() =>

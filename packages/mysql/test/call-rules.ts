@@ -18,13 +18,13 @@ const input = encodePayload({ order: 7 }, 'an input')
 const mailer = participantName('mailer')
 const options = { lockTimeoutMs: 1_000, budgetMs: 10_000 }
 
-function callsOf({ facts }: Pick<TestDatabase, 'facts'>): DeferredCallStore {
+export function callsOf({ facts }: Pick<TestDatabase, 'facts'>): DeferredCallStore {
   if (facts.calls === undefined) throw new Error('the database keeps no deferred calls')
   return facts.calls
 }
 
 /** Commits a branch that defers calls, with the keys that the transaction of a note would give them. */
-async function keep(
+export async function keep(
   { resource }: TestDatabase,
   { id }: BranchNote,
   numbers: readonly number[],

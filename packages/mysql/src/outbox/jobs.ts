@@ -1,18 +1,11 @@
-import type {
-  CallBacklog,
-  CallState,
-  CallTry,
-  ClaimOptions,
-  DueCalls,
-  DueOptions,
-  FoundDestination,
-  NewCall,
-} from '@verdict/participant'
+import type { CallState, CallTry, ClaimOptions, NewCall } from '@verdict/participant'
 import type { CallKey, GroupId, ParticipantName, TraceContext } from '@verdict/protocol'
 import { type CallOrigin, type DeletedCall, shownTry, storableReason, type TakenRow } from '@verdict/sql'
 import type { Connection, OwnValue } from '../connection.ts'
 import { rowsByKey, type SqlPart } from '../rows-by-key.ts'
+import { errorNumber, errorNumbers } from '../server-error.ts'
 import { now, timestamp } from '../time.ts'
+import { findDueCalls, withoutRunningCalls } from './poll.ts'
 
 // The table `verdict_call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local transaction that
 // makes the call deletes it. Rows are only locked by their whole key. A search that locks may also lock other rows and the gaps between them, for a moment or until
@@ -62,64 +55,6 @@ function storableTrace(trace: TraceContext | null | undefined): Buffer | null {
   return trace ? bytes(JSON.stringify(trace)) : null
 }
 
-/** The first calls of each group that may be tried now. By this index they are read in their order, and no others. */
-function dueOf(
-  participant: ParticipantName,
-  { groups, operations, isBegun, limit }: DueOptions & { readonly isBegun: boolean; readonly limit: number },
-): SqlPart {
-  const text = `(select call_key as \`key\`, due from verdict_call force index (verdict_call_due)
-    where participant = ? and state = 'waiting' and begun = ? and called = ? and group_id = ? and due <= ${now} and operation in (?)
-    order by due limit ?)`
-  const names = [bytes(''), ...operations.map(bytes)]
-  const given = groups.length === 0 ? [''] : groups
-  return {
-    text: given.map(() => text).join(' union all '),
-    values: given.flatMap((group) => [participant, isBegun, participant, group, names, limit]),
-  }
-}
-
-/**
- * How long the first waiting call has been due for each participant and group. The server reads one entry of the index for each pair, so a million calls for one of
- * them cost no more than one.
- */
-export async function listFirstCalls(
-  connection: Connection,
-  participant: ParticipantName,
-): Promise<readonly FoundDestination[]> {
-  const text = `select called, group_id as \`group\`, timestampdiff(microsecond, min(due), ${now}) div 1000 as dueForMs
-    from verdict_call force index (verdict_call_due) where participant = ? and state = 'waiting' and begun = false
-    group by participant, state, begun, called, group_id having min(due) <= ${now}`
-  return await connection.query<FoundDestination>(text, [participant])
-}
-
-export async function lookForCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  of: DueOptions,
-  limit: number,
-): Promise<DueCalls & CallBacklog> {
-  const waiting = dueOf(participant, { ...of, isBegun: false, limit })
-  const begun = dueOf(participant, { ...of, isBegun: true, limit: 1 })
-  const text = `select (select count(*) from (${waiting.text}) waiting) as count,
-    (select count(*) from (${begun.text}) begun) as begun,
-    (select count(*) from (select 1 from verdict_call where participant = ? limit 1) kept) as kept,
-    (select count(*) from (
-      select 1 from verdict_call where participant = ? and state = 'failed' and group_id in (?) limit ?
-    ) failed) as failed`
-  const values = [...waiting.values, ...begun.values, participant, participant, ['', ...of.groups], limit]
-  const [found] = await connection.query<Record<'count' | 'begun' | 'kept' | 'failed', number>>(text, values)
-  if (found === undefined) throw new Error('broken invariant: a look for deferred calls has one row')
-  const first = await listFirstCalls(connection, participant)
-  const own = first.filter(({ called, group }) => called === participant && of.groups.includes(group))
-  return {
-    count: Math.min(limit, found.count),
-    hasInterrupted: found.begun > 0,
-    isEmpty: found.kept === 0,
-    failed: found.failed,
-    dueForMs: Math.max(0, ...own.map(({ dueForMs }) => dueForMs)),
-  }
-}
-
 /** Calls that a claim looks at. Other instances may take the first ones at the same time. */
 const candidates = 64
 
@@ -127,9 +62,11 @@ export async function claimCall(
   connection: Connection,
   participant: ParticipantName,
   { isInterrupted, leaseMs, ...of }: ClaimOptions,
+  hasQueueIndex: boolean,
 ): Promise<CallTry | undefined> {
-  const { text, values } = dueOf(participant, { ...of, isBegun: isInterrupted, limit: candidates })
-  const found = await connection.query<{ key: CallKey }>(`${text} order by due limit ${candidates}`, values)
+  const search = { ...of, isBegun: isInterrupted, limit: candidates }
+  const find = (): Promise<readonly { key: CallKey }[]> => findDueCalls(connection, participant, search, hasQueueIndex)
+  const found = await (isInterrupted ? withoutRunningCalls(connection, find) : find())
   if (found.length === 0) return undefined
   return await connection.transaction(async () => {
     for (const { key } of found) {
@@ -147,6 +84,28 @@ export async function claimCall(
     }
     return undefined
   })
+}
+
+/** Claims the first attempt of a call with a single statement, because this runs before almost every call. */
+export async function claimNewCall(
+  connection: Connection,
+  participant: ParticipantName,
+  key: CallKey,
+  leaseMs: number,
+): Promise<CallTry | undefined> {
+  const changed = await connection
+    .change(
+      `update verdict_call force index (primary) set tries = 1, begun = true, due = ${now} + interval ? microsecond
+        where participant = ? and call_key = ? and called = participant and state = 'waiting' and tries = 0 and begun = false`,
+      [microseconds(leaseMs), participant, key],
+    )
+    .catch(ignoreLockTimeout)
+  return changed === 1 ? { key, tries: 1, forgiven: 0, isCounted: true } : undefined
+}
+
+function ignoreLockTimeout(error: unknown): undefined {
+  if (errorNumber(error) !== errorNumbers.lockTimeout) throw error
+  return undefined
 }
 
 /**
@@ -169,14 +128,28 @@ export async function lockFreeCalls(
   return rows.map(({ key }) => key)
 }
 
-/** SQL that locks the row of a call, unless another session has locked it, or another try has begun. */
-function lockingRow(participant: ParticipantName, of: CallTry, columns: string): SqlPart {
+/** SQL that selects the row of a call, unless another attempt has begun. */
+function rowOfAttempt(participant: ParticipantName, of: CallTry, columns: string): SqlPart {
   const { state, tries, isBegun } = shownTry(of)
   return {
     text: `select ${columns} from verdict_call force index (primary)
-      where participant = ? and call_key = ? and state = ? and tries = ? and begun = ? for update skip locked`,
+      where participant = ? and call_key = ? and state = ? and tries = ? and begun = ?`,
     values: [participant, of.key, state, tries, isBegun],
   }
+}
+
+/** How often an attempt tries again to lock its row. Each further round needs another session to lock the row within a millisecond or so. */
+export const maxLockRetries = 3
+
+/**
+ * Waits for the row of an attempt that `skip locked` has skipped, and returns whether the attempt should try to lock it again. Another instance that has found the
+ * same call locks the row for a moment, before it sees that the call is claimed. If the attempt gave up then, the call would count as interrupted. This does not
+ * wait for another attempt, which has deleted the row.
+ */
+export async function waitForRow(connection: Connection, participant: ParticipantName, of: CallTry): Promise<boolean> {
+  const { text, values } = rowOfAttempt(participant, of, '1')
+  if ((await withoutRunningCalls(connection, () => connection.query(text, values))).length === 0) return false
+  return (await connection.query(`${text} for update`, values).catch(ignoreLockTimeout))?.length === 1
 }
 
 /**
@@ -188,14 +161,19 @@ export async function deleteCall(
   participant: ParticipantName,
   of: CallTry,
 ): Promise<DeletedCall | undefined> {
-  const { text, values } = lockingRow(
+  const { text, values } = rowOfAttempt(
     participant,
     of,
     'cast(operation as binary) as operation, input, trace, group_id as `group`, otherwise as `undo`',
   )
-  const [found] = await connection.query<StoredCall & { readonly group: GroupId }>(text, values)
+  // With `innodb_snapshot_isolation`, MariaDB would take the transaction's snapshot here. The operation's first write would then fail if its row had changed since,
+  // although the operation has read nothing yet. The setting stays in force for the statements of the operation.
+  const prefix = connection.knowsSnapshotIsolation ? 'set statement innodb_snapshot_isolation = off for ' : ''
+  const lock = `${prefix}${text} for update skip locked`
+  const [found] = await connection.query<StoredCall & { readonly group: GroupId }>(lock, values)
   if (found === undefined) return undefined
-  await deleteCalls(connection, participant, [of.key])
+  const row = rowsByKey('verdict_call', participant, [of.key])
+  await connection.query(`${prefix}delete verdict_call from ${row.text}`, row.values)
   return { ...found, ...readCall(found) }
 }
 
@@ -229,10 +207,22 @@ export async function settleCall(
   of: CallTry,
   to: CallState,
 ): Promise<boolean> {
+  for (let retries = 0; ; retries += 1) {
+    if (await settleUnlessLocked(connection, participant, of, to)) return true
+    if (retries === maxLockRetries || !(await waitForRow(connection, participant, of))) return false
+  }
+}
+
+async function settleUnlessLocked(
+  connection: Connection,
+  participant: ParticipantName,
+  of: CallTry,
+  to: CallState,
+): Promise<boolean> {
   const isTry = to.state !== 'discarded' && !('isStopped' in to)
   return await connection.transaction(async () => {
-    const { text, values } = lockingRow(participant, of, '1')
-    if ((await connection.query(text, values)).length === 0) return false
+    const { text, values } = rowOfAttempt(participant, of, '1')
+    if ((await connection.query(`${text} for update skip locked`, values)).length === 0) return false
     const pauseMs = to.state === 'waiting' ? to.pauseMs : 0
     await connection.query(
       `update verdict_call force index (primary) set tries = ?, begun = false, state = ?, reason = ?, due = ${now} + interval ? microsecond

@@ -4,7 +4,8 @@ import { passedCall, type TakenRow } from '@verdict/sql'
 import type { Connection } from '../connection.ts'
 import type { SqlPart } from '../rows-by-key.ts'
 import { msOf, now } from '../time.ts'
-import { deleteCalls, listFirstCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts'
+import { deleteCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts'
+import { listFirstCalls } from './poll.ts'
 
 // Rows of `verdict_call` that this participant keeps for others. A branch deletes them, and the called participant writes them in the same transaction.
 
