@@ -155,7 +155,12 @@ export class CallIndex implements Iterable<readonly [CallKey, CallStatus]> {
   oldFailures({ call, maxFailed }: DueTime): readonly CallKey[] {
     const runs = this.#failedRuns.get(call.operation)
     const excess = Math.max(0, (runs?.size() ?? 0) - maxFailed)
-    return Array.from(inOrder(runs).take(excess), ({ key }) => key).filter((key) => !this.#isLocked(key))
+    const oldest: CallKey[] = []
+    for (const { key } of inOrder(runs)) {
+      if (oldest.length >= excess) break
+      oldest.push(key)
+    }
+    return oldest.filter((key) => !this.#isLocked(key))
   }
 
   #describe(queue: Queue, nowMs: number, limit: number): CallQueue {
