@@ -14,9 +14,10 @@ const orders = defineParticipant({
       await smtp.sendMail({ ...mail, to, messageId: `<${key}@example.com>` })
     },
   },
+  // A mail server can take minutes to respond, so allow 10 minutes for each attempt.
+  outbox: { confirm: { budgetMs: 600_000 } },
 })
-// A mail server can take minutes to respond, so allow 10 minutes for each attempt.
-await orders.serve({ until: 'SIGTERM', settings: { callBudgetMs: 600_000 } })
+await orders.serve({ until: 'SIGTERM' })
 const verdict = await connect<{ orders: typeof orders }>({ owner: 'orders' })
 
 await verdict.transaction(async (tx) => {
