@@ -1,4 +1,5 @@
 import { checkFloor, floorMigration, floorTable, floorTrigger } from './floor.ts'
+import { addQueueIndex, createQueueIndex } from './outbox/queue-index.ts'
 import { quoted } from './roles.ts'
 
 // The journal has one row for each branch that was committed or has a tombstone, unique by id. The row is written in the branch's own local
@@ -25,7 +26,8 @@ const migrations: readonly string[] = [
 
 /**
  * Creates the table unless it exists. CREATE INDEX IF NOT EXISTS would lock an existing table, and wait for prepared branches that have calls in it.
- * `call_due` has what may be tried beside other calls, the other two the few that are being tried, were interrupted, or have failed.
+ * `call_due` has what may be tried beside other calls, the next two the few that are being tried, were interrupted, or have failed. Instances
+ * of 0.3.0 need all three.
  */
 const callTable = `do $body$ begin if to_regclass('verdict.call') is null then
   create table verdict.call (
@@ -49,6 +51,7 @@ const callTable = `do $body$ begin if to_regclass('verdict.call') is null then
   create index call_due on verdict.call (participant, called, group_id, due) where state = 'waiting' and not begun;
   create index call_begun on verdict.call (participant, called, due) where begun;
   create index call_failed on verdict.call (participant, operation) where state = 'failed';
+  ${createQueueIndex};
   comment on table verdict.call is 'Calls that wait for a commit, or whose tries have failed. Kept by Verdict; a deleted row is a call that is never made.';
 end if; end $body$`
 
@@ -148,7 +151,7 @@ export function schemaSql({ from = 0, role }: SchemaOptions = {}): string {
       `The tables of Verdict have no version ${from} that this release knows: expected 0 to ${version}.`,
     )
   // A role that owns the tables updates the trigger by itself.
-  const newest = [repairJournal, ...(role === undefined ? [] : [checkFloor]), ...laterTables]
+  const newest = [repairJournal, ...(role === undefined ? [] : [checkFloor]), ...laterTables, addQueueIndex]
   const tables = from === version ? newest : migrationFrom(from, from > 0)
   const grantee = role === undefined ? undefined : quoted(role)
   const grants = grantee === undefined ? [] : rights.map((right) => `grant ${right} to ${grantee}`)

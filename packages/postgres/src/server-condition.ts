@@ -11,6 +11,7 @@ import { selectLimits } from './connection-limits.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
 import { readFound } from './found-tables.ts'
 import { transactionOf } from './gid.ts'
+import { examineQueueIndex } from './outbox/queue-index.ts'
 import { version as newest } from './schema.ts'
 import { type Query, readSettings } from './server-settings.ts'
 
@@ -72,7 +73,8 @@ export async function examineServer(
   const old = await query<ServerState['old'][number]>(selectOld)
   const { version, dropped } = await readFound(query)
   const condition = conditionOf(settings, { ...state, tables: version, limits, blockers, old }, durability)
-  return { ...condition, findings: [...findingsOfLoss(dropped), ...condition.findings] }
+  const ofIndex = await examineQueueIndex(query)
+  return { ...condition, findings: [...findingsOfLoss(dropped), ...condition.findings, ...ofIndex] }
 }
 
 /** Returns what is wrong with a server, and how much room it has. */

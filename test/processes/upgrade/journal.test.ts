@@ -30,8 +30,14 @@ describe.each(Recording.all().filter((each) => each.has('journal.sql')))('a jour
   const { rows, floors = {}, gids, hasCalls } = recording.readJson<RecordedRows>('journal.json')
 
   test('is brought up to date, has its rows, and is written on', async () => {
-    const resource = postgres({ connectionString: await restored(recording) })
+    const url = await restored(recording)
+    const resource = postgres({ connectionString: url })
     const facts = await resource.start({ participant: payments })
+    // Instances of 0.3.0 need this version and the first four indexes.
+    expect(await query({ url }, 'select version from verdict.version')).toEqual([{ version: 3 }])
+    expect(await query({ url }, "select indexname from pg_indexes where tablename = 'call' order by 1")).toEqual(
+      ['call_begun', 'call_due', 'call_failed', 'call_pkey', 'call_queue'].map((indexname) => ({ indexname })),
+    )
     for (const [number, row] of Object.entries(rows).filter(([, each]) => isEnded(each))) {
       expect(await resource.look(noteOf(Number(number), payments).id)).toMatchObject(row)
     }

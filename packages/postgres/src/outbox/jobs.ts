@@ -1,7 +1,10 @@
-import type { CallBacklog, CallState, CallTry, ClaimOptions, DueCalls, DueOptions, NewCall } from '@verdict/participant'
-import type { GroupId, ParticipantName, TraceContext } from '@verdict/protocol'
-import { type CallOrigin, shownTry, storableReason } from '@verdict/sql'
+import type { CallState, CallTry, NewCall } from '@verdict/participant'
+import type { CallKey, GroupId, ParticipantName, TraceContext } from '@verdict/protocol'
+import { type CallOrigin, type DeletedCall, shownTry, storableReason } from '@verdict/sql'
 import type { Connection, Statement } from '../connection.ts'
+import { sqlStates } from '../error-reason.ts'
+import { sqlState } from '../server-error.ts'
+import { unindexed, withIndexScans } from './planner.ts'
 
 // The table `verdict.call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local
 // transaction that makes the call deletes it.
@@ -65,76 +68,82 @@ function storableTrace(trace: TraceContext | null | undefined): string | null {
   return trace ? JSON.stringify(trace) : null
 }
 
-/** The calls of one group that may be tried now. The conditions of the indexes are literal, since a prepared statement would not use them otherwise. */
-const dueOf = (group: string, begun: 'begun' | 'not begun'): string =>
-  `select key, due from verdict.call where participant = $1 and called = $1 and state = 'waiting' and ${begun}
-    and group_id = ${group} and due <= now() and operation = any ($3)`
-
-/** The groups, one after another: so each reads its own part of the index, however many calls of other groups wait. */
-const groups = 'unnest($2::text[]) as own (id)'
-
-export async function lookForCalls(
+export async function claimNewCall(
   connection: Connection,
   participant: ParticipantName,
-  of: DueOptions,
-  limit: number,
-): Promise<DueCalls & CallBacklog> {
-  const { rows } = await connection.query<DueCalls & CallBacklog>({
-    name: 'verdict_calls',
-    text: `select (
-        select count(*)::integer from (select from ${groups}, lateral (${dueOf('own.id', 'not begun')} limit $4) call limit $4) found
-      ) as count,
-      exists (select from ${groups}, lateral (${dueOf('own.id', 'begun')} limit 1) call) as "hasInterrupted",
-      not exists (select from verdict.call where participant = $1) as "isEmpty",
-      (
-        select count(*)::integer from (
-          select from verdict.call where participant = $1 and state = 'failed' and group_id = any ($2) limit $4
-        ) found
-      ) as failed,
-      coalesce((
-        select max(extract(epoch from now() - due) * 1000)::float8 from ${groups}, lateral (
-          select due from verdict.call where participant = $1 and called = $1 and state = 'waiting' and not begun
-            and group_id = own.id and due <= now() order by due limit 1
-        ) call
-      ), 0) as "dueForMs"`,
-    values: [participant, of.groups, of.operations, limit],
-  })
-  const [found] = rows
-  if (found === undefined) throw new Error('broken invariant: a look for deferred calls has one row')
-  return found
-}
-
-export async function claimCall(
-  connection: Connection,
-  participant: ParticipantName,
-  { isInterrupted, leaseMs, ...of }: ClaimOptions,
+  key: CallKey,
+  leaseMs: number,
 ): Promise<CallTry | undefined> {
-  const { rows } = await connection.query<Omit<CallTry, 'isCounted'>>({
-    name: isInterrupted ? 'verdict_reclaim' : 'verdict_claim',
-    text: `update verdict.call set tries = tries + 1, begun = true, due = now() + $4 * interval '1 millisecond'
+  const { rowCount } = await connection.query({
+    name: 'verdict_claim_new',
+    text: `update verdict.call set tries = 1, begun = true, due = now() + $3 * interval '1 millisecond'
       where participant = $1 and key = (
-        select key from ${groups}, lateral (
-          ${dueOf('own.id', isInterrupted ? 'begun' : 'not begun')} order by due limit 1 for update skip locked
-        ) call order by due limit 1
-      )
-      returning key, tries, forgiven`,
-    values: [participant, of.groups, of.operations, leaseMs],
+        select key from verdict.call where participant = $1 and key = $2 and ${unindexed(`state = 'waiting' and tries = 0`)}
+        for no key update skip locked
+      )`,
+    values: [participant, key, leaseMs],
   })
-  const [found] = rows
-  return found && { ...found, isCounted: true }
+  return rowCount === 1 ? { key, tries: 1, forgiven: 0, isCounted: true } : undefined
 }
 
-/** Deletes the row of a call, unless another session has locked it, or another try has begun. The row is back if the transaction is rolled back. */
-export function deleteCall(participant: ParticipantName, of: CallTry): Statement {
+/** Returns the physical address (`ctid`) of a job's row, or undefined if there is no such job. */
+export async function locateCall(
+  connection: Connection,
+  participant: ParticipantName,
+  key: CallKey,
+): Promise<string | undefined> {
+  const text = 'select ctid::text from verdict.call where participant = $1 and key = $2'
+  const { rows } = await connection.query<{ ctid: string }>({
+    name: 'verdict_locate',
+    text,
+    values: [participant, key],
+  })
+  return rows[0]?.ctid
+}
+
+const isShownTry = 'tries = $3 and begun = $4 and state = $5'
+const deletedColumns = 'operation, input, trace, group_id as "group", otherwise as undo'
+
+// This statement has no name, because a plan that was cached while the table was small would later read the whole table.
+const deleteByKey = (lock: string): string => `delete from verdict.call where participant = $1 and key = (
+    select key from verdict.call where participant = $1 and key = $2 and ${unindexed(isShownTry)} ${lock}
+  )
+  returning ${deletedColumns}`
+
+const deleteByAddress = (lock: string): string => `delete from verdict.call where ctid = (
+    select ctid from verdict.call where ctid = $6::tid and ${unindexed(`participant = $1 and key = $2 and ${isShownTry}`)} ${lock}
+  )
+  returning ${deletedColumns}`
+
+/**
+ * Deletes the row of a job, unless another session has locked it or another attempt has begun. A rollback restores the row.
+ *
+ * A serializable transaction that searches an index or the table takes a predicate lock on what it has searched. It then conflicts with transactions that
+ * write other jobs, and may be aborted after its operation has run. Such a transaction therefore reads only its own row, by its address.
+ * @param locate runs `locateCall` in another session
+ */
+export async function deleteCall(
+  connection: Connection,
+  participant: ParticipantName,
+  of: CallTry,
+  locate: (key: CallKey) => Promise<string | undefined>,
+): Promise<DeletedCall | undefined> {
   const { state, tries, isBegun } = shownTry(of)
-  return {
-    name: 'verdict_take',
-    text: `delete from verdict.call where participant = $1 and key = (
-        select key from verdict.call where participant = $1 and key = $2 and state = $5 and tries = $3 and begun = $4
-        for update skip locked
-      )
-      returning operation, input, trace, group_id as "group", otherwise as undo`,
-    values: [participant, of.key, tries, isBegun, state],
+  const values = [participant, of.key, tries, isBegun, state]
+  // A poll or a losing claim of another instance can lock a claimed row for a moment. Skipping the row would leave the job looking interrupted.
+  const [name, lock] = isBegun ? ['verdict_take_claimed', 'for update'] : ['verdict_take', 'for update skip locked']
+  try {
+    if (connection.isolation !== 'serializable')
+      return (await connection.query<DeletedCall>({ text: deleteByKey(lock), values })).rows[0]
+    const address = await locate(of.key)
+    if (address === undefined) return undefined
+    const statement = { name, text: deleteByAddress(lock), values: [...values, address] }
+    return (await withIndexScans(connection, () => connection.query<DeletedCall>(statement))).rows[0]
+  } catch (error) {
+    // Another session has just changed the row, or holds it.
+    if (sqlState(error) === sqlStates.serializationFailure || sqlState(error) === sqlStates.lockNotAvailable)
+      return undefined
+    throw error
   }
 }
 
@@ -150,8 +159,8 @@ export async function settleCall(
     name: 'verdict_settle',
     text: `update verdict.call set tries = $5, begun = false, state = $6, reason = $7, due = now() + $8 * interval '1 millisecond'
       where participant = $1 and key = (
-        select key from verdict.call where participant = $1 and key = $2 and state = $9 and tries = $3 and begun = $4
-        for update skip locked
+        select key from verdict.call where participant = $1 and key = $2 and ${unindexed('state = $9 and tries = $3 and begun = $4')}
+        for no key update skip locked
       )`,
     values: [
       ...[participant, of.key, tries, isBegun, isTry ? of.tries : tries],

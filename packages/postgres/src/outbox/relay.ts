@@ -2,6 +2,7 @@ import type { FoundDestination, TakeOptions } from '@verdict/participant'
 import type { GroupId, ParticipantName, PassedCall } from '@verdict/protocol'
 import { passedCall, type TakenRow } from '@verdict/sql'
 import type { Connection } from '../connection.ts'
+import { withIndexScans } from './planner.ts'
 
 // Rows of `verdict.call` that this participant keeps for others. A branch deletes them, and the called participant writes them in the same transaction.
 
@@ -34,7 +35,7 @@ export async function findDestinations(
 }
 
 /**
- * Deletes the first due calls for another participant, and returns them. Rows that another session has deleted are left out, also while its branch is prepared. The keys are an
+ * Deletes the first due calls for another participant, and returns them. Rows that another session has deleted are left out, also while its branch is prepared. The addresses are an
  * array, since PostgreSQL may run a plain sub-select of IN again for each row, and then finds the next ones each time.
  */
 export async function takeCalls(
@@ -42,12 +43,12 @@ export async function takeCalls(
   participant: ParticipantName,
   { called, group, limit, skip, maxBytes }: TakeOptions,
 ): Promise<readonly PassedCall[]> {
-  const { rows } = await connection.query<Omit<TakenRow, 'at'> & { readonly at: string | null }>({
+  const statement = {
     name: 'verdict_pass',
-    text: `delete from verdict.call where participant = $1 and key = any (array(
-        select key from (
-          select key, bytes, sum(bytes) over (order by due, key) as total from (
-            select key, due, octet_length(input) + coalesce(octet_length(otherwise), 0) as bytes from verdict.call
+    text: `delete from verdict.call where ctid = any (array(
+        select ctid from (
+          select ctid, bytes, sum(bytes) over (order by due, key) as total from (
+            select ctid, key, due, octet_length(input) + coalesce(octet_length(otherwise), 0) as bytes from verdict.call
             where participant = $1 and called = $2 and group_id = $3 and state = 'waiting' and not begun and due <= now()
             order by due offset $4 limit $5 for update skip locked
           ) free
@@ -55,6 +56,9 @@ export async function takeCalls(
       ))
       returning key, operation, input, to_char(at at time zone 'utc', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"') as at, trace, otherwise as undo`,
     values: [participant, called, group, skip, limit, maxBytes],
-  })
+  }
+  const { rows } = await withIndexScans(connection, () =>
+    connection.query<Omit<TakenRow, 'at'> & { readonly at: string | null }>(statement),
+  )
   return rows.map((row) => passedCall({ ...row, at: row.at === null ? null : new Date(row.at) }))
 }
