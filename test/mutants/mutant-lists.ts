@@ -3,6 +3,7 @@ import { modelMutants } from '../protocol/model-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
+import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
@@ -20,4 +21,5 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   sessions: sessionMutants,
   functions: ownBranchMutants,
   tables: lostTableMutants,
+  'outbox-table': outboxTableMutants,
 }
