@@ -55,7 +55,7 @@ export const passedCallMutants: readonly ProtocolMutant[] = [
     replacement: 'line.notBeforeMs = nowMs + 100',
     caughtBy: [
       attack('passed-calls', 'costs one message every 30 s, however many calls wait, and delays no other'),
-      test('participant/call-passing', 'whatever is kept for it meanwhile, and delays no other'),
+      test('participant/relay', 'whatever is kept for it meanwhile, and delays no other'),
     ],
   },
   {

@@ -9,7 +9,7 @@ import { answerOperator } from './end-call.ts'
 import { Deferral, keepCalls } from './enqueue.ts'
 import type { OutboxContext, OutboxHost } from './host.ts'
 import { defaultBudgetMs, type JobOptions } from './job-options.ts'
-import { CallPasser, type PasserOptions } from './relay.ts'
+import { Relay, type RelayOptions } from './relay.ts'
 import { reservedOperations } from './requests.ts'
 import { DeferredCalls } from './worker.ts'
 
@@ -20,7 +20,7 @@ export type { OutboxHost } from './host.ts'
 export { type DeferredCallOptions, readJobOptions } from './job-options.ts'
 export type { ConnectPassing } from './relay.ts'
 
-export interface OutboxOptions extends Omit<PasserOptions, 'groups'> {
+export interface OutboxOptions extends Omit<RelayOptions, 'groups'> {
   readonly schedules: ReadonlyMap<string, Schedule>
   readonly jobOptions: JobOptions
 }
@@ -30,7 +30,7 @@ export class Outbox {
   readonly #context: OutboxContext
   readonly #worker: DeferredCalls
   readonly #cron: Schedules
-  readonly #relay: CallPasser
+  readonly #relay: Relay
 
   constructor(host: OutboxHost, { schedules, jobOptions, own, connect }: OutboxOptions) {
     this.#context = {
@@ -45,7 +45,7 @@ export class Outbox {
     }
     this.#worker = new DeferredCalls(this.#context, jobOptions)
     this.#cron = new Schedules(this.#context, schedules, this.#worker)
-    this.#relay = new CallPasser(this.#context, { own, connect, groups: () => [...this.#worker.groups] })
+    this.#relay = new Relay(this.#context, { own, connect, groups: () => [...this.#worker.groups] })
   }
 
   /** Starts running jobs. The instance calls this when it accepts calls, so that the service's migrations have run. */
@@ -85,7 +85,7 @@ export class Outbox {
 
   /** Whether a call with these arguments belongs to a transaction of the relay. A stopping instance accepts no other call. */
   isRelaying(args: Payload): boolean {
-    return this.#relay.isPassing(args)
+    return this.#relay.isRelaying(args)
   }
 
   /**

@@ -22,14 +22,14 @@ import type { Destination } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'
 import { noGroup } from './core/cron.ts'
 import {
-  advancePassing,
-  isPassingIdle,
-  newPassingSchedule,
-  type PassingEffect,
-  type PassingEnd,
-  type PassingEvent,
-  type PassingSchedule,
-  passingWakeAtMs,
+  advanceRelay,
+  isRelayIdle,
+  newRelayState,
+  type RelayEffect,
+  type RelayEvent,
+  type RelayResult,
+  type RelayState,
+  relayWakeAtMs,
 } from './core/relay.ts'
 import type { CallsForOthers, OutboxContext } from './host.ts'
 
@@ -67,8 +67,8 @@ type Connected =
  */
 export type ConnectPassing = (group: string | undefined, signal: AbortSignal) => Promise<CallPassing>
 
-/** What `CallPasser` needs besides the context. */
-export interface PasserOptions {
+/** What `Relay` needs besides the context. */
+export interface RelayOptions {
   /** The participant of the instance, whose database has the calls. */
   readonly own: LocalParticipant<object>
   /** Undefined if this process has no client. Then no calls are kept for others. */
@@ -78,14 +78,14 @@ export interface PasserOptions {
 }
 
 /**
- * Passes on the deferred calls that this store keeps for other participants (rule R31). Drives `core/call-passing.ts`. Each transaction deletes the calls
+ * Passes on the deferred calls that this store keeps for other participants (rule R31). Drives `core/relay.ts`. Each transaction deletes the calls
  * here and has the called participant keep them, so no other record of them is needed.
  */
-export class CallPasser implements CallsForOthers {
+export class Relay implements CallsForOthers {
   readonly #context: OutboxContext
   readonly #store: DeferredCallStore | undefined
-  readonly #options: PasserOptions
-  readonly #schedule: PassingSchedule
+  readonly #options: RelayOptions
+  readonly #state: RelayState
   readonly #connecting = new Map<GroupId, Connecting>()
   readonly #stopped = new AbortController()
   /** The arguments of the calls that run code of this class, while they are under way. */
@@ -96,18 +96,18 @@ export class CallPasser implements CallsForOthers {
   #hasStarted = false
   #hasPassed = false
 
-  constructor(context: OutboxContext, options: PasserOptions) {
+  constructor(context: OutboxContext, options: RelayOptions) {
     this.#context = context
     this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'woke' }))
     this.#options = options
     this.#store = context.facts.calls
     const atOnce = Math.max(1, Math.min(maxAtOnce, Math.floor(context.facts.capacity / 4)))
-    this.#schedule = newPassingSchedule(context.world.clock.nowMs(), atOnce)
+    this.#state = newRelayState(context.world.clock.nowMs(), atOnce)
   }
 
   /** Whether no transaction passes calls on, and no look for some is under way. */
   get isIdle(): boolean {
-    return isPassingIdle(this.#schedule)
+    return isRelayIdle(this.#state)
   }
 
   /** Passes on all that waits now, whatever failed before. For tests. */
@@ -149,7 +149,7 @@ export class CallPasser implements CallsForOthers {
   }
 
   /** Whether a call with these arguments runs code that passes calls on. An instance that stops takes no other. */
-  isPassing(args: Payload): boolean {
+  isRelaying(args: Payload): boolean {
     return this.#works.has(textOf(args))
   }
 
@@ -184,14 +184,14 @@ export class CallPasser implements CallsForOthers {
     timer.cancel()
   }
 
-  #apply(event: PassingEvent): void {
+  #apply(event: RelayEvent): void {
     if (!this.#hasStarted || this.#context.callsForOthers === undefined) return
-    const effects = advancePassing(this.#schedule, event, this.#context.world.clock.nowMs())
+    const effects = advanceRelay(this.#state, event, this.#context.world.clock.nowMs())
     for (const effect of effects) void inRootContext(() => this.#perform(effect))
-    this.#timer.setTo(passingWakeAtMs(this.#schedule))
+    this.#timer.setTo(relayWakeAtMs(this.#state))
   }
 
-  async #perform(effect: PassingEffect): Promise<void> {
+  async #perform(effect: RelayEffect): Promise<void> {
     switch (effect.kind) {
       case 'look':
         this.#apply({ kind: 'looked', found: await this.#look() })
@@ -228,13 +228,13 @@ export class CallPasser implements CallsForOthers {
   }
 
   /** Asks whether an instance of the destination accepts calls. Returns undefined if one does. */
-  async #ask(to: Destination): Promise<PassingEnd | undefined> {
+  async #ask(to: Destination): Promise<RelayResult | undefined> {
     const connected = await this.#connected(to.group)
     if (connected.kind !== 'connected') return { kind: 'refused', reason: connected.reason }
     return await connected.passing.ask?.(to.called)
   }
 
-  async #pass({ to, limit, skip }: Extract<PassingEffect, { kind: 'pass' }>): Promise<PassingEnd> {
+  async #pass({ to, limit, skip }: Extract<RelayEffect, { kind: 'pass' }>): Promise<RelayResult> {
     let count = 0
     let isMore = false
     const take = async (): Promise<readonly PassedCall[]> => {
@@ -307,7 +307,7 @@ export class CallPasser implements CallsForOthers {
 }
 
 /** An unexpected error must not leave a destination waiting forever. */
-function unexpected(error: unknown): PassingEnd {
+function unexpected(error: unknown): RelayResult {
   const reason = cutReason({ code: reasonCodes.clientAborted, message: describeError(error), retryable: true })
   return { kind: 'refused', reason }
 }

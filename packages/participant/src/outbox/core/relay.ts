@@ -55,7 +55,7 @@ interface Line {
 }
 
 /** What an instance knows of calls for others. Plain data, changed by this file only. */
-export interface PassingSchedule {
+export interface RelayState {
   readonly lines: Map<string, Line>
   /** Transactions at the same time, each to another participant. Slow ones are counted separately, so there may be twice as many in total. */
   readonly atOnce: number
@@ -71,30 +71,30 @@ export interface PassingSchedule {
 }
 
 /** How a transaction ended that was to pass calls on. `isMore`: whether others may wait. */
-export type PassingEnd =
+export type RelayResult =
   | { readonly kind: 'passed'; readonly isMore: boolean }
   | { readonly kind: 'silent' }
   | { readonly kind: 'refused'; readonly reason: Reason }
 
-export type PassingEvent =
+export type RelayEvent =
   /** A branch was committed here that keeps calls for these. */
   | { readonly kind: 'kept' | 'looked'; readonly found: readonly Destination[] }
   /** An instance of the participant has replied that it accepts calls. If none does, the event is `ended`. */
   | { readonly kind: 'replied'; readonly to: Destination }
-  | { readonly kind: 'ended'; readonly to: Destination; readonly end: PassingEnd }
+  | { readonly kind: 'ended'; readonly to: Destination; readonly end: RelayResult }
   /** `draining`: the instance stops, and still passes on what it keeps. It may be the only one for a long time. */
   | { readonly kind: 'woke' | 'draining' | 'stopped' }
   /** No pause counts any more. Only tests hurry like this. */
   | { readonly kind: 'hurried' }
 
-export type PassingEffect =
+export type RelayEffect =
   | { readonly kind: 'look' }
   /** An operator should know why the calls wait. */
   | { readonly kind: 'report'; readonly to: Destination; readonly reason: Reason }
   | { readonly kind: 'ask'; readonly to: Destination }
   | { readonly kind: 'pass'; readonly to: Destination; readonly limit: number; readonly skip: number }
 
-export function newPassingSchedule(nowMs: number, atOnce: number): PassingSchedule {
+export function newRelayState(nowMs: number, atOnce: number): RelayState {
   return {
     lines: new Map(),
     atOnce,
@@ -108,76 +108,72 @@ export function newPassingSchedule(nowMs: number, atOnce: number): PassingSchedu
 }
 
 /** Whether nothing is being passed on, and no look is under way. */
-export function isPassingIdle(schedule: PassingSchedule): boolean {
-  return !schedule.isLooking && [...schedule.lines.values()].every(({ step }) => step === 'idle')
+export function isRelayIdle(state: RelayState): boolean {
+  return !state.isLooking && [...state.lines.values()].every(({ step }) => step === 'idle')
 }
 
 /** When to send the event `woke`. Undefined while another event will come first. */
-export function passingWakeAtMs(schedule: PassingSchedule): number | undefined {
-  if (schedule.isDraining) return undefined
-  const lines = [...schedule.lines.values()]
+export function relayWakeAtMs(state: RelayState): number | undefined {
+  if (state.isDraining) return undefined
+  const lines = [...state.lines.values()]
   const waiting = lines.filter(({ isWanted, step }) => isWanted && step === 'idle')
   // A transaction that becomes slow makes room for a line that waits.
   const open = waiting.length === 0 ? [] : lines.filter(({ step }) => step === 'passing')
   const changes = [...waiting.map(({ notBeforeMs }) => notBeforeMs), ...open.map(({ beganAtMs }) => beganAtMs + slowMs)]
-  const times = changes.filter((atMs) => atMs > schedule.nowMs)
-  if (!schedule.isLooking) times.push(schedule.lookAtMs)
+  const times = changes.filter((atMs) => atMs > state.nowMs)
+  if (!state.isLooking) times.push(state.lookAtMs)
   return times.length === 0 ? undefined : Math.min(...times)
 }
 
-/** Advances the schedule in place, and returns the effects to perform. The same state, event and time always give the same result. */
-export function advancePassing(
-  schedule: PassingSchedule,
-  event: PassingEvent,
-  nowMs: number,
-): readonly PassingEffect[] {
-  const effects: PassingEffect[] = []
-  schedule.nowMs = nowMs
+/** Advances the state in place, and returns the effects to perform. The same state, event and time always give the same result. */
+export function advanceRelay(state: RelayState, event: RelayEvent, nowMs: number): readonly RelayEffect[] {
+  const effects: RelayEffect[] = []
+  state.nowMs = nowMs
   switch (event.kind) {
     case 'kept':
-      schedule.isUsed = true
-      schedule.lookAtMs = Math.min(schedule.lookAtMs, nowMs + lookPauseMs)
-      for (const to of event.found) lineTo(schedule, to).isWanted = true
+      state.isUsed = true
+      state.lookAtMs = Math.min(state.lookAtMs, nowMs + lookPauseMs)
+      for (const to of event.found) lineTo(state, to).isWanted = true
       break
     case 'looked':
-      schedule.isLooking = false
-      schedule.isUsed ||= event.found.length > 0
-      schedule.lookAtMs = nowMs + (schedule.isUsed ? lookPauseMs : emptyPauseMs)
+      state.isLooking = false
+      state.isUsed ||= event.found.length > 0
+      state.lookAtMs = nowMs + (state.isUsed ? lookPauseMs : emptyPauseMs)
       for (const to of event.found) {
-        const line = lineTo(schedule, to)
+        const line = lineTo(state, to)
         if (!line.isWanted && line.step === 'idle') line.skip = 0
         line.isWanted = true
       }
       break
     case 'replied': {
-      const line = lineTo(schedule, event.to)
+      const line = lineTo(state, event.to)
       line.step = 'idle'
       line.hasReplied = true
       break
     }
     case 'ended':
-      effects.push(...ended(schedule, event, nowMs))
+      effects.push(...ended(state, event, nowMs))
       break
     case 'draining':
     case 'stopped':
-      schedule.isDraining = true
-      schedule.isStopped ||= event.kind === 'stopped'
+      state.isDraining = true
+      state.isStopped ||= event.kind === 'stopped'
       break
     case 'hurried':
-      schedule.lookAtMs = nowMs
-      for (const line of schedule.lines.values()) line.notBeforeMs = nowMs
+      state.lookAtMs = nowMs
+      for (const line of state.lines.values()) line.notBeforeMs = nowMs
       break
     case 'woke':
       break
   }
-  return schedule.isStopped ? effects : [...effects, ...proceed(schedule, nowMs)]
+  return state.isStopped ? effects : [...effects, ...proceed(state, nowMs)]
 }
 
 function nameOf({ group, called }: Destination): string {
   return `${group} ${called}`
 }
 
-function lineTo({ lines }: PassingSchedule, to: Destination): Line {
+function lineTo({ lines }: RelayState, to: Destination): Line {
   const known = lines.get(nameOf(to))
   if (known !== undefined) return known
   const line: Line = {
@@ -190,14 +186,14 @@ function lineTo({ lines }: PassingSchedule, to: Destination): Line {
 }
 
 function ended(
-  schedule: PassingSchedule,
-  { to, end }: Extract<PassingEvent, { kind: 'ended' }>,
+  state: RelayState,
+  { to, end }: Extract<RelayEvent, { kind: 'ended' }>,
   nowMs: number,
-): readonly PassingEffect[] {
-  const line = lineTo(schedule, to)
+): readonly RelayEffect[] {
+  const line = lineTo(state, to)
   // The others come first now.
-  schedule.lines.delete(nameOf(to))
-  schedule.lines.set(nameOf(to), line)
+  state.lines.delete(nameOf(to))
+  state.lines.set(nameOf(to), line)
   if (line.step === 'passing') line.wasSlow = nowMs >= line.beganAtMs + slowMs
   line.step = 'idle'
   if (end.kind === 'passed') {
@@ -227,7 +223,7 @@ function ended(
 }
 
 /** Reports the first failure, every change of its cause, and a lasting failure at intervals. */
-function report(line: Line, reason: Reason, nowMs: number): readonly PassingEffect[] {
+function report(line: Line, reason: Reason, nowMs: number): readonly RelayEffect[] {
   if (line.reported?.code === reason.code && nowMs < line.reported.atMs + reportAgainMs) return []
   line.reported = { code: reason.code, atMs: nowMs }
   return [{ kind: 'report', to: line.to, reason }]
@@ -239,21 +235,21 @@ function silent({ called }: Destination): Reason {
 }
 
 /** Whether the line may begin a transaction. Slow transactions have a separate limit, so that participants that hang leave room for the others. */
-function hasRoom({ atOnce, nowMs }: PassingSchedule, open: readonly Line[], line: Line): boolean {
+function hasRoom({ atOnce, nowMs }: RelayState, open: readonly Line[], line: Line): boolean {
   const slow = open.filter(({ wasSlow, beganAtMs }) => wasSlow || nowMs >= beganAtMs + slowMs).length
   return open.length < 2 * atOnce && (line.wasSlow ? slow : open.length - slow) < atOnce
 }
 
-function proceed(schedule: PassingSchedule, nowMs: number): readonly PassingEffect[] {
-  const effects: PassingEffect[] = []
-  const open = [...schedule.lines.values()].filter(({ step }) => step === 'passing')
-  for (const line of schedule.lines.values()) {
+function proceed(state: RelayState, nowMs: number): readonly RelayEffect[] {
+  const effects: RelayEffect[] = []
+  const open = [...state.lines.values()].filter(({ step }) => step === 'passing')
+  for (const line of state.lines.values()) {
     if (!line.isWanted || line.step !== 'idle' || nowMs < line.notBeforeMs) continue
     const { to, limit, skip } = line
     if (!line.hasReplied && nowMs - line.tookAtMs > recentMs) {
       line.step = 'asking'
       effects.push({ kind: 'ask', to })
-    } else if (hasRoom(schedule, open, line)) {
+    } else if (hasRoom(state, open, line)) {
       open.push(line)
       line.step = 'passing'
       line.beganAtMs = nowMs
@@ -262,7 +258,7 @@ function proceed(schedule: PassingSchedule, nowMs: number): readonly PassingEffe
       effects.push({ kind: 'pass', to, limit, skip })
     }
   }
-  if (schedule.isDraining || schedule.isLooking || nowMs < schedule.lookAtMs) return effects
-  schedule.isLooking = true
+  if (state.isDraining || state.isLooking || nowMs < state.lookAtMs) return effects
+  state.isLooking = true
   return [...effects, { kind: 'look' }]
 }

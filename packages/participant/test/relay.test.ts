@@ -2,12 +2,12 @@ import { type GroupId, maxPassedCalls, participantName, reasonCodes } from '@ver
 import { describe, expect, test } from 'vitest'
 import type { Destination } from '../src/core/job-types.ts'
 import {
-  advancePassing,
-  newPassingSchedule,
-  type PassingEffect,
-  type PassingEnd,
-  type PassingEvent,
-  passingWakeAtMs,
+  advanceRelay,
+  newRelayState,
+  type RelayEffect,
+  type RelayEvent,
+  type RelayResult,
+  relayWakeAtMs,
 } from '../src/outbox/core/relay.ts'
 
 const group = 'main_a' as GroupId
@@ -17,7 +17,7 @@ const stock: Destination = { called: participantName('stock'), group }
 /** An instance that has looked once, and found nothing. */
 class Instance {
   nowMs = 0
-  readonly schedule = newPassingSchedule(0, 8)
+  readonly state = newRelayState(0, 8)
 
   constructor() {
     expect(this.send({ kind: 'woke' })).toEqual([{ kind: 'look' }])
@@ -28,37 +28,37 @@ class Instance {
   readonly asked: Destination[] = []
   mute: readonly Destination[] = []
 
-  send(event: PassingEvent): readonly PassingEffect[] {
-    return advancePassing(this.schedule, event, this.nowMs).flatMap((effect) => {
+  send(event: RelayEvent): readonly RelayEffect[] {
+    return advanceRelay(this.state, event, this.nowMs).flatMap((effect) => {
       if (effect.kind !== 'ask') return [effect]
       this.asked.push(effect.to)
       return this.mute.includes(effect.to) ? [] : this.send({ kind: 'replied', to: effect.to })
     })
   }
 
-  kept(...found: Destination[]): readonly PassingEffect[] {
+  kept(...found: Destination[]): readonly RelayEffect[] {
     return this.send({ kind: 'kept', found })
   }
 
-  ended(to: Destination, end: PassingEnd): readonly PassingEffect[] {
+  ended(to: Destination, end: RelayResult): readonly RelayEffect[] {
     return this.send({ kind: 'ended', to, end })
   }
 
   /** What happens when the instance wakes next. */
-  wake(): readonly PassingEffect[] {
-    this.nowMs = passingWakeAtMs(this.schedule) ?? Infinity
+  wake(): readonly RelayEffect[] {
+    this.nowMs = relayWakeAtMs(this.state) ?? Infinity
     return this.send({ kind: 'woke' })
   }
 }
 
-const passing = (to: Destination, given: object = {}): PassingEffect => ({
+const passing = (to: Destination, given: object = {}): RelayEffect => ({
   ...{ kind: 'pass', to, limit: maxPassedCalls, skip: 0 },
   ...given,
 })
 const services = (length: number): Destination[] =>
   Array.from({ length }, (_, n) => ({ called: participantName(`service-${n}`), group }))
-const passed = (isMore = false): PassingEnd => ({ kind: 'passed', isMore })
-const refused = (retryable: boolean): PassingEnd => ({
+const passed = (isMore = false): RelayResult => ({ kind: 'passed', isMore })
+const refused = (retryable: boolean): RelayResult => ({
   kind: 'refused',
   reason: { code: 'any', message: 'no', retryable },
 })
@@ -96,7 +96,7 @@ describe('an instance that keeps calls for others', () => {
   test('reports a participant that is silent every 10 minutes', () => {
     const instance = new Instance()
     instance.kept(mailer)
-    const reports: PassingEffect[] = []
+    const reports: RelayEffect[] = []
     for (let times = 0; times < 40; times += 1) {
       reports.push(...instance.ended(mailer, { kind: 'silent' }).filter(({ kind }) => kind === 'report'))
       instance.nowMs += 30_000
@@ -180,7 +180,7 @@ describe('an instance that keeps calls for others', () => {
     expect(instance.send({ kind: 'draining' })).toEqual([])
     expect(instance.kept(stock)).toEqual([passing(stock)])
     expect(instance.ended(mailer, { kind: 'silent' })).toMatchObject([{ kind: 'report' }])
-    expect(passingWakeAtMs(instance.schedule)).toBeUndefined()
+    expect(relayWakeAtMs(instance.state)).toBeUndefined()
   })
 
   test('begins nothing once it stops', () => {
@@ -188,6 +188,6 @@ describe('an instance that keeps calls for others', () => {
     instance.kept(mailer)
     instance.send({ kind: 'stopped' })
     expect(instance.ended(mailer, passed(true))).toEqual([])
-    expect(passingWakeAtMs(instance.schedule)).toBeUndefined()
+    expect(relayWakeAtMs(instance.state)).toBeUndefined()
   })
 })
