@@ -16,7 +16,7 @@ export interface PlannedOperation {
 
 /**
  * Tells a compensation why it runs. Check `participant` first: NATS permissions protect that name, and all other fields are that service's report.
- * `operation`, `key`, `deferredBy` and `byOperator` are absent if version 0.3.0 started, received or runs the compensation.
+ * `operation`, `key`, `deferredBy` and `byOperator` can be absent if version 0.3.0 started, received or runs the compensation.
  * @since 0.4
  */
 export interface CallRefusal extends Reason {
