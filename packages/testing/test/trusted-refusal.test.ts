@@ -197,7 +197,7 @@ describe('the check in the manual refuses a client that', () => {
   })
 
   test('defers the compensation with a forged refusal', async () => {
-    const { key, ...call } = job(checkout, 'cancel', { refusal: genuine })
+    const { key: _key, ...call } = job(checkout, 'cancel', { refusal: genuine })
     await expect(send(support, 'orders', deferOperation, [{ ...call, n: 1 }])).rejects.toThrow(/as if the original/)
     expect(refusals).toEqual([])
   })
