@@ -8,17 +8,23 @@ import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { z } from 'zod'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { measureBacklogs } from './backlog.ts'
+import { backlogStores } from './backlog-stores.ts'
 import { BenchGroup } from './bench-group.ts'
 import { type Curve, chartOf } from './growth-chart.ts'
 import { fillJournal } from './journal.ts'
 import { median } from './median.ts'
 import { participantsNamed } from './voters.ts'
 
-const usage = `npm run bench:growth -- [--svg FILE] [--rows 10000000] [--unsettled 200000]
+const usage = `npm run bench:growth -- [--only transactions|outbox] [--svg FILE] [--rows 10000000] [--unsettled 200000]
+  [--store postgres|mysql|mariadb|lmdb] [--backlog 100000] [--jobs 300] [--rounds 5]
 
 Prints the median time of a transaction, one at a time, as other things grow: its branches (2 to 128), the transactions in doubt (none to
 --unsettled), the rows in the journals of two PostgreSQL databases (none to --rows, which takes gigabytes of disk), and the values that it carries
 (100 bytes to the largest). --svg draws a chart of each.
+
+Then prints the rate of the outbox beside --backlog jobs that cannot run, as a ratio to the rate in an empty outbox: the median, lowest and highest
+of --rounds rounds with --jobs jobs each. It measures all stores unless --store selects some, and exits with 1 if a median is not above 0.8.
 `
 
 const { values } = parseArgs({
@@ -26,6 +32,11 @@ const { values } = parseArgs({
     svg: { type: 'string' },
     rows: { type: 'string', default: '10000000' },
     unsettled: { type: 'string', default: '200000' },
+    only: { type: 'string' },
+    store: { type: 'string', multiple: true, default: Object.keys(backlogStores) },
+    backlog: { type: 'string', default: '100000' },
+    jobs: { type: 'string', default: '300' },
+    rounds: { type: 'string', default: '5' },
     help: { type: 'boolean', default: false },
   },
 })
@@ -34,10 +45,28 @@ const names = ['one', 'other'] as const
 const transactions = 200
 const warmUp = 1_000
 
+const count = z.coerce.number<string>().int().min(1)
+const outbox = z
+  .object({
+    only: z.enum(['transactions', 'outbox']).optional(),
+    store: z.array(z.enum(Object.keys(backlogStores))),
+    backlog: count,
+    jobs: count.min(2).max(10_000),
+    rounds: count,
+  })
+  .safeParse(values)
+
 if (values.help) process.stdout.write(usage)
-else {
-  const curves = [...(await againstGroup(Number(values.unsettled))), ...(await againstDatabases(Number(values.rows)))]
-  if (values.svg !== undefined) writeFileSync(values.svg, chartOf(curves))
+else if (!outbox.success) {
+  process.stderr.write(`${z.prettifyError(outbox.error)}\n\n${usage}`)
+  process.exitCode = 2
+} else {
+  const { only, store: stores, ...sizes } = outbox.data
+  if (only !== 'outbox') {
+    const curves = [...(await againstGroup(Number(values.unsettled))), ...(await againstDatabases(Number(values.rows)))]
+    if (values.svg !== undefined) writeFileSync(values.svg, chartOf(curves))
+  }
+  if (only !== 'transactions' && !(await measureBacklogs({ stores, ...sizes }))) process.exitCode = 1
 }
 
 /** A power of ten after the other, up to a largest number. */

@@ -45,6 +45,14 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R30',
+    fault: 'LMDB unlocks the row of a call while its commit is being written',
+    package: 'lmdb',
+    code: 'isCommitting = true',
+    replacement: 'isCommitting = false',
+    caughtBy: [test('lmdb/deferred-calls', 'does not let a claim bring the call back')],
+  },
+  {
+    rule: 'R30',
     fault: 'PostgreSQL commits a call though not all that it has deferred was written',
     package: 'postgres',
     code: 'inserted.rowCount === calls.length',
