@@ -106,6 +106,24 @@ describe('a new text', () => {
   })
 })
 
+describe('with several groups', () => {
+  const yearly: Schedule = { text: '0 0 1 7 * UTC', missed: 'newest' }
+  const look = { nowMs: three + 1, storeMs: three + 1, compared: 'none', doneMs: row.lastMs } as const
+
+  test('a text that was replaced in the row of another group does not run', () => {
+    const replaced = { text: yearly.text, lastMs: row.lastMs + 1 }
+    expect(planMove(yearly, row, { ...look, others: [replaced] })).toEqual({ to: replaced })
+  })
+
+  test.each([
+    ['is older', { text: yearly.text, lastMs: row.lastMs - 1 }],
+    ['is paused', { text: yearly.text, lastMs: Infinity }],
+    ['has the same text', { text: daily.text, lastMs: three + 1 }],
+  ])('a missed time runs if the row of another group %s', (_, other) => {
+    expect(planMove(daily, row, { ...look, others: [other] })?.dueMs).toBe(three)
+  })
+})
+
 describe('in a time zone', () => {
   /** The times of a text, as an instance does them that looks every 10 minutes. */
   function times(text: string, from: string, hours: number): readonly string[] {

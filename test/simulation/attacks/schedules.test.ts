@@ -74,3 +74,39 @@ test('R33: of the times at which no instance ran the newest is made up for', asy
   await passTo(stage, 8)
   expect(counted(stage, ['00:04', '00:06', '00:08'])).toEqual({ '00:04': undefined, '00:06': 1, '00:08': 1 })
 })
+
+const dayMs = 24 * 60 * minuteMs
+
+/** Sets the clock that the database and all instances share, as on a single machine. */
+function setClock({ alpha, simulation }: Stage, offsetMs: number): void {
+  for (const instance of alpha.instances) instance.setWallOffset(offsetMs)
+  simulation.processes.get('database-alpha')?.setWallOffset(offsetMs)
+}
+
+test('R33: a schedule continues after the clock was ahead, also after a restart, and runs no time twice', async () => {
+  const stage = await set({ instances: 2, tick: () => '* * * * *' })
+  await passTo(stage, 1)
+  setClock(stage, 5 * minuteMs)
+  await passTo(stage, 2)
+  setClock(stage, 0)
+  await passTo(stage, 3)
+  for (const number of [1, 2]) stage.alpha.restart(number)
+  await passTo(stage, 4)
+  const early = ['00:01', '00:03', '00:04', '00:07']
+  expect(counted(stage, early)).toEqual(once(early))
+  await passTo(stage, 8)
+  expect(counted(stage, minutes(3, 8))).toEqual(once(minutes(3, 8)))
+})
+
+test('R33: no time runs twice after the clock was behind', async () => {
+  const stage = await set({ instances: 2, tick: () => '* * * * *' })
+  await passTo(stage, 3)
+  setClock(stage, -3 * minuteMs)
+  await passTo(stage, 5)
+  setClock(stage, -dayMs)
+  await passTo(stage, 6)
+  setClock(stage, 0)
+  await passTo(stage, 7)
+  const times = ['00:01', '00:02', '00:03', '00:07']
+  expect(counted(stage, minutes(0, 7))).toEqual(once(times))
+})

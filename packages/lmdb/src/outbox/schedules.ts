@@ -6,6 +6,7 @@ import type { DeferredCalls } from './jobs.ts'
 
 /** The schedules of a store. One process owns that, so a schedule whose rows are being written is marked in memory. */
 export class Schedules implements ScheduleStore {
+  readonly acceptsAnyName = true
   readonly #environment: Environment
   readonly #calls: DeferredCalls
   readonly #wallMs: () => number
@@ -68,7 +69,7 @@ export function movedRows(
 const anyGroup = ''
 
 /**
- * Picks the rows of a group, and the last times that were done for any.
+ * Sorts the rows into those of a group, those of other groups, and the last times that any group has handled.
  * @param all by group and name, with a blank between them
  */
 export function selectSchedules(
@@ -77,12 +78,14 @@ export function selectSchedules(
 ): Omit<StoredSchedules, 'nowMs'> {
   const rows = new Map<string, ScheduleRow>()
   const doneMs = new Map<string, number>()
+  const others = new Map<string, ScheduleRow[]>()
   for (const [key, row] of all) {
     const name = key.slice(key.indexOf(' ') + 1)
     if (key === rowKey(group, name)) rows.set(name, row)
     else if (key === rowKey(anyGroup, name)) doneMs.set(name, row.lastMs)
+    else others.set(name, [...(others.get(name) ?? []), row])
   }
-  return { rows, doneMs }
+  return { rows, doneMs, others }
 }
 
 function rowKey(group: GroupId | typeof anyGroup, name: string): string {

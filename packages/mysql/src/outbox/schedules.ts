@@ -23,17 +23,19 @@ export async function readSchedules(
 ): ReturnType<ScheduleStore['read']> {
   const found = await connection.query<Found>(
     `select ${msOf(now)} as nowMs, name, group_id as \`group\`, text, ${msOf('last')} as lastMs
-      from (select 1) store left join verdict_schedule on participant = ? and group_id in (?, '')`,
-    [participant, group],
+      from (select 1) store left join verdict_schedule on participant = ?`,
+    [participant],
   )
   const rows = new Map<string, ScheduleRow>()
-  const done = new Map<string, number>()
-  for (const { name, group, text, lastMs } of found) {
+  const doneMs = new Map<string, number>()
+  const others = new Map<string, ScheduleRow[]>()
+  for (const { name, group: rowGroup, text, lastMs } of found) {
     if (name === null) continue
-    if (group === '') done.set(name, lastMs)
-    else rows.set(name, { text, lastMs })
+    if (rowGroup === '') doneMs.set(name, lastMs)
+    else if (rowGroup === group) rows.set(name, { text, lastMs })
+    else others.set(name, [...(others.get(name) ?? []), { text, lastMs }])
   }
-  return { nowMs: found[0]?.nowMs ?? 0, rows, doneMs: done }
+  return { nowMs: found[0]?.nowMs ?? 0, rows, doneMs, others }
 }
 
 /** Errors by which another instance shows that it is changing the row. */
@@ -76,7 +78,7 @@ async function move(
     const isNext = (await connection.change(update, [atMs, ...lastDone, atMs])) === 1
     if (!isNext && !(await insertRow(connection, [...lastDone, '', atMs]))) return false
     await insertCalls(connection, participant, [due.call], { group })
-    await forgetFailed(connection, participant, name, due.maxFailed)
+    await forgetFailed(connection, participant, due.call.operation, due.maxFailed)
   }
   const moved = [Buffer.from(to.text), timestamp(new Date(to.lastMs)), ...key]
   await connection.query(`update verdict_schedule force index (primary) set text = ?, last = ? ${ofRow}`, moved)

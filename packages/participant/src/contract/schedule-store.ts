@@ -7,7 +7,7 @@ export type { ScheduleRow }
 /** The argument of `move` of a `ScheduleStore`. */
 export interface ScheduleChange {
   readonly group: GroupId
-  /** The operation that the schedule calls. */
+  /** The name of the row. It is the operation that the schedule calls, unless the store sets `acceptsAnyName`. */
   readonly name: string
   /** The row as it was read. Undefined if there was none. */
   readonly from: ScheduleRow | undefined
@@ -33,10 +33,23 @@ export interface StoredSchedules {
   readonly rows: ReadonlyMap<string, ScheduleRow>
   /** For each schedule, the last time that any group has handled. Initially, the time at which the schedule starts. */
   readonly doneMs: ReadonlyMap<string, number>
+  /**
+   * For each schedule, the rows of all other groups. Without them, an instance that starts while its usual group is down may run one time of an expression
+   * that has been replaced.
+   * @since 0.4
+   */
+  readonly others?: ReadonlyMap<string, readonly ScheduleRow[]>
 }
 
 /** Stores the schedules of a resource (rule R33). Each schedule is a row, unique by group and name. */
 export interface ScheduleStore {
+  /**
+   * True if `move` takes the operation of the call from `due.call`, so that a row may have any name of up to 64 characters. Verdict then records the times that
+   * a schedule has skipped in a second row. Without that row, a schedule stops after the clock was ahead, until the clock reaches the last time that it handled.
+   * @since 0.4
+   */
+  readonly acceptsAnyName?: boolean
+
   read(group: GroupId): Promise<StoredSchedules>
 
   /**

@@ -205,6 +205,7 @@ export class Instance {
       jobOptions: options.jobOptions,
       own: { name: participant, accept: (work) => accept(this.id, work) },
       connect: connectPassing,
+      askGroups: () => storeCheck?.askGroups(),
     })
     this.#outbox = outbox
     storeCheck?.onGroup((group) => outbox.onGroupSeen(group))
@@ -226,7 +227,10 @@ export class Instance {
     }
     const onForeign = (subject: string): void => this.#reject(subject, foreignMessage().message)
     const mine = { onRefused, onForeign }
-    const regained = world.bus.whenRegained?.(() => this.#inDoubt.reconnected())
+    const regained = world.bus.whenRegained?.(() => {
+      this.#inDoubt.reconnected()
+      storeCheck?.askGroups()
+    })
     this.#own = [
       ...(regained === undefined ? [] : [regained]),
       turns.subscribe(of.call(participant, this.id, '*'), clientsTo('own'), mine),

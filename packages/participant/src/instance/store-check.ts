@@ -114,6 +114,11 @@ export class StoreCheck {
   announced(group: GroupId, term: number): void {
     if ((this.#terms.get(group) ?? 0) >= term) return
     this.#terms.set(group, term)
+    this.askGroups()
+  }
+
+  /** Asks all groups again. An idle group sends nothing by itself, so an instance that has missed its reply would never learn of it. */
+  askGroups(): void {
     if (this.#recall !== undefined) this.#request(this.#groups, this.#recall)
   }
 

@@ -1,41 +1,89 @@
 import { encodePayload, type GroupId, transactionOfCall } from '@verdict/protocol'
 import type { Timer } from '@verdict/runtime'
-import type { ScheduleStore } from '../contract/schedule-store.ts'
-import { maxFailedTimes, noGroup, pauseMs, planMove, type Schedule, scheduledKey, scheduleGroup } from './core/cron.ts'
+import type { ScheduleChange, ScheduleStore, StoredSchedules } from '../contract/schedule-store.ts'
+import {
+  isTooLate,
+  maxFailedTimes,
+  maxWaitingRuns,
+  missedAfterMs,
+  noGroup,
+  pauseMs,
+  planMove,
+  type Schedule,
+  type ScheduleLook,
+  type ScheduleMove,
+  scheduledKey,
+  scheduleGroup,
+} from './core/cron.ts'
+import { addPeriod, planSkippedMove, skippedRowName, wasSkipped } from './core/cron-skipped.ts'
+import { CronTimes } from './core/cron-times.ts'
+import { type CronProblem, CronReports } from './cron-reports.ts'
 import { firstLeaseMs } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
 import type { DeferredCalls } from './worker.ts'
 
 const noInput = encodePayload(undefined, 'The input of a schedule')
 
+/** A row from this time on was paused by a person. PostgreSQL has `infinity` for that, but the dates of MySQL end with this year. */
+const pausedFromMs = Date.UTC(9999, 0, 1)
+
+/** How far a row may be ahead of the clock without a report. No schedule has two times within it, and time services make smaller corrections. */
+const clockToleranceMs = 60_000
+
+/** How often in a row a due time may fail to be stored before that is reported. Losing to another instance explains one failure. */
+const maxFailedMoves = 10
+
+/** What an instance remembers about one of its schedules. */
+interface Entry {
+  readonly name: string
+  readonly schedule: Schedule
+  readonly reports: CronReports
+  /** The group whose row this instance has compared with its text. */
+  comparedWith?: GroupId
+  failedMoves: number
+}
+
+/** What one check of the schedules has read. */
+interface Snapshot {
+  readonly store: ScheduleStore
+  readonly group: GroupId
+  readonly stored: StoredSchedules
+  /** The earlier and the later of the store's clock and the instance's clock. */
+  readonly nowMs: number
+  readonly laterMs: number
+}
+
 /**
- * Calls operations when their time has come (rule R33). Drives `core/schedules.ts`. Every instance looks: of several, the one that moves the row of a
- * schedule writes a deferred call with it.
+ * Creates the jobs of schedules when their times have come (rule R33), and reports why if it does not. Every instance checks every schedule. The instance that
+ * succeeds in moving the schedule's row writes the job in the same local transaction.
  */
-export class Schedules {
+export class Cron {
   readonly #context: OutboxContext
-  readonly #schedules: ReadonlyMap<string, Schedule>
-  readonly #calls: DeferredCalls
+  readonly #entries: readonly Entry[]
+  readonly #worker: DeferredCalls
   readonly #isCopyable: boolean
-  /** The group whose rows this instance has compared with its texts. */
-  #comparedWith: GroupId | undefined
   #timer: Timer | undefined
   #isStopped = false
 
-  constructor(context: OutboxContext, schedules: ReadonlyMap<string, Schedule>, calls: DeferredCalls) {
+  constructor(context: OutboxContext, schedules: ReadonlyMap<string, Schedule>, worker: DeferredCalls) {
     const { store } = context.facts
     this.#context = context
-    this.#schedules = schedules
-    this.#calls = calls
+    this.#entries = [...schedules].map(([name, schedule]) => ({
+      name,
+      schedule,
+      reports: new CronReports(context, name),
+      failedMoves: 0,
+    }))
+    this.#worker = worker
     this.#isCopyable = store?.lineage !== undefined && !store.endsWithProcess
   }
 
   start(): void {
-    if (this.#schedules.size === 0) return
+    if (this.#entries.length === 0) return
     // A store that outlives its process may have calls of an earlier one.
-    if (!this.#isCopyable) this.#calls.heard(noGroup)
-    this.#calls.expect()
-    void this.#look()
+    if (!this.#isCopyable) this.#worker.heard(noGroup)
+    this.#worker.expect()
+    void this.#poll()
   }
 
   stop(): void {
@@ -43,48 +91,133 @@ export class Schedules {
     this.#timer?.cancel()
   }
 
-  async #look(): Promise<void> {
-    const { facts, settings, world, emit } = this.#context
-    const group = this.#isCopyable ? scheduleGroup(this.#calls.groups) : noGroup
+  async #poll(): Promise<void> {
+    const { facts, settings, world } = this.#context
+    const group = this.#isCopyable ? scheduleGroup(this.#worker.groups) : noGroup
     let pause: number | undefined
     try {
-      if (facts.schedules !== undefined && group !== undefined) pause = await this.#move(facts.schedules, group)
+      if (facts.schedules !== undefined && group !== undefined) pause = await this.#checkAll(facts.schedules, group)
     } catch (error) {
-      if (!this.#isStopped) emit({ kind: 'failed', what: 'checking the schedules', error })
+      this.#reportError(error)
     }
-    if (!this.#isStopped) this.#timer = world.clock.after(pause ?? settings.callLookMs, () => void this.#look())
+    if (!this.#isStopped) this.#timer = world.clock.after(pause ?? settings.callLookMs, () => void this.#poll())
   }
 
-  /** Does what is due. Returns the pause until the next look, or undefined if another instance was faster. */
-  async #move(store: ScheduleStore, group: GroupId): Promise<number | undefined> {
-    const { participant, settings, world } = this.#context
-    const compared =
-      this.#comparedWith === group ? 'of-this-group' : this.#comparedWith === undefined ? 'none' : 'of-another-group'
-    const { nowMs: storeMs, rows, doneMs } = await store.read(group)
-    const nowMs = Math.min(storeMs, world.clock.wallMs())
-    let hasMoved = true
-    for (const [name, schedule] of this.#schedules) {
-      const from = rows.get(name)
-      const move = planMove(schedule, from, { nowMs, storeMs, compared, doneMs: doneMs.get(name) })
-      if (move === undefined) continue
-      const { to, dueMs } = move
-      const due = dueMs !== undefined && {
-        atMs: dueMs,
-        maxFailed: maxFailedTimes,
-        call: {
-          key: scheduledKey(group, participant, name, dueMs),
-          operation: name,
-          input: noInput,
-          leaseMs: firstLeaseMs(settings),
-        },
-      }
-      const isMine = await store.move({ group, name, from, to, ...(due && { due }) })
-      if (isMine && due) this.#calls.committed(transactionOfCall(due.call.key), [due.call])
-      // A text alone can wait for the next look: instances of two releases write theirs in turn.
-      hasMoved &&= isMine || (dueMs === undefined && compared === 'of-this-group')
-    }
-    if (!hasMoved) return undefined
-    this.#comparedWith = group
-    return pauseMs(this.#schedules.values(), nowMs)
+  #reportError(error: unknown): void {
+    if (!this.#isStopped) this.#context.emit({ kind: 'failed', what: 'checking the schedules', error })
   }
+
+  /** Returns the pause until the next check, or undefined if a schedule has to be checked again soon. */
+  async #checkAll(store: ScheduleStore, group: GroupId): Promise<number | undefined> {
+    const { clock } = this.#context.world
+    const stored = await store.read(group)
+    const readAtMs = clock.nowMs()
+    const clocks = [stored.nowMs, clock.wallMs()]
+    const snapshot = { store, group, stored, nowMs: Math.min(...clocks), laterMs: Math.max(...clocks) }
+    let isComplete = true
+    for (const entry of this.#entries) {
+      if (this.#isStopped) return undefined
+      // An error in one schedule must not stop the others.
+      const isDone = await this.#check(entry, snapshot).catch((error: unknown) => this.#reportError(error))
+      if (!isDone) isComplete = false
+    }
+    if (!isComplete) return undefined
+    const schedules = this.#entries.map(({ schedule }) => schedule)
+    return Math.max(0, pauseMs(schedules, snapshot.nowMs) - (clock.nowMs() - readAtMs))
+  }
+
+  /** Stores the run that is due, if any. Returns false if another instance has changed the row first. */
+  async #check(entry: Entry, snapshot: Snapshot): Promise<boolean> {
+    const { name, schedule, comparedWith } = entry
+    const { group, stored, nowMs, laterMs } = snapshot
+    const row = stored.rows.get(name)
+    const look: ScheduleLook = {
+      nowMs,
+      storeMs: stored.nowMs,
+      compared: comparedWith === group ? 'of-this-group' : comparedWith === undefined ? 'none' : 'of-another-group',
+      doneMs: stored.doneMs.get(name),
+      others: stored.others?.get(name),
+    }
+    const move = planMove(schedule, row, look)
+    const lastMs = Math.max((move?.to ?? row)?.lastMs ?? -Infinity, look.doneMs ?? -Infinity)
+    const skippedName = skippedRowName(name)
+    const skippedRow = stored.rows.get(skippedName)
+    const isAhead = lastMs > laterMs && lastMs < pausedFromMs
+    const skippedMove = isAhead
+      ? planSkippedMove(schedule, skippedRow, nowMs, stored.doneMs.get(skippedName))
+      : undefined
+    const problems = findTimeProblems(entry, snapshot, lastMs)
+    const backlog = await this.#findBacklog(name, group)
+    if (backlog !== undefined) problems.push(backlog)
+
+    // At the limit the row stays where it is, unless this instance has yet to replace its text.
+    const isHeld = backlog?.kind === 'too many waiting runs'
+    const isTextKnown = look.compared === 'of-this-group' || row?.text === schedule.text
+    let isDone = true
+    if (move !== undefined && !(isHeld && isTextKnown && move.dueMs !== undefined)) {
+      const isMoved = await this.#move(snapshot, name, name, move)
+      // A text alone can wait for the next check: instances of two releases write theirs in turn.
+      isDone = isMoved || (move.dueMs === undefined && look.compared === 'of-this-group')
+      if (isMoved && move.skipped !== undefined) {
+        problems.push({ kind: 'times skipped', period: move.skipped })
+        const to = addPeriod(skippedRow, move.skipped)
+        if (snapshot.store.acceptsAnyName)
+          await this.#move(snapshot, skippedName, name, { to }).catch((error: unknown) => this.#reportError(error))
+      }
+    }
+    if (skippedMove !== undefined && !isHeld && !(await this.#move(snapshot, skippedName, name, skippedMove)))
+      isDone = false
+
+    entry.failedMoves = isDone ? 0 : entry.failedMoves + 1
+    if (entry.failedMoves >= maxFailedMoves) problems.push({ kind: 'row locked' })
+    if (isDone) entry.comparedWith = group
+    entry.reports.update(problems)
+    return isDone
+  }
+
+  /** Checks whether the runs of a schedule are started. The cost of `look` does not depend on the jobs of other operations. */
+  async #findBacklog(operation: string, group: GroupId): Promise<CronProblem | undefined> {
+    const found = await this.#context.facts.calls?.look({ groups: [group], operations: [operation] }, maxWaitingRuns)
+    if (found === undefined || found.count === 0) return undefined
+    if (found.count >= maxWaitingRuns) return { kind: 'too many waiting runs' }
+    const queue = found.queues?.find((one) => one.operation === operation && one.group === group)
+    return (queue?.first ?? found).dueForMs > missedAfterMs ? { kind: 'runs not started' } : undefined
+  }
+
+  /** Changes a row, and writes the job for the due time with it. Returns false if another instance has changed the row first. */
+  async #move(
+    { store, group, stored }: Snapshot,
+    name: string,
+    operation: string,
+    { to, dueMs }: ScheduleMove,
+  ): Promise<boolean> {
+    const { participant, settings } = this.#context
+    const change: ScheduleChange = { group, name, from: stored.rows.get(name), to }
+    if (dueMs === undefined) return await store.move(change)
+    const key = scheduledKey(group, participant, operation, dueMs)
+    const call = { key, operation, input: noInput, leaseMs: firstLeaseMs(settings) }
+    const isMoved = await store.move({ ...change, due: { atMs: dueMs, maxFailed: maxFailedTimes, call } })
+    if (isMoved) this.#worker.committed(transactionOfCall(key), [call])
+    return isMoved
+  }
+}
+
+/**
+ * Finds the problems that follow from the clocks and the row.
+ * @param lastMs the last time that is handled after this check
+ */
+function findTimeProblems(
+  { name, schedule }: Entry,
+  { stored, nowMs, laterMs }: Snapshot,
+  lastMs: number,
+): CronProblem[] {
+  if (lastMs >= pausedFromMs) return [{ kind: 'paused' }]
+  if (lastMs > laterMs + clockToleranceMs)
+    return [{ kind: 'clock went back', lastMs, continues: wasSkipped(stored.rows.get(skippedRowName(name)), nowMs) }]
+  const problems: CronProblem[] = []
+  if (laterMs - nowMs > missedAfterMs)
+    problems.push({ kind: 'clocks disagree', behind: nowMs === stored.nowMs ? 'database' : 'instance' })
+  const atMs = new CronTimes(schedule.text).newest(nowMs) ?? -Infinity
+  if (atMs > lastMs && isTooLate(schedule.missed, atMs, nowMs)) problems.push({ kind: 'time missed', atMs })
+  return problems
 }

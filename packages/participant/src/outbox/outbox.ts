@@ -4,9 +4,10 @@ import type { Run } from '../contract/run.ts'
 import type { Inbound } from '../core/inbound.ts'
 import type { OutboxBacklog } from '../core/job-types.ts'
 import type { Schedule } from './core/cron.ts'
-import { Schedules } from './cron.ts'
+import { Cron } from './cron.ts'
 import { answerOperator } from './end-call.ts'
 import { Deferral, keepCalls } from './enqueue.ts'
+import { GroupSearch } from './group-search.ts'
 import type { OutboxContext, OutboxHost } from './host.ts'
 import { defaultBudgetMs, type JobOptions } from './job-options.ts'
 import { Relay, type RelayOptions } from './relay.ts'
@@ -23,16 +24,19 @@ export type { ConnectPassing } from './relay.ts'
 export interface OutboxOptions extends Omit<RelayOptions, 'groups'> {
   readonly schedules: ReadonlyMap<string, Schedule>
   readonly jobOptions: JobOptions
+  /** Asks all coordinator groups to reply. Each reply leads to `onGroupSeen`. */
+  readonly askGroups: () => void
 }
 
 /** The outbox of one instance. It collects the jobs of branches, runs them, relays them to other services, and creates them from schedules. */
 export class Outbox {
   readonly #context: OutboxContext
   readonly #worker: DeferredCalls
-  readonly #cron: Schedules
+  readonly #cron: Cron
+  readonly #groupSearch: GroupSearch
   readonly #relay: Relay
 
-  constructor(host: OutboxHost, { schedules, jobOptions, own, connect }: OutboxOptions) {
+  constructor(host: OutboxHost, { schedules, jobOptions, own, connect, askGroups }: OutboxOptions) {
     this.#context = {
       ...host,
       settings: { ...host.settings, callBudgetMs: defaultBudgetMs(host.settings) },
@@ -44,7 +48,9 @@ export class Outbox {
       received: (id, calls) => this.onCommitted(id, calls),
     }
     this.#worker = new DeferredCalls(this.#context, jobOptions)
-    this.#cron = new Schedules(this.#context, schedules, this.#worker)
+    this.#cron = new Cron(this.#context, schedules, this.#worker)
+    const hasSchedules = schedules.size > 0
+    this.#groupSearch = new GroupSearch(this.#context, { groups: () => this.#worker.groups, askGroups, hasSchedules })
     this.#relay = new Relay(this.#context, { own, connect, groups: () => [...this.#worker.groups] })
   }
 
@@ -52,12 +58,14 @@ export class Outbox {
   start(): void {
     this.#worker.start()
     this.#cron.start()
+    this.#groupSearch.start()
     this.#relay.start()
   }
 
   /** Stops polling. Jobs that this instance commits itself are still run or relayed. */
   drain(): void {
     this.#cron.stop()
+    this.#groupSearch.stop()
     this.#worker.stop()
     this.#relay.stop()
   }

@@ -20,30 +20,29 @@ export async function readSchedules(
 ): ReturnType<ScheduleStore['read']> {
   const { rows: found } = await connection.query<Found>({
     name: 'verdict_schedules',
-    text: `select ${inMs('clock_timestamp()')} as "nowMs", name, text, ${inMs('last')} as "lastMs", ${inMs('done')} as "doneMs"
-      from (select) store left join (
-        select name, max(text) filter (where group_id = $2) as text, max(last) filter (where group_id = $2) as last,
-          max(last) filter (where group_id = '') as done
-        from verdict.schedule where participant = $1 and group_id in ($2, '') group by name
-      ) schedule on true`,
-    values: [participant, group],
+    text: `select ${inMs('clock_timestamp()')} as "nowMs", name, group_id as "group", text, ${inMs('last')} as "lastMs"
+      from (select) store left join verdict.schedule on participant = $1`,
+    values: [participant],
   })
   const rows = new Map<string, ScheduleRow>()
-  const done = new Map<string, number>()
-  for (const { name, text, lastMs, doneMs } of found) {
-    if (name !== null && text !== null && lastMs !== null) rows.set(name, { text, lastMs })
-    if (name !== null && doneMs !== null) done.set(name, doneMs)
+  const doneMs = new Map<string, number>()
+  const others = new Map<string, ScheduleRow[]>()
+  for (const { name, group: rowGroup, text, lastMs } of found) {
+    if (name === null) continue
+    if (rowGroup === '') doneMs.set(name, lastMs)
+    else if (rowGroup === group) rows.set(name, { text, lastMs })
+    else others.set(name, [...(others.get(name) ?? []), { text, lastMs }])
   }
-  return { nowMs: found[0]?.nowMs ?? 0, rows, doneMs: done }
+  return { nowMs: found[0]?.nowMs ?? 0, rows, doneMs, others }
 }
 
 /** A schedule of a participant. Without any there is one row that has only the time. */
 interface Found {
   readonly nowMs: number
   readonly name: string | null
-  readonly text: string | null
-  readonly lastMs: number | null
-  readonly doneMs: number | null
+  readonly group: GroupId | ''
+  readonly text: string
+  readonly lastMs: number
 }
 
 /** A time in whole milliseconds. That of `infinity`, by which a person may have paused a schedule, is `Infinity`. */
@@ -75,14 +74,14 @@ const move = `with own as (
     on conflict do nothing returning name, group_id
   ), called as (
     insert into verdict.call (participant, key, group_id, called, operation, input, due)
-    select $1::text, $8::text, $2::text, $1::text, name, $9::bytea, clock_timestamp() + $10::float8 * interval '1 millisecond'
+    select $1::text, $8::text, $2::text, $1::text, $13::text, $9::bytea, clock_timestamp() + $10::float8 * interval '1 millisecond'
     from changed where $8::text is not null
     on conflict do nothing
   ), forgotten as (
     delete from verdict.call where participant = $1::text and key = any (array(
       select key from verdict.call where participant = $1::text and state = 'failed' and key = any (array(
         select key from verdict.call
-        where participant = $1::text and operation = $3::text and called = $1::text and state = 'failed' and key like '%:%'
+        where participant = $1::text and operation = $13::text and called = $1::text and state = 'failed' and key like '%:%'
           and $8::text is not null and exists (select from changed)
         order by split_part(key, '.', 2) desc offset $12::integer
       )) for update skip locked
@@ -101,6 +100,7 @@ export async function moveSchedule(
     ...[due?.call.key ?? null, due ? Buffer.from(due.call.input) : null, due?.call.leaseMs ?? 0],
     due ? timestamp(due.atMs) : null,
     due?.maxFailed ?? null,
+    due?.call.operation ?? null,
   ]
   try {
     return (await connection.query({ name: 'verdict_schedule', text: move, values })).rowCount === 1

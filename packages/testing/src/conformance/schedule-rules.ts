@@ -154,4 +154,22 @@ export const scheduleRules: readonly Rule[] = [
     const listed = (await calls().list(group)).calls.map(({ key }) => key)
     assert.deepEqual(new Set(listed), new Set(steps.flatMap(({ key, stays }) => (stays ? [key] : []))))
   }),
+  rule('a store that returns the rows of other groups returns each of them, and no other row', async (scheduled) => {
+    const { group, other, schedules } = scheduled
+    assert.equal(await schedules().move({ group: other, name, from: undefined, to: movedRow }), true)
+    const { others } = await schedules().read(group)
+    if (others !== undefined) assert.deepEqual([...others], [[name, [movedRow]]])
+  }),
+  rule('a store that accepts any name for a row takes the operation from the call', async (scheduled) => {
+    const { group, call, schedules, due } = scheduled
+    if (!schedules().acceptsAnyName) return
+    const change = { group, name: '(skipped 0123456789abcdef)' }
+    const from = { text: '1..2', lastMs: 0 }
+    const to = { ...from, lastMs: newRow.lastMs - 60_000 }
+    assert.equal(await schedules().move({ ...change, from: undefined, to: from }), true)
+    assert.equal(await schedules().move({ ...change, from, to, due: { atMs: to.lastMs, call, maxFailed: 1 } }), true)
+    const { rows } = await schedules().read(group)
+    assert.deepEqual([rows.get(name), rows.get(change.name)], [newRow, to])
+    assert.equal(await due(), 1)
+  }),
 ]

@@ -5,6 +5,7 @@ import type { CallPorts } from './deferred-calls.ts'
 /** The schedules of a participant in a simulated database. Their rows move in a transaction of several statements: a process may die between two. */
 export function simulatedSchedules({ participant, ask }: Pick<CallPorts, 'participant' | 'ask'>): ScheduleStore {
   return {
+    acceptsAnyName: true,
     read: (group) =>
       ask((connection) =>
         connection.request(({ server }) => ({

@@ -34,6 +34,8 @@ export interface ScheduleLook {
   readonly compared: 'none' | 'of-another-group' | 'of-this-group'
   /** The last time that was done for any group: instances may go by different groups while one of these has no leader. */
   readonly doneMs?: number | undefined
+  /** The rows that other groups have for this schedule. */
+  readonly others?: readonly ScheduleRow[] | undefined
 }
 
 /** What an instance changes about the row of a schedule. */
@@ -41,7 +43,12 @@ export interface ScheduleMove {
   readonly to: ScheduleRow
   /** The time that has come: the operation is called for it. */
   readonly dueMs?: number
+  /** The period before `dueMs` in which no time was handled, if it contains a scheduled time. */
+  readonly skipped?: Period
 }
+
+/** The time between two instants, which are not part of it. */
+export type Period = readonly [afterMs: number, beforeMs: number]
 
 /**
  * Failed calls that a schedule leaves. Each may stand for work of its own, as a day to close, so an operator has a week for a job of each minute, and a year
@@ -49,8 +56,14 @@ export interface ScheduleMove {
  */
 export const maxFailedTimes = 10_000
 
+/**
+ * The number of due jobs of a schedule's operation at which the schedule stops adding runs. A schedule that is this far behind does not catch up while more
+ * runs arrive. It is more than four days of an hourly schedule, so a short outage skips nothing.
+ */
+export const maxWaitingRuns = 100
+
 /** The age at which a time counts as missed. A restart or a failover of the database takes less. */
-const missedAfterMs = 5 * 60_000
+export const missedAfterMs = 5 * 60_000
 
 /** The longest pause between two looks: wall clocks may be set, and timers do not notice. */
 const longestPauseMs = 60_000
@@ -62,26 +75,48 @@ const longestPauseMs = 60_000
 export function planMove(
   { text, missed }: Schedule,
   row: ScheduleRow | undefined,
-  { nowMs, storeMs, compared, doneMs }: ScheduleLook,
+  { nowMs, storeMs, compared, doneMs, others = [] }: ScheduleLook,
 ): ScheduleMove | undefined {
   // An instance that changes its group while it runs goes on from where its schedules were.
   const fromMs = (compared === 'of-another-group' ? doneMs : undefined) ?? storeMs
   if (row === undefined) return { to: { text, lastMs: fromMs } }
   const isFirst = compared !== 'of-this-group'
-  const lastMs = Math.max(row.lastMs, doneMs ?? -Infinity)
-  const isNewText = isFirst && row.text !== text
-  const newestMs = (isNewText ? newestOfOther(row.text, nowMs) : new CronTimes(text).newest(nowMs)) ?? -Infinity
-  const isDue = newestMs > lastMs && (missed === 'newest' || newestMs > nowMs - missedAfterMs)
+  const current = isFirst ? currentRow(row, others, storeMs) : row
+  const lastMs = Math.max(current.lastMs, doneMs ?? -Infinity)
+  const isNewText = isFirst && current.text !== text
+  const times = isNewText ? parseStoredText(current.text) : new CronTimes(text)
+  const newestMs = times?.newest(nowMs) ?? -Infinity
+  const isDue = newestMs > lastMs && !isTooLate(missed, newestMs, nowMs)
   // Each instance writes its own text. Otherwise a text that was withdrawn would stay in the row, and the next start would go by its times.
   const to = { text, lastMs: Math.max(lastMs, isDue ? newestMs : lastMs, isNewText ? fromMs : lastMs) }
-  if (isDue) return { to, dueMs: newestMs }
+  if (isDue) {
+    const hasSkipped = (times?.newest(newestMs - 1) ?? -Infinity) > lastMs
+    return { to, dueMs: newestMs, ...(hasSkipped && { skipped: [lastMs, newestMs] }) }
+  }
   return to.text === row.text && to.lastMs === row.lastMs ? undefined : { to }
 }
 
-/** The newest time of another release's text. One that cannot be read has none. */
-function newestOfOther(text: string, nowMs: number): number | undefined {
+/** Whether the `missed` option of a schedule forbids running this time now. */
+export function isTooLate(missed: Schedule['missed'], dueMs: number, nowMs: number): boolean {
+  return missed === 'none' && dueMs <= nowMs - missedAfterMs
+}
+
+/**
+ * Returns the row with the text that applied last. Instances update only the row of the group that they use, so another group may have a later row with
+ * another text. A row in the future, such as a paused one, says nothing about when its text applied.
+ */
+function currentRow(own: ScheduleRow, others: readonly ScheduleRow[], storeMs: number): ScheduleRow {
+  let latest = own
+  for (const row of others) if (row.lastMs > latest.lastMs && row.lastMs <= storeMs) latest = row
+  return latest.text === own.text ? own : latest
+}
+
+/** Parses the text that another release has written. Returns undefined if this release cannot. */
+function parseStoredText(text: string): CronTimes | undefined {
   try {
-    return new CronTimes(text).newest(nowMs)
+    const times = new CronTimes(text)
+    times.next(0) // an unknown time zone throws only when it is used
+    return times
   } catch {
     return undefined
   }
