@@ -176,11 +176,9 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     rule: 'R32',
     fault: 'an instance makes the calls of any group, also those of a copied database',
     package: 'lmdb',
-    code: 'of.groups.includes(group)',
-    replacement: 'group.length > 0',
-    caughtBy: [
-      conformance('lmdb', 'a deferred call of a one-phase commit: it exists, though the branch did nothing else'),
-    ],
+    code: 'const [first] = groups',
+    replacement: 'const [first] = sets.labels().map(({ group }) => group)',
+    caughtBy: [test('lmdb/job-index', 'the index gives the same results as a scan of all calls')],
   },
   {
     rule: 'R31',

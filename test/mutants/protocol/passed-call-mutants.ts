@@ -27,8 +27,8 @@ export const passedCallMutants: readonly ProtocolMutant[] = [
     rule: 'R31',
     fault: 'LMDB passes a call on that another branch has taken along',
     package: 'lmdb',
-    code: 'firstForOthers(this.#free(), of, this.#wallMs())',
-    replacement: 'firstForOthers(this.#known, of, this.#wallMs())',
+    code: 'if (!this.#isLocked(call.key)) found.push(call)',
+    replacement: 'found.push(call)',
     caughtBy: [conformance('lmdb', 'two branches never take the same call along')],
   },
   {
