@@ -10,6 +10,7 @@ import {
   namespace,
   ownerName,
   type ParticipantContract,
+  type Payload,
   participantName,
   subjects,
   transactionOfCall,
@@ -29,6 +30,8 @@ const signed = { by: 'dora', because: 'it looked wrong' } as const
  */
 export class CallOperator {
   readonly process: SimulatedProcess
+  /** The inputs of the calls that it has asked to discard, because discarding deletes them from the rows. */
+  readonly inputs: Map<CallKey, Payload> = new Map()
   readonly #banks: readonly Bank[]
   readonly #isCalm: () => boolean
 
@@ -44,14 +47,15 @@ export class CallOperator {
     for (;;) {
       await new Promise<void>((resolve) => clock.after(random.between(0, 2 * pauseMs), resolve))
       const calls = this.#banks.flatMap(({ name, database }) =>
-        database.deferredCalls().map(({ key, state }) => ({ name, key, state })),
+        database.deferredCalls().map(({ key, state, input }) => ({ name, key, state, input })),
       )
       const open = calls.filter(({ state }) => state === 'failed' || (state === 'waiting' && !this.#isCalm()))
       if (open.length === 0) continue
-      const { name, key, state } = random.pick(open)
+      const { name, key, state, input } = random.pick(open)
       // A call without an undo stays as it is, so the others get their turn.
       const ends = ['undone', 'undone', 'undone', 'discarded', undefined] as const
       const how = state === 'waiting' ? 'stopped' : random.pick(ends)
+      if (how === 'discarded') this.inputs.set(key, input)
       // What became of it is in the row: the next round goes on from there.
       if (how === undefined) {
         const retry = (tx: Transaction): unknown => tx.on<ParticipantContract>(name)[callsOperation]?.({ retry: [key] })

@@ -9,7 +9,7 @@ import type { System } from './system.ts'
  * calls only together with the branch that brought them.
  */
 export function checkDeferredCalls(
-  { banks, clients, losses }: Pick<System, 'banks' | 'clients' | 'losses'>,
+  { banks, clients, losses, callOperator }: Pick<System, 'banks' | 'clients' | 'losses' | 'callOperator'>,
   outcomeOf: (id: TransactionId) => string | undefined,
 ): void {
   const names = banks.map(({ name }) => name)
@@ -26,8 +26,13 @@ export function checkDeferredCalls(
   }
   for (const { database } of banks) {
     for (const [key, count] of database.values()) for (const { id, n } of countedCall(key)) note(id, n, Number(count))
-    for (const { key, state, input } of database.deferredCalls())
-      if (state === 'discarded') for (const n of numbersIn(input)) note(transactionOfCall(key), n, 1)
+    for (const { key, state, input } of database.deferredCalls()) {
+      if (state !== 'discarded') continue
+      if (input.length > 0) throw new InvariantError(`the discarded call ${key} still has its input`)
+      const deleted = callOperator?.inputs.get(key)
+      if (deleted === undefined) throw new InvariantError(`the call ${key} was discarded, but not by the operator`)
+      for (const n of numbersIn(deleted)) note(transactionOfCall(key), n, 1)
+    }
   }
   for (const { client, id, outcome, deferred = [] } of clients.flatMap(({ results }) => results)) {
     if (outcome !== 'committed') continue

@@ -25,5 +25,14 @@ export {
   waitingUntil,
   whileTheyFit,
 } from './outbox/job-rows.ts'
-export { foundCall, reportCalls, selectCalls, tryAgain } from './outbox/operator.ts'
+export {
+  discardRow,
+  foundCall,
+  matchingCalls,
+  pageOfCalls,
+  reportCalls,
+  selectCalls,
+  stopRow,
+  tryAgain,
+} from './outbox/operator.ts'
 export { movedRows, selectSchedules } from './outbox/schedules.ts'

@@ -197,6 +197,12 @@ class Lmdb implements LmdbResource {
     find: async (key) => this.#store().journal.calls.find(key),
     list: async (group) => this.#store().journal.calls.list(group),
     retry: async (calls, group) => this.#store().journal.calls.retry(calls, group),
+    bulk: {
+      search: async (...given) => this.#store().journal.calls.bulk.search(...given),
+      count: async (...given) => this.#store().journal.calls.bulk.count(...given),
+      stop: async (...given) => this.#store().journal.calls.bulk.stop(...given),
+      discard: async (...given) => this.#store().journal.calls.bulk.discard(...given),
+    },
     advance: async (groups, upTo) => this.#store().journal.calls.advance(groups, upTo),
     drop: async (isGone, dueForMs) => this.#store().journal.calls.drop(isGone, dueForMs),
   }

@@ -1,26 +1,21 @@
-import { connect, isTransactionAborted } from '@verdict/client'
 import {
   type CallEnd,
   type CallKey,
   type CallReport,
   type CallsRequest,
-  callsOperation,
   decodePayload,
-  groupName,
-  type ListedCall,
   participantName,
-  reasonCodes,
   type ShownCall,
   transactionOfCall,
 } from '@verdict/protocol'
-import type { Command } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
-import { type GroupClient, noReplyError } from '../requests/group-client.ts'
+import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
 import { typedCallKey, typedName } from '../requests/typed-names.ts'
-import { describeAge } from '../terminal/age.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
-import { table } from '../terminal/table.ts'
-import type { Paint } from '../terminal/terminal.ts'
+import { changeMatching } from './call-batches.ts'
+import { type FilterOptions, filterOf, withFilterOptions } from './call-filter.ts'
+import { type ListOptions, listCalls } from './call-list.ts'
 import {
   type DecisionOptions,
   type GroupOptions,
@@ -29,30 +24,6 @@ import {
   withGroupOptions,
 } from './options.ts'
 import { program } from './start-command.ts'
-
-/** How long a participant may take: longer than a call waits for one that is restarted. */
-const budgetMs = 10_000
-
-/** What `verdict call list --json` prints. */
-export interface CallList {
-  readonly participant: string
-  readonly waiting: number
-  readonly failed: number
-  /** How many of the calls were deferred under other groups. */
-  readonly foreign: number
-  /** Up to 50 calls: those that have failed first, then the ones that are due first. */
-  readonly calls: readonly {
-    readonly key: string
-    readonly operation: string
-    readonly state: ListedCall['state']
-    readonly tries: number
-    /** Time of the next attempt, if the call is waiting. */
-    readonly due: string
-    readonly group: string
-    /** Why the last attempt failed. */
-    readonly reason: string | null
-  }[]
-}
 
 /** What `verdict call show --json` prints. */
 export interface CallDetails {
@@ -74,36 +45,55 @@ export interface CallDetails {
   readonly traceparent: string | null
 }
 
-interface EndOptions extends DecisionOptions, GroupOptions {}
+interface EndOptions extends DecisionOptions, GroupOptions, FilterOptions {}
 
-interface RetryOptions extends GroupOptions {
+interface RetryOptions extends GroupOptions, FilterOptions {
   readonly all?: true
   readonly failed?: true
-  readonly foreign?: true
+  readonly yes?: true
 }
 
 /** Adds `verdict call list`, `show`, `retry`, `stop`, `undo` and `discard`. */
 export function addCallCommand(commands: Command, context: CommandContext): void {
   const calls = commands.command('call').description('inspect and manage deferred calls (tx.after)')
-  withGroupOptions(calls.command('list <participant>'))
+  withFilterOptions(withGroupOptions(calls.command('list <participant>')), [
+    'waiting',
+    'started',
+    'failed',
+    'discarded',
+  ])
     .description("list the waiting and failed calls in a service's outbox")
-    .action((participant: string, options: GroupOptions) => list(context, participant, options))
-  withGroupOptions(calls.command('retry <participant> [keys...]'))
+    .option('--limit <count>', 'list this many calls, ordered by key; a page has 50 by default', count)
+    .option('--after <key>', 'list the page that follows this key')
+    .addOption(new Option('--all', 'list every matching call, ordered by key').conflicts('limit'))
+    .addHelpText('after', '\nExample:\n  verdict call list mailer --state waiting --older-than 10min --all')
+    .action((participant: string, options: ListOptions) => listCalls(context, participant, options))
+  withFilterOptions(
+    withGroupOptions(calls.command('retry <participant> [keys...]')),
+    ['waiting', 'started', 'failed'],
+    'take over calls that were deferred under another group',
+  )
     .description('retry deferred calls now; a call that is scheduled for later keeps its time')
-    .option('--all', 'retry all waiting and failed calls')
-    .option('--failed', 'retry all failed calls')
-    .option('--foreign', 'take over all calls that were deferred under another group')
-    .addHelpText('after', '\nExample:\n  verdict call retry orders --failed')
+    .addOption(new Option('--all', 'retry all waiting and failed calls').conflicts('state'))
+    .addOption(new Option('--failed', 'retry all failed calls').conflicts('state'))
+    .option(
+      '--yes',
+      'confirm a retry by --state, --operation or --older-than; without it, the command only counts the calls',
+    )
+    .addHelpText(
+      'after',
+      '\nExamples:\n  verdict call retry orders --failed\n  verdict call retry mailer --state failed --operation send --yes',
+    )
     .action((participant: string, keys: string[], options: RetryOptions) => retry(context, participant, keys, options))
   withGroupOptions(calls.command('show <participant> <key>'))
     .description("show a call's attempts, its last error and its compensation")
     .action((participant: string, key: string, options: GroupOptions) => show(context, participant, key, options))
-  withDecisionOptions(calls.command('stop <participant> <key>'))
-    .description('stop all attempts of a call until you retry it manually')
+  withFilterOptions(withDecisionOptions(calls.command('stop <participant> [key]')), ['waiting', 'started'])
+    .description('stop all attempts of a call, or of the calls that match a filter, until you retry manually')
     .addOption(groupOption())
     .addHelpText('after', '\nExample:\n  verdict call stop cards KEY --by alice --because "was it charged?" --yes')
-    .action((participant: string, key: string, options: EndOptions) =>
-      end(context, participant, key, 'stopped', options),
+    .action((participant: string, key: string | undefined, options: EndOptions) =>
+      endSelected(context, participant, key, 'stopped', options),
     )
   withDecisionOptions(calls.command('undo <participant> <key>'))
     .description('give up a failed or stopped call and run its compensation (otherwise)')
@@ -115,30 +105,23 @@ export function addCallCommand(commands: Command, context: CommandContext): void
     .action((participant: string, key: string, options: EndOptions) =>
       end(context, participant, key, 'undone', options),
     )
-  withDecisionOptions(calls.command('discard <participant> <key>'))
-    .description('give up a failed or stopped call without running its compensation')
+  withFilterOptions(withDecisionOptions(calls.command('discard <participant> [key]')), ['failed', 'discarded'])
+    .description(
+      'give up a failed or stopped call, or those that match a filter, and delete the arguments; no compensation runs',
+    )
     .addOption(groupOption())
     .addHelpText(
       'after',
       '\nExample:\n  verdict call discard mailer KEY --by alice --because "the address is wrong" --yes',
     )
-    .action((participant: string, key: string, options: EndOptions) =>
-      end(context, participant, key, 'discarded', options),
+    .action((participant: string, key: string | undefined, options: EndOptions) =>
+      endSelected(context, participant, key, 'discarded', options),
     )
 }
 
-async function list(context: CommandContext, participant: string, options: GroupOptions): Promise<void> {
-  const listed = showCalls(participant, await request(context, participant, {}, options))
-  print(context, options.json, listed, (data) => describeCalls(data, context.wallMs(), context.terminal.paint))
-  if (options.json) return
-  const advice = [
-    listed.failed > 0 ? `To retry the failed calls: ${program()} call retry ${participant} --failed\n` : '',
-    listed.foreign > 0
-      ? 'Calls that were deferred under another group wait until the service hears from that group. If the group no longer exists, ' +
-        `run: ${program()} call retry ${participant} --foreign\n`
-      : '',
-  ].join('')
-  context.terminal.err(advice && `\n${advice}`)
+function count(text: string): number {
+  if (/^\s*[1-9]\d{0,8}\s*$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('Expected a positive integer.')
 }
 
 async function retry(
@@ -152,10 +135,16 @@ async function retry(
     ...(failed ? ['failed' as const] : []),
     ...(foreign ? ['foreign' as const] : []),
   ]
-  if (meant.length + Math.min(keys.length, 1) !== 1)
+  const filter = filterOf(options)
+  if (filter !== undefined && keys.length === 0 && meant.length <= 1) {
+    const selected = { ...filter, ...(failed && { state: 'failed' as const }), isForeign: foreign === true }
+    await changeMatching(context, participant, selected, { how: 'retried' }, options)
+    return
+  }
+  if (filter !== undefined || meant.length + Math.min(keys.length, 1) !== 1)
     throw new CommandError(
       'usage',
-      'Specify which calls to retry: pass either their keys or one of --all, --failed and --foreign.',
+      'Specify which calls to retry: pass either their keys or one of --all, --failed and --foreign. Instead of keys, you can filter with --state, --operation and --older-than.',
     )
   const [which = keys.map(typedCallKey)] = meant
   const { retried = 0 } = await request(context, participant, { retry: which }, options)
@@ -170,6 +159,31 @@ async function retry(
 async function show(context: CommandContext, participant: string, key: string, options: GroupOptions): Promise<void> {
   const { shown } = await request(context, participant, { show: typedCallKey(key) }, options)
   printCall(context, participant, shown, options)
+}
+
+/** Stops or discards either the call with this key or the calls that match the filter. */
+async function endSelected(
+  context: CommandContext,
+  participant: string,
+  key: string | undefined,
+  how: 'stopped' | 'discarded',
+  options: EndOptions,
+): Promise<void> {
+  const filter = filterOf(options)
+  if (key !== undefined && filter === undefined) return await end(context, participant, key, how, options)
+  if (key !== undefined || filter === undefined)
+    throw new CommandError(
+      'usage',
+      'Specify the calls: pass either one key, or a filter with --state, --operation, --older-than or --foreign.',
+    )
+  const { by, because } = options
+  await changeMatching(
+    context,
+    participant,
+    { state: how === 'stopped' ? 'waiting' : 'failed', ...filter },
+    { how, by, because },
+    options,
+  )
 }
 
 /** Stops or ends a call if `--yes` was given. Otherwise shows it as it is. */
@@ -258,7 +272,7 @@ function describeCall({ participant, key, operation, state, tries, ...call }: Ca
   return lines.flatMap((line) => (line === undefined ? [] : `${line}\n`)).join('')
 }
 
-/** Asks an instance of the participant by way of the group's leader, as all operator commands go. Without `end` nothing changes. */
+/** Reads one call, and stops or ends it if `end` is given. */
 async function sendOrder(
   context: CommandContext,
   typed: string,
@@ -267,94 +281,21 @@ async function sendOrder(
   options: GroupOptions,
 ): Promise<{ readonly shown?: ShownCall; readonly ended?: boolean }> {
   const participant = participantName(typedName(typed))
-  return await withGroup(context, options, async (client, group) => {
-    const order = { type: 'endCall', participant, key, ...(end && { end }) } as const
-    const answered = await client.sendOrder(group, order, 'callEnded')
-    if (answered === undefined) {
-      const advice = `An instance of ${participant} may still be processing the request, or may run a release that does not support deferred calls. Check the call again.`
-      throw noReplyError(client, group, end === undefined ? 'unavailable' : 'unknown', advice)
-    }
-    const { shown, ended, refused } = answered.message
-    if (refused !== undefined) throw commandError(refused, participant)
-    return {
-      ...(shown && { shown: decodePayload(shown, 'A deferred call') as ShownCall }),
-      ...(ended !== undefined && { ended }),
-    }
-  })
+  const { shown, ended } = await withGroup(context, options, (client, group) =>
+    sendEndCall(client, group, { participant, key, ...(end && { end }) }),
+  )
+  return {
+    ...(shown && { shown: decodePayload(shown, 'A deferred call') as ShownCall }),
+    ...(ended !== undefined && { ended }),
+  }
 }
 
-/** Asks an instance of the participant, as a client that calls an operation. */
-async function request(
+function request(
   context: CommandContext,
-  typed: string,
+  participant: string,
   input: CallsRequest,
   options: GroupOptions,
 ): Promise<CallReport> {
-  const participant = participantName(typedName(typed))
-  const group = groupName(options.group)
-  return await context.withGroupClient(options, async (client) => {
-    await using verdict = await connectClient(client, group)
-    const work = verdict.transaction((tx) => tx.on(participant)[callsOperation]?.(input), { budgetMs })
-    const { value } = await work.catch((error: unknown) => {
-      throw isTransactionAborted(error) ? commandError(error.reason, participant) : error
-    })
-    return value as CallReport
-  })
+  const target = callTarget(participant, options)
+  return context.withGroupClient(options, (client) => withCallReader(client, target, (reader) => reader.report(input)))
 }
-
-async function connectClient({ world, owner, namespace, timeoutMs }: GroupClient, group: string) {
-  process.env['OTEL_SDK_DISABLED'] = 'true' // a command exports nothing, so a replica's variables must not cause a warning
-  const signal = AbortSignal.timeout(timeoutMs)
-  return await connect({ world, owner, namespace, group, signal }).catch((cause: unknown) => {
-    if (!signal.aborted) throw cause
-    throw new CommandError('unavailable', `No leader of ${group} answered within ${timeoutMs / 1000} s.`, { cause })
-  })
-}
-
-function commandError(
-  { code, message }: { readonly code: string; readonly message: string },
-  participant: string,
-): Error {
-  if (code === reasonCodes.unknownOperation)
-    return new CommandError(
-      'failure',
-      `An instance of ${participant} runs a release that does not support deferred calls. Upgrade it.`,
-    )
-  return new CommandError(code === reasonCodes.unreachable ? 'unavailable' : 'failure', message)
-}
-
-function showCalls(participant: string, { waiting, failed, foreign, calls }: CallReport): CallList {
-  const shown = calls.map(({ due, reason = null, ...call }) => ({ ...call, due: due.toISOString(), reason }))
-  return { participant, waiting, failed, foreign, calls: shown }
-}
-
-function describeCalls(
-  { participant, waiting, failed, foreign, calls }: CallList,
-  nowMs: number,
-  paint: Paint,
-): string {
-  const title = `${participant}: ${waiting} waiting, ${failed} failed, ${foreign} of other groups\n`
-  if (calls.length === 0) return title
-  const rows = calls.map(({ key, operation, state, tries, due, reason }) => [
-    key,
-    operation,
-    { text: state, style: state === 'failed' ? 'red' : 'yellow' } as const,
-    String(tries),
-    state === 'failed' ? '-' : describeDue(Date.parse(due) - nowMs),
-    reason ?? '-',
-  ])
-  return `${title}\n${table(columns, rows, paint)}`
-}
-
-function describeDue(leftMs: number): string {
-  return leftMs <= 0 ? 'now' : describeAge(leftMs)
-}
-
-const columns = [
-  { title: 'CALL' },
-  { title: 'OPERATION' },
-  { title: 'STATE' },
-  { title: 'TRIES', align: 'right' },
-  { title: 'DUE IN', align: 'right' },
-  { title: 'LAST REASON' },
-] as const

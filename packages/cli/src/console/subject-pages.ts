@@ -1,5 +1,5 @@
 import type { RunningInstance } from '@verdict/protocol'
-import type { CallList } from '../commands/call.ts'
+import type { CallList } from '../commands/call-list.ts'
 import type { ShownStore } from '../commands/store.ts'
 import { describeOnePhase, type RecordedTransaction, type ShownTransaction } from '../commands/transaction.ts'
 import type { Subject } from '../findings/finding.ts'

@@ -39,9 +39,9 @@ const coordinatorLines: Lines<LoggedEvent> = {
     'an operator recorded that a participant moved to another store',
   ],
   dismissed: ({ place, by, as, because }) => ['warn', { place, by, as, because }, 'an operator ended a lease'],
-  callEnded: ({ participant, key, how, by, as, because }) => [
+  callEnded: ({ participant, key, how, by, as, because, count }) => [
     'warn',
-    { participant, call: key, how, by, as, because },
+    { participant, call: key, how, by, as, because, ...(count !== undefined && { count }) },
     'an operator stopped or ended a deferred call',
   ],
   silenced: ({ places }) => ['warn', { places }, "a client's session expired, and its leases were released"],

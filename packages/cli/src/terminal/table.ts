@@ -14,7 +14,9 @@ const gap = '  '
 export function table(columns: readonly Column[], rows: readonly (readonly Cell[])[], paint: Paint): string {
   const titles = columns.map(({ title }): Cell => ({ text: title, style: 'bold' }))
   const lines = [titles, ...rows]
-  const widths = columns.map((_, place) => Math.max(...lines.map((cells) => textOf(cells[place]).length)))
+  const widths = columns.map((_, place) =>
+    lines.reduce((width, cells) => Math.max(width, textOf(cells[place]).length), 0),
+  )
   const line = (cells: readonly Cell[]): string =>
     columns
       .map(({ align }, place) => {

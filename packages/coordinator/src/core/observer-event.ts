@@ -39,6 +39,11 @@ export type CoordinatorEvent =
       readonly participant: ParticipantName
       readonly key: CallKey
       readonly as: OwnerName
+      /**
+       * The number of calls, if the operator has stopped or discarded a batch. `key` is then `(several)`.
+       * @since 0.4
+       */
+      readonly count?: number
     } & CallEnd)
   /** A restored group has an outcome again that its backup did not have. */
   | { readonly kind: 'recovered'; readonly id: TransactionId; readonly outcome: Outcome }

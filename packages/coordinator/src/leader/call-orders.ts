@@ -68,8 +68,16 @@ export class CallOrders {
     if (passed?.order.participant !== participant) return
     this.#passed.delete(answer.n)
     const { order, as, asker } = passed
-    if (order.end !== undefined && answer.ended)
-      observe({ kind: 'callEnded', participant, key: order.key, ...order.end, as })
+    const { ended, count } = answer
+    if (order.end !== undefined && ended)
+      observe({
+        kind: 'callEnded',
+        participant,
+        key: order.key,
+        ...order.end,
+        as,
+        ...(count !== undefined && { count }),
+      })
     publisher.reply(asker, answer)
   }
 }

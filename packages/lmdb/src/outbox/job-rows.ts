@@ -53,7 +53,7 @@ export interface CallOrigin {
 export interface CallRow extends CallStatus {
   readonly input: Payload
   readonly trace?: TraceContext
-  readonly undo?: Payload
+  readonly undo?: Payload | undefined
   readonly reason?: Reason
 }
 
@@ -247,11 +247,21 @@ export function beginTry({ tries }: CallStatus, leaseMs: number, nowMs: number):
   return { tries: tries + 1, begun: true, dueMs: nowMs + leaseMs }
 }
 
+/** The change that deletes the arguments of a discarded job and those of its compensation. */
+export const withoutArguments: Partial<CallRow> = { input: new Uint8Array() as Payload, undo: undefined }
+
 export function endTry({ tries: own, isCounted }: CallTry, to: CallState, nowMs: number): Partial<CallRow> {
   const dueMs = nowMs + (to.state === 'waiting' ? to.pauseMs : 0)
   const isTry = to.state !== 'discarded' && !('isStopped' in to)
   const tries = isTry || isCounted ? own : own - 1
-  return { tries, begun: false, dueMs, state: to.state, reason: to.reason }
+  return {
+    tries,
+    begun: false,
+    dueMs,
+    state: to.state,
+    reason: to.reason,
+    ...(to.state === 'discarded' && withoutArguments),
+  }
 }
 
 /** The calls of these groups that are not due yet, but will be by then. */

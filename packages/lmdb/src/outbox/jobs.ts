@@ -1,4 +1,5 @@
 import type {
+  BulkCallStore,
   CallBacklog,
   CallState,
   CallTry,
@@ -28,7 +29,16 @@ import {
   waitingUntil,
   whileTheyFit,
 } from './job-rows.ts'
-import { foundCall, reportCalls, selectCalls, tryAgain } from './operator.ts'
+import {
+  discardRow,
+  foundCall,
+  matchingCalls,
+  pageOfCalls,
+  reportCalls,
+  selectCalls,
+  stopRow,
+  tryAgain,
+} from './operator.ts'
 
 /** The deferred calls of a store. One process owns that, so locks and the order of calls are in memory. Inputs are on disk only. */
 export class DeferredCalls {
@@ -147,6 +157,34 @@ export class DeferredCalls {
     const meant = selectCalls(this.#free(), calls, group)
     await Promise.all(meant.map(([key, call]) => this.#change(key, tryAgain(call, group, this.#wallMs()))))
     return meant.length
+  }
+
+  readonly bulk: BulkCallStore = {
+    search: async (filter, group, limit, after) =>
+      pageOfCalls(
+        matchingCalls(this.#known, filter, group, this.#wallMs()),
+        limit,
+        after,
+        (key) => this.#find(key)?.reason,
+      ),
+    count: async (filter, group) => [...matchingCalls(this.#known, filter, group, this.#wallMs())].length,
+    stop: (keys, reason) => this.#changeFree(keys, (row) => stopRow(row, reason, this.#wallMs())),
+    discard: (keys, reason) => this.#changeFree(keys, (row) => discardRow(row, reason)),
+  }
+
+  /** Changes those of the jobs that are not locked and for which `change` returns something, and returns their keys. */
+  async #changeFree(
+    keys: readonly CallKey[],
+    change: (row: CallRow) => Partial<CallRow> | undefined,
+  ): Promise<readonly CallKey[]> {
+    const changed = keys.map(async (key) => {
+      const row = this.#locked.has(key) ? undefined : this.#find(key)
+      const to = row && change(row)
+      if (to === undefined) return []
+      await this.#change(key, to)
+      return [key]
+    })
+    return (await Promise.all(changed)).flat()
   }
 
   async advance(groups: readonly GroupId[], upTo: Date): Promise<void> {

@@ -1,18 +1,21 @@
 import type { FoundCall } from '@verdict/participant'
 import {
+  type CallFilter,
   type CallKey,
   type CallReport,
   type GroupId,
   type ListedCall,
+  type MatchingCall,
   maxReportedCalls,
   maxReportedReason,
   type Payload,
   type Reason,
   type RetriedCalls,
 } from '@verdict/protocol'
-import type { CallRow, CallStatus, Calls } from './job-rows.ts'
+import { shareReport, statesOf } from '@verdict/protocol/internal'
+import { type CallRow, type CallStatus, type Calls, withoutArguments } from './job-rows.ts'
 
-// How an operator lists, finds and retries jobs in stores that select them in memory.
+// How an operator lists, finds, retries, stops and discards jobs in stores that select them in memory.
 
 /** The row of a call, as an operator sees it. */
 export function foundCall(key: CallKey, row: CallRow): FoundCall {
@@ -25,14 +28,21 @@ export function foundCall(key: CallKey, row: CallRow): FoundCall {
   }
 }
 
-function shownCall(
-  key: CallKey,
-  { called, operation: name, tries, forgiven, dueMs, group }: CallStatus,
-  reason: string | undefined,
-): Omit<ListedCall, 'state'> {
-  const operation = called === undefined ? name : `${called}.${name}`
-  const known = { key, operation, tries: tries - forgiven, due: new Date(dueMs), group }
+function shownCall(key: CallKey, call: CallStatus, reason: string | undefined): Omit<ListedCall, 'state'> {
+  const { tries, forgiven, dueMs, group } = call
+  const known = { key, operation: shownOperation(call), tries: tries - forgiven, due: new Date(dueMs), group }
   return { ...known, ...(reason !== undefined && { reason }) }
+}
+
+/** The operation, with the participant before it if that is another one. */
+function shownOperation({ called, operation }: CallStatus): string {
+  return called === undefined ? operation : `${called}.${operation}`
+}
+
+function listedCall(key: CallKey, call: CallStatus, reason: Reason | undefined): MatchingCall {
+  const shown = shownCall(key, call, reason?.message.slice(0, maxReportedReason))
+  const { state, begun, called } = call
+  return { ...shown, state, ...(begun && { isBegun: true }), ...(called !== undefined && { called }) }
 }
 
 /** The calls that an operator has meant. */
@@ -41,9 +51,10 @@ export function selectCalls<Status extends CallStatus>(
   meant: RetriedCalls,
   own: GroupId,
 ): readonly (readonly [CallKey, Status])[] {
+  const keys = new Set(typeof meant === 'string' ? [] : meant)
   return [...calls].filter(([key, { state, group }]) => {
     if (state === 'discarded') return false
-    if (typeof meant !== 'string') return meant.includes(key)
+    if (typeof meant !== 'string') return keys.has(key)
     if (meant === 'all') return group === own
     return meant === 'failed' ? state === 'failed' && group === own : group !== own
   })
@@ -60,15 +71,67 @@ export function reportCalls(
 ): CallReport {
   const all = [...calls].filter(([, { state }]) => state !== 'discarded')
   const count = (is: (call: CallStatus) => boolean): number => all.filter(([, call]) => is(call)).length
-  const rank = ({ state }: CallStatus): number => (state === 'failed' ? 0 : 1)
-  const first = all.toSorted(([, a], [, b]) => rank(a) - rank(b) || a.dueMs - b.dueMs).slice(0, maxReportedCalls)
+  const first = (state: ListedCall['state']): readonly ListedCall[] =>
+    all
+      .filter(([, call]) => call.state === state)
+      .toSorted(([, a], [, b]) => a.dueMs - b.dueMs)
+      .slice(0, maxReportedCalls)
+      .map(([key, call]) => ({ ...listedCall(key, call, reasonOf(key)), state }))
   return {
     waiting: count(({ state }) => state === 'waiting'),
     failed: count(({ state }) => state === 'failed'),
     foreign: count(({ group }) => group !== own),
-    calls: first.map(([key, call]) => ({
-      ...shownCall(key, call, reasonOf(key)?.message.slice(0, maxReportedReason)),
-      state: call.state === 'failed' ? 'failed' : 'waiting',
-    })),
+    calls: shareReport(first('failed'), first('waiting')),
   }
+}
+
+/** The calls that match a filter. */
+export function* matchingCalls(
+  calls: Calls<CallStatus>,
+  filter: CallFilter,
+  own: GroupId,
+  nowMs: number,
+): Calls<CallStatus> {
+  const { state, operation, isForeign, dueForMs } = filter
+  const states = statesOf(filter)
+  for (const one of calls) {
+    const [, call] = one
+    if (!states.includes(call.state) || (state === 'started' && !call.begun)) continue
+    if (operation !== undefined && shownOperation(call) !== operation) continue
+    if (isForeign !== undefined && (call.group !== own) !== isForeign) continue
+    if (dueForMs === undefined || call.dueMs <= nowMs - dueForMs) yield one
+  }
+}
+
+/** The first calls after a key, in the order of their keys. It sorts only a few pages at a time, because a command reads a large backlog once per page. */
+export function pageOfCalls(
+  calls: Calls<CallStatus>,
+  limit: number,
+  after: CallKey | undefined,
+  reasonOf: (key: CallKey) => Reason | undefined,
+): readonly MatchingCall[] {
+  const cut = (some: readonly (readonly [CallKey, CallStatus])[]) =>
+    some.toSorted(([a], [b]) => (a < b ? -1 : 1)).slice(0, limit)
+  let first: (readonly [CallKey, CallStatus])[] = []
+  let last: CallKey | undefined
+  for (const one of calls) {
+    const [key] = one
+    if ((after !== undefined && key <= after) || (last !== undefined && key > last)) continue
+    if (first.push(one) < 2 * limit) continue
+    first = cut(first)
+    last = first.at(-1)?.[0]
+  }
+  return cut(first).map(([key, call]) => listedCall(key, call, reasonOf(key)))
+}
+
+/** How a row changes when an operator stops its job. Undefined if the job is not waiting. */
+export function stopRow({ state, dueMs }: CallRow, reason: Reason, nowMs: number): Partial<CallRow> | undefined {
+  if (state !== 'waiting') return undefined
+  return { state: 'failed', begun: false, reason, dueMs: Math.min(dueMs, nowMs) }
+}
+
+/** How a row changes when an operator discards its job. Undefined if the job may still run, or if nothing is left to delete. */
+export function discardRow({ state, input }: CallRow, reason: Reason): Partial<CallRow> | undefined {
+  if (state === 'discarded') return input.length > 0 ? withoutArguments : undefined
+  return state === 'failed' ? { ...withoutArguments, state: 'discarded', reason } : undefined
 }

@@ -226,6 +226,7 @@ async function settleUnlessLocked(
     const pauseMs = to.state === 'waiting' ? to.pauseMs : 0
     await connection.query(
       `update verdict_call force index (primary) set tries = ?, begun = false, state = ?, reason = ?, due = ${now} + interval ? microsecond
+        ${to.state === 'discarded' ? `, input = '', otherwise = null` : ''}
         where participant = ? and call_key = ?`,
       [
         ...[isTry ? of.tries : shownTry(of).tries, to.state, bytes(storableReason(to.reason)), microseconds(pauseMs)],

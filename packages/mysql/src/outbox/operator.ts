@@ -1,22 +1,25 @@
 import type { FoundCall } from '@verdict/participant'
 import {
+  type CallFilter,
   type CallKey,
   type CallReport,
   type GroupId,
   type ListedCall,
+  type MatchingCall,
   maxReportedCalls,
   maxReportedReason,
   type ParticipantName,
   type Reason,
   type RetriedCalls,
 } from '@verdict/protocol'
-import { type CallRow, foundCall } from '@verdict/sql'
+import { shareReport, statesOf } from '@verdict/protocol/internal'
+import { type CallRow, foundCall, storableReason } from '@verdict/sql'
 import type { Connection } from '../connection.ts'
-import type { SqlPart } from '../rows-by-key.ts'
+import { rowsByKey, type SqlPart } from '../rows-by-key.ts'
 import { msOf, now } from '../time.ts'
-import { changeCalls, readTrace } from './jobs.ts'
+import { changeCalls, lockFreeCalls, readTrace } from './jobs.ts'
 
-// The queries with which an operator lists, finds and retries jobs.
+// The queries with which an operator lists, finds, retries, stops and discards jobs.
 
 interface ListedRow {
   readonly key: CallKey
@@ -25,12 +28,13 @@ interface ListedRow {
   readonly state: FoundCall['state']
   readonly tries: number
   readonly forgiven: number
+  readonly begun: number
   readonly dueMs: number
   readonly group: GroupId
   readonly reason: string | null
 }
 
-const listedColumns = `call_key as \`key\`, called, operation, state, tries, forgiven, ${msOf('due')} as dueMs, group_id as \`group\`, reason`
+const listedColumns = `call_key as \`key\`, called, operation, state, tries, forgiven, begun, ${msOf('due')} as dueMs, group_id as \`group\`, reason`
 
 /** The operation has the participant before it, if that is another one. */
 function shownOperation(participant: ParticipantName, { called, operation }: ListedRow): string {
@@ -39,6 +43,17 @@ function shownOperation(participant: ParticipantName, { called, operation }: Lis
 
 function messageIn(reason: string | null): string | null {
   return reason === null ? null : (JSON.parse(reason) as Reason).message
+}
+
+function listedCall(participant: ParticipantName, row: ListedRow): MatchingCall {
+  const reason = messageIn(row.reason)?.slice(0, maxReportedReason)
+  return {
+    ...{ key: row.key, operation: shownOperation(participant, row), state: row.state, group: row.group },
+    ...{ tries: row.tries - row.forgiven, due: new Date(row.dueMs) },
+    ...(row.begun === 1 && { isBegun: true }),
+    ...(row.called !== participant && { called: row.called }),
+    ...(reason !== undefined && { reason }),
+  }
 }
 
 export async function listCalls(
@@ -52,17 +67,14 @@ export async function listCalls(
       from verdict_call where participant = ? and state <> 'discarded'`,
     [group, participant],
   )
-  const rows = await connection.query<ListedRow & Pick<ListedCall, 'state'>>(
-    `select ${listedColumns} from verdict_call where participant = ? and state <> 'discarded' order by state = 'waiting', due limit ?`,
-    [participant, maxReportedCalls],
-  )
-  const calls = rows.map((row): ListedCall => {
-    const reason = messageIn(row.reason)?.slice(0, maxReportedReason)
-    return {
-      ...{ key: row.key, operation: shownOperation(participant, row), state: row.state, group: row.group },
-      ...{ tries: row.tries - row.forgiven, due: new Date(row.dueMs), ...(reason !== undefined && { reason }) },
-    }
-  })
+  const first = async (state: ListedCall['state']): Promise<readonly ListedCall[]> => {
+    const rows = await connection.query<ListedRow>(
+      `select ${listedColumns} from verdict_call where participant = ? and state = ? order by due limit ?`,
+      [participant, state, maxReportedCalls],
+    )
+    return rows.map((row) => ({ ...listedCall(participant, row), state }))
+  }
+  const calls = shareReport(await first('failed'), await first('waiting'))
   return { ...(counts ?? { waiting: 0, failed: 0, foreign: 0 }), calls }
 }
 
@@ -71,8 +83,8 @@ export async function findCall(
   participant: ParticipantName,
   key: CallKey,
 ): Promise<FoundCall | undefined> {
-  const [row] = await connection.query<ListedRow & Pick<CallRow, 'undo'> & { begun: number; trace: string | null }>(
-    `select ${listedColumns}, begun, trace, otherwise as \`undo\` from verdict_call where participant = ? and call_key = ?`,
+  const [row] = await connection.query<ListedRow & Pick<CallRow, 'undo'> & { trace: string | null }>(
+    `select ${listedColumns}, trace, otherwise as \`undo\` from verdict_call where participant = ? and call_key = ?`,
     [participant, key],
   )
   if (row === undefined) return undefined
@@ -101,4 +113,97 @@ export async function retryCalls(
     text: `update ${rows.text} set state = 'waiting', forgiven = tries, begun = false, group_id = ?, due = greatest(${now}, coalesce(at, ${now}))`,
     values: [...rows.values, group],
   }))
+}
+
+/** The condition for the rows that match a filter. */
+function matching(participant: ParticipantName, filter: CallFilter, group: GroupId): SqlPart {
+  const { state, operation, isForeign, dueForMs } = filter
+  const parts: SqlPart[] = [{ text: 'participant = ? and state in (?)', values: [participant, [...statesOf(filter)]] }]
+  if (state === 'started') parts.push({ text: 'begun = true', values: [] })
+  if (operation !== undefined)
+    parts.push({
+      text: `if(called = participant, operation, concat(called, '.', operation)) = cast(? as binary)`,
+      values: [Buffer.from(operation)],
+    })
+  if (isForeign !== undefined) parts.push({ text: isForeign ? 'group_id <> ?' : 'group_id = ?', values: [group] })
+  if (dueForMs !== undefined) parts.push({ text: `due <= ${now} - interval ? microsecond`, values: [dueForMs * 1_000] })
+  return { text: parts.map(({ text }) => text).join(' and '), values: parts.flatMap(({ values }) => values) }
+}
+
+export async function searchCalls(
+  connection: Connection,
+  participant: ParticipantName,
+  filter: CallFilter,
+  group: GroupId,
+  limit: number,
+  after?: CallKey,
+): Promise<readonly MatchingCall[]> {
+  const { text, values } = matching(participant, filter, group)
+  const rows = await connection.query<ListedRow>(
+    `select ${listedColumns} from verdict_call force index (primary) where ${text} and call_key > ? order by call_key limit ?`,
+    [...values, after ?? '', limit],
+  )
+  return rows.map((row) => listedCall(participant, row))
+}
+
+export async function countCalls(
+  connection: Connection,
+  participant: ParticipantName,
+  filter: CallFilter,
+  group: GroupId,
+): Promise<number> {
+  const { text, values } = matching(participant, filter, group)
+  const [found] = await connection.query<{ count: number }>(
+    `select count(*) as count from verdict_call where ${text}`,
+    values,
+  )
+  return found?.count ?? 0
+}
+
+/** Changes those of the jobs that meet a condition and are not locked, in the open transaction, and returns their keys. */
+async function changeFree(
+  connection: Connection,
+  participant: ParticipantName,
+  keys: readonly CallKey[],
+  condition: string,
+  change: SqlPart,
+): Promise<readonly CallKey[]> {
+  const free = await lockFreeCalls(connection, participant, keys, { text: condition, values: [] })
+  if (free.length === 0) return []
+  const { text, values } = rowsByKey('verdict_call', participant, free)
+  await connection.query(`update ${text} set ${change.text}`, [...values, ...change.values])
+  return free
+}
+
+export function stopCalls(
+  connection: Connection,
+  participant: ParticipantName,
+  keys: readonly CallKey[],
+  reason: Reason,
+): Promise<readonly CallKey[]> {
+  return connection.transaction(() =>
+    changeFree(connection, participant, keys, `state = 'waiting'`, {
+      text: `state = 'failed', begun = false, reason = ?, due = least(due, ${now})`,
+      values: [Buffer.from(storableReason(reason))],
+    }),
+  )
+}
+
+export function discardCalls(
+  connection: Connection,
+  participant: ParticipantName,
+  keys: readonly CallKey[],
+  reason: Reason,
+): Promise<readonly CallKey[]> {
+  const erase = `input = '', otherwise = null`
+  return connection.transaction(async () => [
+    ...(await changeFree(connection, participant, keys, `state = 'discarded' and length(input) > 0`, {
+      text: erase,
+      values: [],
+    })),
+    ...(await changeFree(connection, participant, keys, `state = 'failed'`, {
+      text: `${erase}, state = 'discarded', reason = ?`,
+      values: [Buffer.from(storableReason(reason))],
+    })),
+  ])
 }

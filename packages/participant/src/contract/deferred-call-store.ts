@@ -1,8 +1,10 @@
 import type {
+  CallFilter,
   CallKey,
   CallReport,
   GroupId,
   ListedCall,
+  MatchingCall,
   ParticipantName,
   PassedCall,
   Payload,
@@ -159,6 +161,7 @@ export interface DeferredCallStore {
   /**
    * Sets the state of a call after a failed attempt, or when an operator stops or discards it. Returns false and
    * changes nothing if a newer attempt has started or has locked the row, because that attempt then decides the state.
+   * Discarding a call also deletes its `input` and its `undo`.
    */
   settle(of: CallTry, state: CallState): Promise<boolean>
 
@@ -170,7 +173,7 @@ export interface DeferredCallStore {
 
   /**
    * Counts the calls that were not discarded, and lists up to `maxReportedCalls` of them: failed calls first, then the
-   * others by due time.
+   * others by due time. If there are more, failed calls should leave half of the list to waiting calls.
    * @param group calls of other groups are reported as foreign
    */
   list(group: GroupId): Promise<CallReport>
@@ -183,12 +186,46 @@ export interface DeferredCallStore {
   retry(calls: RetriedCalls, group: GroupId): Promise<number>
 
   /**
+   * Lets operators page through the calls, and retry, stop or discard them by a filter. Without it, commands that have a filter are refused.
+   * @since 0.4
+   */
+  readonly bulk?: BulkCallStore
+
+  /**
    * For tests: makes the calls of these groups due now if they wait until `upTo` or earlier. Running calls are skipped.
    */
   advance(groups: readonly GroupId[], upTo: Date): Promise<void>
 
   /** For tests: deletes the calls of groups that no longer exist, if the calls have been due for `dueForMs`. */
   drop(isGone: (group: GroupId) => boolean, dueForMs: number): Promise<void>
+}
+
+/**
+ * The part of an outbox that reads and changes many calls for an operator.
+ * @since 0.4
+ */
+export interface BulkCallStore {
+  /**
+   * Lists the first `limit` matching calls whose keys are greater than `after`, in the byte order of their keys. It includes running calls, and takes no
+   * locks. Reasons are cut to `maxReportedReason` characters.
+   * @param group the group that `isForeign` of the filter refers to
+   */
+  search(filter: CallFilter, group: GroupId, limit: number, after?: CallKey): Promise<readonly MatchingCall[]>
+
+  /** Counts the calls that `search` would list on all pages. */
+  count(filter: CallFilter, group: GroupId): Promise<number>
+
+  /**
+   * Stops those of the calls that are `waiting`, which makes them `failed`, and returns their keys. Calls whose rows are locked are skipped (rule R34). It
+   * counts no attempt, and keeps a due time that has passed, so that a filter on `dueForMs` still selects the calls.
+   */
+  stop(keys: readonly CallKey[], reason: Reason): Promise<readonly CallKey[]>
+
+  /**
+   * Discards those of the calls that are `failed`, deletes their `input` and `undo`, and returns their keys. Calls whose rows are locked are skipped
+   * (rule R34). A call that 0.3 discarded still has its input, so that is deleted too, and the call keeps its reason.
+   */
+  discard(keys: readonly CallKey[], reason: Reason): Promise<readonly CallKey[]>
 }
 
 /** The local transaction in which a deferred call runs. It holds a lock on the row of the call until it finishes. */

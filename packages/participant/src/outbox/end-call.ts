@@ -1,27 +1,35 @@
 import {
+  type CallEnd,
   type CallEnded,
+  type CallKey,
   cutReason,
   encodePayload,
   messageOf,
+  type OwnerName,
   type ParticipantName,
   type Reason,
   reasonCodes,
+  transactionOfCall,
 } from '@verdict/protocol'
-import { isRefusal } from '../contract/refusal.ts'
+import { isRefusal, Refusal } from '../contract/refusal.ts'
 import type { Inbound } from '../core/inbound.ts'
 import { endCall } from './compensation.ts'
 import { callStore } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
-import { shownCall } from './requests.ts'
+import { bulkStore, shownCall } from './operator.ts'
 
 /** Answers an operator's request for a deferred call, and stops or ends the call if that was requested (rule R34). Never rejects. */
 export async function answerOperator(
   context: OutboxContext,
-  { from, message: { key, end, passed } }: Extract<Inbound, { kind: 'end-call' }>,
+  { from, message: { key, keys, end, passed } }: Extract<Inbound, { kind: 'end-call' }>,
 ): Promise<void> {
   if (passed === undefined) return
   const { participant, emit } = context
   const answer = async (): Promise<Omit<CallEnded, 'type' | 'n'>> => {
+    if (keys !== undefined) {
+      const count = end === undefined ? 0 : await endCalls(context, keys, end, passed.as)
+      return { ended: count > 0, count }
+    }
     const store = callStore(context)
     const found = await store.find(key)
     if (found === undefined) return {}
@@ -34,6 +42,22 @@ export async function answerOperator(
     return { refused: reasonOf(error, participant) }
   })
   context.replyToOperator(from, { type: 'callEnded', n: passed.n, ...given })
+}
+
+/** Stops or discards a batch of jobs, and returns how many it has changed. The store skips the jobs whose state does not allow it (rule R34). */
+async function endCalls(
+  context: OutboxContext,
+  keys: readonly CallKey[],
+  end: CallEnd,
+  owner: OwnerName,
+): Promise<number> {
+  const { how, by, because } = end
+  if (how === 'undone')
+    throw new Refusal(reasonCodes.resourceRefused, 'A compensation can be started for only one call at a time.', false)
+  const reason = { code: reasonCodes.operatorAborted, message: `${by} (${owner}): ${because}`, retryable: false }
+  const ended = await bulkStore(context)[how === 'stopped' ? 'stop' : 'discard']([...new Set(keys)], reason)
+  for (const key of ended) context.emit({ kind: 'call-ended', id: transactionOfCall(key), key, owner, ...end })
+  return ended.length
 }
 
 function reasonOf(error: unknown, participant: ParticipantName): Reason {

@@ -8,23 +8,21 @@ import {
   deferOperation,
   groupOf,
   ownerOf,
-  type ParticipantName,
   type Payload,
   ProtocolError,
   passedKey,
   receiveOperation,
-  type ShownCall,
   type TransactionId,
 } from '@verdict/protocol'
 import { receivedNote } from '@verdict/protocol/internal'
-import type { FoundCall, NewCall } from '../contract/deferred-call-store.ts'
-import { describeUndo } from './compensation.ts'
+import type { NewCall } from '../contract/deferred-call-store.ts'
 import { callStore, leaseOf, newCalls } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
+import { answerCallsRequest } from './operator.ts'
 
 type Context = Pick<
   OutboxContext,
-  'participant' | 'checkOperation' | 'facts' | 'settings' | 'callsForOthers' | 'received'
+  'participant' | 'operations' | 'checkOperation' | 'facts' | 'settings' | 'callsForOthers' | 'received'
 >
 
 interface ReservedCall {
@@ -32,16 +30,6 @@ interface ReservedCall {
   readonly args: Payload
   /** The calls that the branch keeps. */
   readonly deferred: NewCall[]
-}
-
-/** A call as an operator sees it. */
-export function shownCall(own: ParticipantName, { last, trace, undo, ...call }: FoundCall): ShownCall {
-  const { refusal } = decodeUndoNote(undo)
-  return {
-    ...{ ...call, isBegun: last.isCounted, undo: describeUndo(own, undo) },
-    ...(refusal && { refusal: refusal.message }),
-    ...(trace && { traceparent: trace.traceparent }),
-  }
 }
 
 /** Operations that each participant has. Those of a service cannot have such names. */
@@ -79,16 +67,6 @@ export const reservedOperations: Readonly<Record<string, (context: Context, call
         leased.filter(({ key }) => added.has(key)),
       )
     },
-    [callsOperation]: async (context, { id, args }) => {
-      const store = callStore(context)
-      const { retry, show } = decodeCallsRequest(args)
-      const group = groupOf(id)
-      const retried = retry && (await store.retry(retry, group))
-      const found = show && (await store.find(show))
-      return {
-        ...(await store.list(group)),
-        ...(retried !== undefined && { retried }),
-        ...(found && { shown: shownCall(context.participant, found) }),
-      }
-    },
+    [callsOperation]: async (context, { id, args }) =>
+      await answerCallsRequest(context, groupOf(id), decodeCallsRequest(args)),
   }

@@ -157,7 +157,8 @@ export async function settleCall(
   const isTry = to.state !== 'discarded' && !('isStopped' in to)
   const { rowCount } = await connection.query({
     name: 'verdict_settle',
-    text: `update verdict.call set tries = $5, begun = false, state = $6, reason = $7, due = now() + $8 * interval '1 millisecond'
+    text: `update verdict.call set tries = $5, begun = false, state = $6, reason = $7, due = now() + $8 * interval '1 millisecond',
+        input = case $6 when 'discarded' then '' else input end, otherwise = case $6 when 'discarded' then null else otherwise end
       where participant = $1 and key = (
         select key from verdict.call where participant = $1 and key = $2 and ${unindexed('state = $9 and tries = $3 and begun = $4')}
         for no key update skip locked

@@ -1,21 +1,49 @@
 import type { FoundCall } from '@verdict/participant'
 import {
+  type CallFilter,
   type CallKey,
   type CallReport,
   type GroupId,
   type ListedCall,
+  type MatchingCall,
   maxReportedCalls,
   maxReportedReason,
   type ParticipantName,
+  type Reason,
   type RetriedCalls,
 } from '@verdict/protocol'
-import { type CallRow, foundCall } from '@verdict/sql'
+import { shareReport, statesOf } from '@verdict/protocol/internal'
+import { type CallRow, foundCall, storableReason } from '@verdict/sql'
 import type { Connection } from '../connection.ts'
 
-// The queries with which an operator lists, finds and retries jobs.
+// The queries with which an operator lists, finds, retries, stops and discards jobs.
 
 /** With the participant before it, if that is another one. */
 const shownOperation = `case called when $1 then operation else called || '.' || operation end`
+
+const listedColumns = `key, ${shownOperation} as operation, state, tries - forgiven as tries, due, group_id as group, begun,
+  nullif(called, $1) as called, left(reason ->> 'message', ${maxReportedReason}) as reason`
+
+interface ListedRow<State> extends Omit<ListedCall, 'state' | 'reason' | 'called'> {
+  readonly called: ParticipantName | null
+  readonly state: State
+  readonly begun: boolean
+  readonly reason: string | null
+}
+
+function listedCall<State>({
+  begun,
+  called,
+  reason,
+  ...call
+}: ListedRow<State>): Omit<ListedCall, 'state'> & { readonly state: State } {
+  return {
+    ...call,
+    ...(begun && { isBegun: true }),
+    ...(called !== null && { called }),
+    ...(reason !== null && { reason }),
+  }
+}
 
 export async function listCalls(
   connection: Connection,
@@ -28,13 +56,15 @@ export async function listCalls(
       from verdict.call where participant = $1 and state <> 'discarded'`,
     values: [participant, group],
   })
-  const listed = connection.query<Omit<ListedCall, 'reason'> & { readonly reason: string | null }>({
-    text: `select key, ${shownOperation} as operation, state, tries - forgiven as tries, due, group_id as group, left(reason ->> 'message', $2) as reason
-      from verdict.call where participant = $1 and state <> 'discarded' order by state = 'waiting', due limit $3`,
-    values: [participant, maxReportedReason, maxReportedCalls],
-  })
-  const [{ rows: counts }, { rows }] = await Promise.all([counted, listed])
-  const calls = rows.map(({ reason, ...call }): ListedCall => ({ ...call, ...(reason !== null && { reason }) }))
+  const first = async (state: ListedCall['state']): Promise<readonly ListedCall[]> => {
+    const { rows } = await connection.query<ListedRow<typeof state>>({
+      text: `select ${listedColumns} from verdict.call where participant = $1 and state = $2 order by due limit $3`,
+      values: [participant, state, maxReportedCalls],
+    })
+    return rows.map(listedCall)
+  }
+  const [{ rows: counts }, failed, waiting] = await Promise.all([counted, first('failed'), first('waiting')])
+  const calls = shareReport(failed, waiting)
   return { ...(counts[0] ?? { waiting: 0, failed: 0, foreign: 0 }), calls }
 }
 
@@ -74,3 +104,70 @@ export async function retryCalls(
   })
   return rowCount ?? 0
 }
+
+/** The rows that match a filter, with the values of `valuesOfFilter`. The statements are not prepared, so the planner drops the unused conditions. */
+const matching = `from verdict.call where participant = $1 and state = any ($2) and (begun or not $3)
+  and ($4::text is null or ${shownOperation} = $4)
+  and ($5::boolean is null or (group_id <> $6) = $5)
+  and ($7::float8 is null or due <= now() - $7 * interval '1 millisecond')`
+
+function valuesOfFilter(participant: ParticipantName, filter: CallFilter, group: GroupId): readonly unknown[] {
+  const { state, operation = null, isForeign = null, dueForMs = null } = filter
+  return [participant, statesOf(filter), state === 'started', operation, isForeign, group, dueForMs]
+}
+
+export async function searchCalls(
+  connection: Connection,
+  participant: ParticipantName,
+  filter: CallFilter,
+  group: GroupId,
+  limit: number,
+  after?: CallKey,
+): Promise<readonly MatchingCall[]> {
+  const { rows } = await connection.query<ListedRow<MatchingCall['state']>>({
+    text: `select ${listedColumns} ${matching} and key > $8 order by key limit $9`,
+    values: [...valuesOfFilter(participant, filter, group), after ?? '', limit],
+  })
+  return rows.map(listedCall)
+}
+
+export async function countCalls(
+  connection: Connection,
+  participant: ParticipantName,
+  filter: CallFilter,
+  group: GroupId,
+): Promise<number> {
+  const { rows } = await connection.query<{ count: number }>({
+    text: `select count(*)::integer as count ${matching}`,
+    values: [...valuesOfFilter(participant, filter, group)],
+  })
+  return rows[0]?.count ?? 0
+}
+
+/** Returns a function that changes those of the given jobs that meet a condition and are not locked. In `change`, `$3` is the operator's reason. */
+function changing(condition: string, change: string) {
+  return async (
+    connection: Connection,
+    participant: ParticipantName,
+    keys: readonly CallKey[],
+    reason: Reason,
+  ): Promise<readonly CallKey[]> => {
+    const { rows } = await connection.query<{ key: CallKey }>({
+      text: `update verdict.call set ${change} where participant = $1 and key = any (array(
+          select key from verdict.call where participant = $1 and key = any ($2) and (${condition}) for update skip locked
+        )) returning key`,
+      values: [participant, keys, storableReason(reason)],
+    })
+    return rows.map(({ key }) => key)
+  }
+}
+
+export const stopCalls: ReturnType<typeof changing> = changing(
+  `state = 'waiting'`,
+  `state = 'failed', begun = false, reason = $3, due = least(due, now())`,
+)
+
+export const discardCalls: ReturnType<typeof changing> = changing(
+  `state = 'failed' or (state = 'discarded' and length(input) > 0)`,
+  `reason = case state when 'failed' then $3::jsonb else reason end, state = 'discarded', input = '', otherwise = null`,
+)

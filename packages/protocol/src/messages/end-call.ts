@@ -2,8 +2,8 @@ import { z } from 'zod'
 import { type OwnerName, owner, type ParticipantName, participant } from '../model/names.ts'
 import { type Payload, payload } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
-import { type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
-import { type CallEnd, callEnd, callKey } from '../outbox/call-report.ts'
+import { listOf, type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
+import { type CallEnd, callEnd, callKey, maxCallsPerPage } from '../outbox/call-report.ts'
 import type { CallKey } from '../outbox/deferred-call.ts'
 
 /**
@@ -15,6 +15,11 @@ export interface EndCall {
   /** The participant that stores the call. */
   readonly participant: ParticipantName
   readonly key: CallKey
+  /**
+   * Stops or discards these calls in one step. `key` is then `(several)`, which no call has, so a process that ignores this field changes nothing.
+   * @since 0.4
+   */
+  readonly keys?: readonly CallKey[]
   /** What to do with the call. If absent, the call is only read. */
   readonly end?: CallEnd
   /** Added by the leader: the owner name under which the request was sent, and a number that the reply echoes. */
@@ -25,6 +30,7 @@ export const endCall: MessageSchema<EndCall> = objectOf<EndCall>()({
   type: z.literal('endCall'),
   participant,
   key: callKey,
+  keys: z.exactOptional(listOf(callKey, 1, maxCallsPerPage)),
   end: z.exactOptional(callEnd),
   passed: z.exactOptional(objectOf<Required<EndCall>['passed']>()({ as: owner, n: wholeNumber(1) })),
 })
@@ -37,6 +43,11 @@ export interface CallEnded {
   readonly shown?: Payload
   /** Whether the call was stopped or ended, if that was requested. For `undone`, false can also mean that the result is unknown. */
   readonly ended?: boolean
+  /**
+   * How many of the calls in `keys` were stopped or discarded. Absent if the leader or the instance does not know `keys`.
+   * @since 0.4
+   */
+  readonly count?: number
   /** Why the participant could not carry out the request. */
   readonly refused?: Reason
 }
@@ -46,5 +57,6 @@ export const callEnded: MessageSchema<CallEnded> = objectOf<CallEnded>()({
   n: wholeNumber(1),
   shown: z.exactOptional(payload),
   ended: z.exactOptional(z.boolean()),
+  count: z.exactOptional(wholeNumber(0, maxCallsPerPage)),
   refused: z.exactOptional(reason),
 })

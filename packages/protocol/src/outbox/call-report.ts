@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { maxIdsPerMessage, maxTextLength } from '../model/limits.ts'
-import type { GroupId } from '../model/names.ts'
+import type { GroupId, ParticipantName } from '../model/names.ts'
 import { decodePayload, type Payload } from '../model/payload.ts'
 import { ProtocolError } from '../model/protocol-error.ts'
-import { boundedText, label, listOf, objectOf } from '../model/schema.ts'
+import { boundedText, label, listOf, objectOf, wholeNumber } from '../model/schema.ts'
 import type { CallKey } from './deferred-call.ts'
 
 /** The operation by which an operator lists the deferred calls of a participant, and has them tried again. No operation of a service can have this name. */
@@ -12,11 +12,64 @@ export const callsOperation = '(calls)'
 /** Deferred calls that are to be tried again: these, all that wait or have failed, all that have failed, or all that other groups have deferred. */
 export type RetriedCalls = readonly CallKey[] | 'all' | 'failed' | 'foreign'
 
+/**
+ * Selects deferred calls. A call must meet every condition that is given.
+ * @since 0.4
+ */
+export interface CallFilter {
+  /**
+   * `started` selects the waiting calls whose last attempt has not finished, because it is running or was interrupted.
+   * @default waiting and failed calls
+   */
+  readonly state?: 'waiting' | 'started' | 'failed' | 'discarded'
+  /** The operation as it is listed, so `mailer.send` for a call that is stored for the participant `mailer`. */
+  readonly operation?: string
+  /** Whether the call belongs to another group than the one through which the operator asks. */
+  readonly isForeign?: boolean
+  /** The call has been due for at least this many ms, by the clock of the store. For a failed call, this is the time since it failed. */
+  readonly dueForMs?: number
+}
+
+/** A request for one page of the calls that match a filter, in the order of their keys. */
+export interface CallSearch {
+  readonly filter: CallFilter
+  /** The page starts after this key. */
+  readonly after?: CallKey
+  readonly limit: number
+  /** Also counts the matching calls of all pages. */
+  readonly count?: true
+  /** Retries the calls of the page. Calls of other groups match only if the filter asks for them (rule R32). */
+  readonly retry?: true
+}
+
+/** The reply to a `CallSearch`. */
+export interface CallPage {
+  readonly calls: readonly MatchingCall[]
+  /** The value of `after` for the next page. Absent on the last page. */
+  readonly next?: CallKey
+  readonly matching?: number
+  readonly retried?: number
+}
+
+/**
+ * A deferred call that a filter has selected.
+ * @since 0.4
+ */
+export interface MatchingCall extends Omit<ListedCall, 'state'> {
+  readonly state: ListedCall['state'] | 'discarded'
+}
+
 /** The input of `callsOperation`. Without `retry` nothing changes. */
 export interface CallsRequest {
   readonly retry?: RetriedCalls
   /** The call that is shown. */
   readonly show?: CallKey
+  /**
+   * Asks for `{ page: CallPage }` instead of a `CallReport`. It cannot be combined with the other fields, so a participant that does not know filters
+   * changes nothing.
+   * @since 0.4
+   */
+  readonly search?: CallSearch
 }
 
 /** What an operator decides of a call that is not done (rule R34). */
@@ -44,6 +97,23 @@ export interface ListedCall {
   readonly group: GroupId
   /** Why the last try failed. */
   readonly reason?: string
+  /**
+   * True if the last attempt has started and not finished.
+   * @since 0.4
+   */
+  readonly isBegun?: boolean
+  /**
+   * The participant that runs the call, if it is not the one that stores it.
+   * @since 0.4
+   */
+  readonly called?: ParticipantName
+  /**
+   * What may keep the call from completing. The instance that answers adds these notes, so a store leaves them out.
+   * `started`: an attempt is running or was interrupted. `unknown-operation`: that instance does not have the operation. `other-group`: the call belongs
+   * to another group. `other-service`: the call has yet to be relayed to the service that runs it.
+   * @since 0.4
+   */
+  readonly notes?: readonly ('started' | 'unknown-operation' | 'other-group' | 'other-service')[]
 }
 
 /** A deferred call that has a row: it is not done, or was discarded. */
@@ -65,7 +135,7 @@ export interface CallReport {
   readonly failed: number
   /** How many of them other groups have deferred. An instance makes them only once it has received something from that group. */
   readonly foreign: number
-  /** Some of the calls: those that have failed first, then the ones that are due first. */
+  /** Some of the calls: failed calls first, then the waiting calls that are due first. */
   readonly calls: readonly ListedCall[]
   /** How many calls are tried again, if that was requested. */
   readonly retried?: number
@@ -76,8 +146,31 @@ export interface CallReport {
 /** Limit on the calls in one report. With their reasons they fit into one payload. */
 export const maxReportedCalls = 50
 
+/** Limit on the calls in one page, and so in one batch of an operator's command. A page is shorter if its calls do not fit into one payload. */
+export const maxCallsPerPage = 200
+
+/**
+ * The `key` of an `endCall` message that has `keys`. No call has this key, so a leader or an instance that does not know `keys` changes nothing.
+ */
+export const severalCalls = '(several)' as CallKey
+
+/** Chooses the calls of a report from the first failed and the first waiting calls. Each state gets half of the report if it needs that much. */
+export function shareReport<Call>(failed: readonly Call[], waiting: readonly Call[]): readonly Call[] {
+  const room = maxReportedCalls - Math.min(waiting.length, maxReportedCalls / 2)
+  return [...failed.slice(0, room), ...waiting].slice(0, maxReportedCalls)
+}
+
+/** The stored states of the calls that a filter can match. */
+export function statesOf({ state }: CallFilter): readonly MatchingCall['state'][] {
+  if (state === undefined) return ['waiting', 'failed']
+  return [state === 'started' ? 'waiting' : state]
+}
+
 /** Characters of a reason in a report. */
 export const maxReportedReason = 200
+
+/** Limit on `dueForMs` of a filter: 10,000 days, which every database can subtract from its clock. */
+export const maxDueForMs: number = 10_000 * 86_400_000
 
 export const callKey: z.ZodType<CallKey> = boundedText(1, 200) as unknown as z.ZodType<CallKey>
 
@@ -87,10 +180,31 @@ export const callEnd: z.ZodType<CallEnd> = objectOf<CallEnd>()({
   because: boundedText(1, maxTextLength),
 })
 
+// These schemas are strict, because a condition that was dropped would select more calls than the operator meant.
+const callFilter: z.ZodType<CallFilter> = objectOf<CallFilter>()({
+  state: z.exactOptional(z.enum(['waiting', 'started', 'failed', 'discarded'])),
+  operation: z.exactOptional(boundedText(1, maxTextLength)),
+  isForeign: z.exactOptional(z.boolean()),
+  dueForMs: z.exactOptional(wholeNumber(0, maxDueForMs)),
+}).strict()
+
+const callSearch: z.ZodType<CallSearch> = objectOf<CallSearch>()({
+  filter: callFilter,
+  after: z.exactOptional(callKey),
+  limit: wholeNumber(1, maxCallsPerPage),
+  count: z.exactOptional(z.literal(true)),
+  retry: z.exactOptional(z.literal(true)),
+}).strict()
+
 const callsRequest: z.ZodType<CallsRequest> = objectOf<CallsRequest>()({
   retry: z.exactOptional(z.union([z.enum(['all', 'failed', 'foreign']), listOf(callKey, 1, maxIdsPerMessage)])),
   show: z.exactOptional(callKey),
-}).strict()
+  search: z.exactOptional(callSearch),
+})
+  .strict()
+  .refine(({ search, retry, show }) => search === undefined || (retry ?? show) === undefined, {
+    error: '`search` cannot be combined with `retry` or `show`',
+  })
 
 /** @throws ProtocolError `bad-payload` */
 export function decodeCallsRequest(args: Payload): CallsRequest {

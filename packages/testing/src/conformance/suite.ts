@@ -1,3 +1,4 @@
+import { bulkCallRules } from './bulk-call-rules.ts'
 import { commitRules } from './commit-rules.ts'
 import { deferredCallRules } from './deferred-call-rules.ts'
 import { endReadOnlyRules } from './end-read-only-rules.ts'
@@ -22,6 +23,7 @@ export const resourceRules: readonly Rule[] = [
   ...deferredCallRules,
   ...scheduleRules,
   ...endedCallRules,
+  ...bulkCallRules,
   ...passedCallRules,
   ...finishRules,
   ...lookRules,

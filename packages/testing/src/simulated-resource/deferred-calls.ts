@@ -2,14 +2,18 @@ import {
   beginTry,
   type CallRow,
   countDue,
+  discardRow,
   endTry,
   findDestinations,
   firstDue,
   foundCall,
   isNew,
+  matchingCalls,
+  pageOfCalls,
   reportCalls,
   selectCalls,
   showsTry,
+  stopRow,
   tryAgain,
   waitingUntil,
 } from '@verdict/lmdb/internal'
@@ -45,6 +49,23 @@ export function simulatedCalls({ participant, open, branchOf, ask }: CallPorts):
       } finally {
         backend.rollback()
       }
+    })
+
+  /** Changes those of the jobs that are not locked and for which `changeOf` returns something, and returns their keys. */
+  const changeFree = (
+    keys: readonly CallKey[],
+    changeOf: (row: CallRow, nowMs: number) => Partial<CallRow> | undefined,
+  ) =>
+    change(async (backend) => {
+      const changed: CallKey[] = []
+      for (const key of keys) {
+        const row = await backend.lockCall(participant(), key)
+        const to = row && changeOf(row, backend.server.wallMs)
+        if (row === undefined || to === undefined) continue
+        await backend.changeCall(participant(), key, { ...row, ...to })
+        changed.push(key)
+      }
+      return changed
     })
 
   const rows = ({ server }: Backend) => server.tables.calls(participant())
@@ -103,6 +124,18 @@ export function simulatedCalls({ participant, open, branchOf, ask }: CallPorts):
         const { tables } = backend.server
         return reportCalls(rows(backend), group, (key: CallKey) => tables.call(participant(), key)?.reason)
       }),
+    bulk: {
+      search: (filter, group, limit, after) =>
+        query((backend) => {
+          const { tables, wallMs } = backend.server
+          const matching = matchingCalls(rows(backend), filter, group, wallMs)
+          return pageOfCalls(matching, limit, after, (key) => tables.call(participant(), key)?.reason)
+        }),
+      count: (filter, group) =>
+        query((backend) => [...matchingCalls(rows(backend), filter, group, backend.server.wallMs)].length),
+      stop: (keys, reason) => changeFree(keys, (row, nowMs) => stopRow(row, reason, nowMs)),
+      discard: (keys, reason) => changeFree(keys, (row) => discardRow(row, reason)),
+    },
     advance: (groups, upTo) =>
       change(async (backend) => {
         const dueMs = backend.server.wallMs

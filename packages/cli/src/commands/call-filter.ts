@@ -1,0 +1,93 @@
+import type { CallFilter } from '@verdict/protocol'
+import { maxDueForMs } from '@verdict/protocol/internal'
+import { envText } from '@verdict/runtime'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { typedName } from '../requests/typed-names.ts'
+
+type State = NonNullable<CallFilter['state']>
+
+/** The options that select deferred calls. */
+export interface FilterOptions {
+  readonly state?: State
+  readonly operation?: string
+  /** In ms. */
+  readonly olderThan?: number
+  readonly foreign?: true
+}
+
+/** Adds the options that select deferred calls. `states` are those that the command can act on. */
+export function withFilterOptions(
+  command: Command,
+  states: readonly State[],
+  foreign = 'only calls that were deferred under another group',
+): Command {
+  const state = (text: string): State => {
+    const found = states.find((known) => known === typedName(text))
+    if (found !== undefined) return found
+    throw new InvalidArgumentError(`Expected one of: ${states.join(', ')}.`)
+  }
+  return command
+    .addOption(new Option('--state <state>', `only calls in this state: ${states.join(', ')}`).argParser(once(state)))
+    .addOption(
+      new Option('--operation <name>', 'only calls of this operation, spelled as in the list').argParser(
+        once(operation),
+      ),
+    )
+    .addOption(
+      new Option(
+        '--older-than <age>',
+        'only calls that became due, or failed, at least this long ago, such as 10min, 2h or 7d',
+      ).argParser(once(age)),
+    )
+    .option('--foreign', foreign)
+}
+
+/** The filter that the options describe. Undefined if none of them was given. */
+export function filterOf({ state, operation, olderThan, foreign }: FilterOptions): CallFilter | undefined {
+  const filter = {
+    ...(state !== undefined && { state }),
+    ...(operation !== undefined && { operation }),
+    ...(olderThan !== undefined && { dueForMs: olderThan }),
+    ...(foreign && { isForeign: true }),
+  }
+  return Object.keys(filter).length === 0 ? undefined : filter
+}
+
+/** Advice for an operator who has copied a name such as `mailer.send` from the log of `mailer`. Empty for any other filter. */
+export function operationAdvice(participant: string, { operation }: CallFilter): string {
+  const prefix = `${typedName(participant)}.`
+  if (!operation?.startsWith(prefix)) return ''
+  return ` A service lists its own operations without its name, so try --operation ${operation.slice(prefix.length)}.`
+}
+
+/** Refuses a repeated option, because the last value would silently replace the others. */
+function once<T>(parse: (text: string) => T): (text: string, previous: T | undefined) => T {
+  return (text, previous) => {
+    if (previous !== undefined) throw new InvalidArgumentError('Give this option only once.')
+    return parse(text)
+  }
+}
+
+/** An empty name, as from an unset shell variable, must not select every operation. */
+function operation(text: string): string {
+  const name = envText(text)
+  if (name !== '') return name
+  throw new InvalidArgumentError('Expected the name of an operation.')
+}
+
+const unitsMs = new Map([
+  ['s', 1_000],
+  ['m', 60_000],
+  ['min', 60_000],
+  ['h', 3_600_000],
+  ['d', 86_400_000],
+])
+
+function age(text: string): number {
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) *([a-z]+)$/.exec(typedName(text)) ?? []
+  const ms = Math.round(Number(amount) * (unitsMs.get(unit) ?? Number.NaN))
+  if (ms <= maxDueForMs) return ms
+  throw new InvalidArgumentError(
+    'Expected a number with one of the units s, min, h and d, such as 10min, and at most 10000d.',
+  )
+}

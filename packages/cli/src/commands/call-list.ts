@@ -1,0 +1,166 @@
+import { type CallFilter, type CallKey, type MatchingCall, maxReportedCalls } from '@verdict/protocol'
+import { maxCallsPerPage } from '@verdict/protocol/internal'
+import { type CommandContext, print } from '../command-context.ts'
+import { type CallReader, callTarget, withCallReader } from '../requests/calls.ts'
+import { typedCallKey } from '../requests/typed-names.ts'
+import { describeAge } from '../terminal/age.ts'
+import { table } from '../terminal/table.ts'
+import type { Paint } from '../terminal/terminal.ts'
+import { type FilterOptions, filterOf, operationAdvice } from './call-filter.ts'
+import type { GroupOptions } from './options.ts'
+import { program } from './start-command.ts'
+
+/** What `verdict call list --json` prints. */
+export interface CallList {
+  readonly participant: string
+  readonly waiting: number
+  readonly failed: number
+  /** How many of the calls were deferred under other groups. */
+  readonly foreign: number
+  /** With a filter or a paging option: how many calls match, on all pages. */
+  readonly matching?: number
+  /** With a filter or a paging option: the value of `--after` for the next page, or null on the last page. */
+  readonly next?: string | null
+  /** Up to 50 failed and waiting calls, the earliest of each state first. With a filter or a paging option: the matching calls, ordered by key. */
+  readonly calls: readonly {
+    readonly key: string
+    readonly operation: string
+    readonly state: MatchingCall['state']
+    readonly tries: number
+    /** Time of the next attempt, if the call is waiting. */
+    readonly due: string
+    readonly group: string
+    /** Why the last attempt failed. */
+    readonly reason: string | null
+    /** What may keep the call from completing: `started`, `unknown-operation`, `other-group` or `other-service`. */
+    readonly notes: NonNullable<MatchingCall['notes']>
+  }[]
+}
+
+export interface ListOptions extends GroupOptions, FilterOptions {
+  readonly limit?: number
+  readonly after?: string
+  readonly all?: true
+}
+
+/** Runs `verdict call list`. */
+export async function listCalls(context: CommandContext, participant: string, options: ListOptions): Promise<void> {
+  const target = callTarget(participant, options)
+  const after = options.after === undefined ? undefined : typedCallKey(options.after)
+  const limit = options.all ? Number.POSITIVE_INFINITY : options.limit
+  const filter = filterOf(options) ?? ((after ?? limit) === undefined ? undefined : {})
+  const listed = await context.withGroupClient(options, (client) =>
+    withCallReader(client, target, async (reader): Promise<CallList> => {
+      const { waiting, failed, foreign, calls } = await reader.report({})
+      const found = filter ? await readPages(reader, filter, limit ?? maxReportedCalls, after) : { calls }
+      return { participant, waiting, failed, foreign, ...found, calls: found.calls.map(showCall) }
+    }),
+  )
+  print(context, options.json, listed, (data) => describeList(data, context.wallMs(), context.terminal.paint))
+  if (options.json) return
+  const advice = adviceOn(listed, filter).join('\n')
+  context.terminal.err(advice && `\n${advice}\n`)
+}
+
+async function readPages(reader: CallReader, filter: CallFilter, limit: number, after: CallKey | undefined) {
+  const read = (left: number, from: CallKey | undefined, isFirst: boolean) =>
+    reader.page({
+      filter,
+      limit: Math.min(left, maxCallsPerPage),
+      ...(from && { after: from }),
+      ...(isFirst && { count: true }),
+    })
+  let page = await read(limit, after, true)
+  const { matching = 0 } = page
+  const calls = [...page.calls]
+  while (page.next !== undefined && calls.length < limit) {
+    page = await read(limit - calls.length, page.next, false)
+    calls.push(...page.calls)
+  }
+  return { matching, next: page.next ?? null, calls }
+}
+
+function adviceOn(
+  { participant, waiting, failed, foreign, calls, matching, next }: CallList,
+  filter: CallFilter | undefined,
+): readonly string[] {
+  if (filter !== undefined) {
+    if (matching === 0) return [`No call matches.${operationAdvice(participant, filter)}`]
+    return next ? [`To see more, add --all, or --after ${next} for the next page.`] : []
+  }
+  const advice: string[] = []
+  if (calls.length < waiting + failed)
+    advice.push(
+      `These are ${calls.length} of ${waiting + failed} calls. To see the others, add --all, or filter with --state and --operation.`,
+    )
+  if (failed > 0) advice.push(`To retry the failed calls: ${program()} call retry ${participant} --failed`)
+  if (foreign > 0)
+    advice.push(
+      'Calls that were deferred under another group wait until the service hears from that group. If the group no longer exists, ' +
+        `run: ${program()} call retry ${participant} --foreign`,
+    )
+  return advice
+}
+
+/** A call as the JSON output has it. */
+export function showCall({
+  key,
+  operation,
+  state,
+  tries,
+  due,
+  group,
+  reason,
+  notes = [],
+}: MatchingCall): CallList['calls'][number] {
+  return { key, operation, state, tries, due: due.toISOString(), group, reason: reason ?? null, notes }
+}
+
+function describeList(
+  { participant, waiting, failed, foreign, matching, calls }: CallList,
+  nowMs: number,
+  paint: Paint,
+): string {
+  const matches = matching === undefined ? '' : `; ${matching} matching`
+  return `${participant}: ${waiting} waiting, ${failed} failed, ${foreign} of other groups${matches}\n${describeCalls(calls, nowMs, paint)}`
+}
+
+const noteTexts: Readonly<Record<string, string>> = {
+  started: 'running or interrupted',
+  'unknown-operation': 'unknown operation',
+  'other-group': 'other group',
+  'other-service': 'for another service',
+} satisfies Record<CallList['calls'][number]['notes'][number], string>
+
+/** A table of calls after an empty line, or nothing if there is no call. It has the column NOTE only if some call has a note. */
+export function describeCalls(calls: CallList['calls'], nowMs: number, paint: Paint): string {
+  if (calls.length === 0) return ''
+  const hasNotes = calls.some(({ notes }) => notes.length > 0)
+  const columns = [
+    { title: 'CALL' },
+    { title: 'OPERATION' },
+    { title: 'STATE' },
+    { title: 'TRIES', align: 'right' },
+    { title: 'DUE IN', align: 'right' },
+    ...(hasNotes ? [{ title: 'NOTE' }] : []),
+    { title: 'LAST REASON' },
+  ] as const
+  const rows = calls.map(({ key, operation, state, tries, due, reason, notes }) => [
+    key,
+    operation,
+    { text: state, style: state === 'failed' ? 'red' : 'yellow' } as const,
+    String(tries),
+    state === 'waiting' ? describeDue(Date.parse(due) - nowMs) : '-',
+    ...(hasNotes ? [notes.map((note) => noteTexts[note] ?? note).join(', ') || '-'] : []),
+    reason ?? '-',
+  ])
+  return `\n${table(columns, rows, paint)}`
+}
+
+/** A call that has been due for less than this is not called late, because a poll may not have found it yet. */
+const lateMs = 60_000
+
+function describeDue(leftMs: number): string {
+  if (leftMs <= -lateMs) return `${describeAge(-leftMs)} ago`
+  return leftMs <= 0 ? 'now' : describeAge(leftMs)
+}

@@ -1,0 +1,107 @@
+import {
+  type CallReport,
+  type CallsRequest,
+  decodeUndoNote,
+  encodePayload,
+  type GroupId,
+  type MatchingCall,
+  maxPayloadBytes,
+  type ParticipantName,
+  reasonCodes,
+  type ShownCall,
+} from '@verdict/protocol'
+import type { CallPage, CallSearch } from '@verdict/protocol/internal'
+import type { BulkCallStore, FoundCall } from '../contract/deferred-call-store.ts'
+import { Refusal } from '../contract/refusal.ts'
+import { describeUndo } from './compensation.ts'
+import { callStore } from './enqueue.ts'
+import type { OutboxContext } from './host.ts'
+
+type Context = Pick<
+  OutboxContext,
+  'participant' | 'facts' | 'operations' | 'settings' | 'checkOperation' | 'callsForOthers'
+>
+
+/** Answers the reserved operation `(calls)`, with which an operator lists, shows and retries jobs. */
+export async function answerCallsRequest(
+  context: Context,
+  group: GroupId,
+  { retry, show, search }: CallsRequest,
+): Promise<CallReport | { readonly page: CallPage }> {
+  if (search !== undefined) return { page: await readPage(context, group, search) }
+  const store = callStore(context)
+  const retried = retry && (await store.retry(retry, group))
+  const found = show && (await store.find(show))
+  const report = await store.list(group)
+  return {
+    ...{ ...report, calls: report.calls.map((call) => withNotes(context, group, call)) },
+    ...(retried !== undefined && { retried }),
+    ...(found && { shown: shownCall(context.participant, found) }),
+  }
+}
+
+async function readPage(context: Context, group: GroupId, search: CallSearch): Promise<CallPage> {
+  const { after, limit, count, retry } = search
+  const bulk = bulkStore(context)
+  // A retry moves a job to the operator's group, which must not happen to the jobs of a copied database by accident (rule R32).
+  const filter = retry ? { isForeign: false, ...search.filter } : search.filter
+  const matching = count && (await bulk.count(filter, group))
+  const found = await bulk.search(filter, group, limit + 1, after)
+  const calls = whileTheyFit(found.slice(0, limit).map((call) => withNotes(context, group, call)))
+  const keys = calls.map(({ key }) => key)
+  const next = found.length > calls.length ? keys.at(-1) : undefined
+  return {
+    calls,
+    ...(next !== undefined && { next }),
+    ...(matching !== undefined && { matching }),
+    ...(retry && { retried: keys.length === 0 ? 0 : await callStore(context).retry(keys, group) }),
+  }
+}
+
+/** Bytes of a page besides its calls. */
+const frameBytes = 1_024
+
+/** The first calls that fit into one reply. Long reasons make a page shorter. */
+function whileTheyFit(calls: readonly MatchingCall[]): readonly MatchingCall[] {
+  let bytes = frameBytes
+  const end = calls.findIndex((call) => {
+    bytes += encodePayload(call, 'A deferred call').length
+    return bytes > maxPayloadBytes
+  })
+  return end < 0 ? calls : calls.slice(0, end)
+}
+
+/** @throws Refusal if the store cannot select jobs by a filter */
+export function bulkStore(context: Context): BulkCallStore {
+  const { bulk } = callStore(context)
+  if (bulk !== undefined) return bulk
+  throw new Refusal(
+    reasonCodes.resourceRefused,
+    `The resource of ${context.participant} cannot filter or page deferred calls, because its outbox does not implement \`bulk\`. Name each call by its key instead.`,
+    false,
+  )
+}
+
+function withNotes<Call extends MatchingCall>({ operations, facts }: Context, group: GroupId, call: Call): Call {
+  if (call.state === 'discarded') return call
+  const isKnown = Object.hasOwn(operations, call.operation)
+  // A store that was written for 0.3 does not report `called`, so only the dot in the name shows that the job is for another service.
+  const isForOther = facts.calls?.bulk ? call.called !== undefined : !isKnown && call.operation.includes('.')
+  const notes: MatchingCall['notes'] = [
+    ...(call.isBegun ? (['started'] as const) : []),
+    ...(isKnown || isForOther ? [] : (['unknown-operation'] as const)),
+    ...(call.group === group ? [] : (['other-group'] as const)),
+    ...(isForOther ? (['other-service'] as const) : []),
+  ]
+  return notes.length === 0 ? call : { ...call, notes }
+}
+
+/** A call as an operator sees it. */
+export function shownCall(own: ParticipantName, { last, trace, undo, ...call }: FoundCall): ShownCall {
+  const { refusal } = decodeUndoNote(undo)
+  return {
+    ...{ ...call, isBegun: last.isCounted, undo: describeUndo(own, undo) },
+    ...(refusal && { refusal: refusal.message }),
+    ...(trace && { traceparent: trace.traceparent }),
+  }
+}
