@@ -1,0 +1,212 @@
+import { type DeferredCallStore, defineParticipant, type NewCall } from '@verdict/participant'
+import {
+  type CallKey,
+  callKey,
+  callsOperation,
+  decodeCallsRequest,
+  encodePayload,
+  namespace,
+  ownerName,
+  type ParticipantContract,
+  participantName,
+} from '@verdict/protocol'
+import { maxCallsPerPage } from '@verdict/protocol/internal'
+import { systemRandom } from '@verdict/runtime'
+import { memoryResource, startInProcess } from '@verdict/testing'
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import type { CallList } from '../src/commands/call-list.ts'
+import { runProgram } from '../src/program.ts'
+import { GroupClient } from '../src/requests/group-client.ts'
+
+const resource = memoryResource()
+let store: DeferredCallStore
+/** Whether the store behaves like one that was written for 0.3.0. */
+let isOldStore = false
+const startResource = resource.start.bind(resource)
+resource.start = async (...given) => {
+  const facts = await startResource(...given)
+  store = facts.calls as DeferredCallStore
+  const calls = new Proxy(store, {
+    get: (own, name) => (name === 'bulk' && isOldStore ? undefined : Reflect.get(own, name)),
+  })
+  return { ...facts, calls }
+}
+const mailer = defineParticipant({ name: 'mailer', resource, operations: { send() {}, bounce() {} } })
+
+const start = () => startInProcess({ participants: { mailer } })
+let verdict: Awaited<ReturnType<typeof start>>
+beforeAll(async () => {
+  verdict = await start()
+})
+afterAll(() => verdict.stop())
+afterEach(async () => {
+  isOldStore = false
+  vi.restoreAllMocks()
+  await store.drop(() => true, -2 * dayMs)
+})
+
+const dayMs = 86_400_000
+const reason = { code: 'refused', message: 'no such address', retryable: false }
+const signed = ['--by', 'alice', '--because', 'the operation was removed']
+
+/** Stores calls that wait for a day unless `given` says otherwise, and returns their keys. */
+async function stored(count: number, given: Partial<NewCall>, group?: string): Promise<readonly CallKey[]> {
+  const own = verdict.client.newId()
+  const id = (group === undefined ? own : own.replace(/^[^_]+/, group)) as typeof own
+  const call = {
+    operation: 'send',
+    input: encodePayload('token', 'an input'),
+    ...(!given.at && { delayMs: dayMs }),
+    ...given,
+  }
+  const calls = Array.from({ length: count }, (_, n) => ({ ...call, key: callKey(id, n + 1) }))
+  const branch = await resource.open({ lockTimeoutMs: 1_000 })
+  await branch.commit({ id, digest: '', token: '', calls, rowAlways: false } as never)
+  return calls.map(({ key }) => key)
+}
+
+async function failed(count: number, given: Partial<NewCall> = {}, group?: string): Promise<readonly CallKey[]> {
+  const keys = await stored(count, given, group)
+  await store.bulk?.stop(keys, reason)
+  return keys
+}
+
+async function run(...args: readonly string[]) {
+  const [out, err]: [string[], string[]] = [[], []]
+  const code = await runProgram(['call', ...args], '1.2.3', {
+    terminal: { out: (text) => void out.push(text), err: (text) => void err.push(text), paint: (_, text) => text },
+    wallMs: () => Date.now(),
+    random: systemRandom,
+    withGroupClient: async (_, use) => use(new GroupClient(verdict.world, namespace(), ownerName('cli'))),
+  })
+  return { code, out: out.join(''), err: err.join('') }
+}
+
+async function list(...args: readonly string[]): Promise<CallList> {
+  return JSON.parse((await run('list', 'mailer', '--json', ...args)).out) as CallList
+}
+
+const keysIn = ({ calls }: CallList): readonly string[] => calls.map(({ key }) => key)
+
+test('the default list shows stranded calls beside 60 failed ones, and says why they wait', async () => {
+  await failed(60)
+  const [unknown] = await stored(1, { operation: 'old.remind', at: new Date(Date.now() - 2.5 * dayMs) })
+  const [foreign] = await stored(1, {}, 'gone')
+  const [relayed] = await stored(1, { called: participantName('crm') })
+  const [started = '' as CallKey] = await stored(1, {})
+  await store.claimNew?.(started, dayMs)
+  const { out, err } = await run('list', 'mailer')
+  expect(out).toMatch(new RegExp(`${unknown} +old.remind +waiting +0 +2 d ago +unknown operation`))
+  expect(out).toMatch(new RegExp(`${foreign} .* other group`))
+  expect(out).toMatch(new RegExp(`${relayed} +crm.send .* for another service`))
+  expect(out).toMatch(new RegExp(`${started} .* running or interrupted`))
+  expect(err).toContain('These are 50 of 64 calls')
+  expect(await list('--state', ' Started')).toMatchObject({
+    failed: 60,
+    matching: 1,
+    calls: [{ key: started, notes: ['started'] }],
+  })
+  expect(keysIn(await list('--older-than', '2 d'))).toEqual([unknown])
+  expect(keysIn(await list('--foreign'))).toEqual([foreign])
+  expect((await run('list', 'mailer', '--operation', 'mailer.send')).err).toContain('try --operation send.')
+})
+
+test('pages and --all list every call once, also if long reasons do not fit into one reply', async () => {
+  const keys = await stored(maxCallsPerPage + 10, {})
+  await store.bulk?.stop(keys, { ...reason, message: '語'.repeat(300) })
+  const all = await list('--all')
+  expect([keysIn(all), all.next]).toEqual([keys.toSorted(), null])
+  const first = await list('--limit', '170')
+  const second = await list('--after', first.next ?? '')
+  expect([first.calls.length, second.matching, second.next]).toEqual([170, keys.length, null])
+  expect([...keysIn(first), ...keysIn(second)]).toEqual(keys.toSorted())
+})
+
+test('an operator stops and then discards the calls of a removed operation, and no others', async () => {
+  const count = maxCallsPerPage + 1
+  const [key = '' as CallKey] = await stored(count, { operation: 'remind', at: new Date(0) })
+  await Promise.all([stored(1, {}), failed(1)])
+  const filter = ['mailer', '--operation', 'remind', '--older-than', '1h', ...signed]
+  expect(await run('discard', ...filter, '--yes')).toMatchObject({
+    code: 3,
+    err: expect.stringContaining(`To discard the ${count} that match, first run`),
+  })
+  expect(await run('stop', ...filter)).toMatchObject({ code: 5, out: expect.stringContaining(`${count} matching`) })
+  expect(await list()).toMatchObject({ waiting: count + 1, failed: 1 })
+  expect(await run('stop', ...filter, '--yes')).toEqual({ code: 0, out: `mailer: ${count} stopped\n`, err: '' })
+  expect(await run('discard', ...filter)).toMatchObject({
+    code: 5,
+    err: expect.stringContaining(`discard ${count} calls`),
+  })
+  const { out } = await run('discard', ...filter, '--yes', '--json')
+  expect(JSON.parse(out)).toEqual({ participant: 'mailer', discarded: count, skipped: 0 })
+  expect(await list()).toMatchObject({ waiting: 1, failed: 1 })
+  expect(await store.find(key)).toMatchObject({ state: 'discarded', reason: 'alice (cli): the operation was removed' })
+})
+
+test('a retry by a filter needs --yes, and takes over the calls of another group only with --foreign', async () => {
+  await Promise.all([failed(2), failed(1, { operation: 'bounce' }), failed(1, {}, 'gone')])
+  const retry = ['retry', 'mailer', '--failed', '--operation', 'send']
+  expect(await run(...retry)).toMatchObject({ code: 5, err: expect.stringContaining('retry 2 calls') })
+  expect(await list()).toMatchObject({ failed: 4 })
+  expect(await run(...retry, '--yes')).toMatchObject({ code: 0, out: 'mailer: 2 to be retried\n' })
+  const search = { filter: { operation: 'send' }, limit: 10, retry: true }
+  await verdict.client.transaction((tx) => tx.on<ParticipantContract>('mailer')[callsOperation]?.({ search }))
+  expect(await list()).toMatchObject({ waiting: 2, failed: 2, foreign: 1 })
+  expect(await run('retry', 'mailer', '--foreign', '--operation', 'send', '--yes')).toMatchObject({ code: 0 })
+  expect(await list()).toMatchObject({ waiting: 3, failed: 1, foreign: 0 })
+})
+
+test('a store without filters refuses them, and still lists its calls', async () => {
+  await failed(2)
+  isOldStore = true
+  for (const args of [
+    ['list', 'mailer'],
+    ['retry', 'mailer', '--yes'],
+    ['discard', 'mailer', '--yes', ...signed],
+  ])
+    expect(await run(...args, '--operation', 'bounce')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('cannot filter or page'),
+    })
+  expect(await list()).toMatchObject({ failed: 2, calls: { length: 2 } })
+})
+
+test('a batch changes nothing if the leader drops its keys, as that of 0.3.0 does', async () => {
+  await failed(2)
+  const { sendOrder } = GroupClient.prototype
+  vi.spyOn(GroupClient.prototype, 'sendOrder').mockImplementation(function (this: GroupClient, group, message, answer) {
+    return sendOrder.call(
+      this,
+      group,
+      Object.fromEntries(Object.entries(message).filter(([name]) => name !== 'keys')) as never,
+      answer,
+    )
+  })
+  expect(await run('discard', 'mailer', '--state', 'failed', '--yes', ...signed)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('Upgrade it to 0.4.0'),
+  })
+  expect(await list()).toMatchObject({ failed: 2 })
+})
+
+test.each([
+  [{ search: { filter: { tenant: 'a' }, limit: 1, retry: true } }],
+  [{ search: { filter: {}, limit: 1 }, retry: 'all' }],
+])('an instance refuses a request of which it would ignore a condition: %j', (request) => {
+  expect(() => decodeCallsRequest(encodePayload(request, 'a request'))).toThrow('cannot be read')
+})
+
+test.each([
+  [['discard', 'mailer', '--yes', ...signed], 'either one key, or a filter'],
+  [['discard', 'mailer', 'KEY', '--operation', 'send', ...signed], 'either one key, or a filter'],
+  [['discard', 'mailer', '--state', 'waiting', ...signed], 'Expected one of: failed, discarded'],
+  [['stop', 'mailer', '--operation', ' ', ...signed], 'Expected the name of an operation'],
+  [['retry', 'mailer', 'KEY', '--operation', 'send'], 'Specify which calls'],
+  [['retry', 'mailer', '--failed', '--state', 'waiting'], 'cannot be used with'],
+  [['list', 'mailer', '--operation', 'a', '--operation', 'b'], 'only once'],
+  [['list', 'mailer', '--older-than', '10'], 'one of the units'],
+  [['list', 'mailer', '--limit', '0'], 'positive integer'],
+])('verdict call %j is a usage error', async (args, message) => {
+  expect(await run(...args)).toMatchObject({ code: 2, err: expect.stringContaining(message) })
+})
