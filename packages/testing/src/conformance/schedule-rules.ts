@@ -172,4 +172,12 @@ export const scheduleRules: readonly Rule[] = [
     assert.deepEqual([rows.get(name), rows.get(change.name)], [newRow, to])
     assert.equal(await due(), 1)
   }),
+  rule('a store that reports queues reports them to an instance that knows no group yet', async (scheduled) => {
+    const { group, call, schedules, calls } = scheduled
+    const due = { atMs: movedRow.lastMs, call, maxFailed: 1 }
+    assert.equal(await schedules().move({ group, name, from: newRow, to: movedRow, due }), true)
+    if ((await calls().look({ groups: [group], operations: [name] }, 10)).queues === undefined) return
+    const { queues, isEmpty } = await calls().look({ groups: [], operations: [] }, 10)
+    assert.deepEqual([queues?.map((queue) => queue.group), isEmpty], [[group], false])
+  }),
 ]
