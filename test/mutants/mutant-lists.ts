@@ -3,6 +3,7 @@ import { modelMutants } from '../protocol/model-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
+import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
@@ -22,4 +23,5 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   functions: ownBranchMutants,
   tables: lostTableMutants,
   'outbox-table': outboxTableMutants,
+  mysql: mysqlOutboxMutants,
 }

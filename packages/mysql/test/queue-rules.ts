@@ -43,7 +43,7 @@ async function rowsRead(own: TestDatabase): Promise<number> {
 }
 
 /** Rows of each kind in the backlog. A statement that scans one kind reads far more rows than a test allows. */
-const backlogRows = Number(process.env['BACKLOG_ROWS'] ?? 2_000)
+const backlogRows = 2_000
 
 /** Inserts calls that the operation `publish` of this group has no reason to read. */
 async function insertBacklog(own: TestDatabase): Promise<void> {
@@ -177,7 +177,6 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       for (const statistics of ['of the empty table', 'current']) {
         if (statistics === 'current') await own.pool.query('analyze table verdict_call')
         const costs = await measure(own)
-        if (process.env['BACKLOG_ROWS']) console.log(kind, statistics, JSON.stringify(costs))
         expect(
           Object.entries(costs).filter(([, rows]) => rows > 500),
           statistics,
@@ -188,20 +187,22 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       }
     })
 
-    test.each(['open', 'settle'])('%s waits for another instance that locks the row for a moment', async (step) => {
+    test('an attempt waits for another instance that locks its row for a moment', async () => {
       await using own = await start()
       const calls = callsOf(own)
-      const attempt = await claimed(calls.claimNew?.(await keepOne(own), 15_000))
-      const locker = await lockRow(own, attempt.key)
-      const done =
-        step === 'open'
-          ? calls.open(attempt, options).then(async (open) => (await open?.commit())?.kind === 'committed')
-          : calls.settle(attempt, { state: 'failed', reason })
-      const waiting = `select 1 from information_schema.processlist where info like '%for update'`
-      await expect.poll(() => select(own, waiting), { interval: 10 }).toHaveLength(1)
-      await locker.query('commit')
-      locker.release()
-      expect(await done).toBe(true)
+      const commit = async (of: CallTry): Promise<boolean> =>
+        (await (await calls.open(of, options))?.commit())?.kind === 'committed'
+      const fail = (of: CallTry): Promise<boolean> => calls.settle(of, { state: 'failed', reason })
+      for (const step of [commit, fail]) {
+        const attempt = await claimed(calls.claimNew?.(await keepOne(own), 15_000))
+        const locker = await lockRow(own, attempt.key)
+        const done = step(attempt)
+        const waiting = `select 1 from information_schema.processlist where info like '%for update'`
+        await expect.poll(() => select(own, waiting), { interval: 10 }).toHaveLength(1)
+        await locker.query('commit')
+        locker.release()
+        expect(await done, step.name).toBe(true)
+      }
     })
 
     test.runIf(kind === 'MariaDB')(

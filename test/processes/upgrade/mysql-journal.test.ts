@@ -1,6 +1,6 @@
 import { mysql } from '@verdict/mysql'
 import { createConnection } from 'mysql2/promise'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { callsOfPreparedBranch, checkCallsAndSchedule } from './deferred-calls.ts'
 import type { RecordedMysqlJournal } from './mysql-journal-text.ts'
@@ -28,9 +28,10 @@ async function restored(recording: Recording, { committed, prepared }: RecordedM
 }
 
 describe.skipIf(programs === undefined).each(recordings)('a MySQL journal of $version', (recording) => {
-  test('opens with its rows, calls and schedule, commits its prepared branch, and accepts new branches', async () => {
+  test('opens with its rows, calls and schedule, commits its prepared branch, accepts new branches, and gets the queue index', async () => {
     const journal = recording.readJson<RecordedRows & RecordedMysqlJournal>('mysql-journal.json')
-    const resource = mysql({ uri: await restored(recording, journal) })
+    const uri = await restored(recording, journal)
+    const resource = mysql({ uri })
     const facts = await resource.start({ participant: payments })
     for (const [number, row] of Object.entries(journal.rows)) {
       expect(await resource.look(noteOf(Number(number), payments).id)).toMatchObject(row)
@@ -55,5 +56,20 @@ describe.skipIf(programs === undefined).each(recordings)('a MySQL journal of $ve
     expect(await resource.finish(fresh, 'committed')).toBe('done')
     expect(await resource.look(fresh.id)).toMatchObject({ state: 'committed', mode: 'logged' })
     await resource.stop()
+
+    // The prepared branch has postponed the new index, so the next start adds it. Instances of 0.3.0 still find the index that they name.
+    await resource.start({ participant: payments })
+    await resource.stop()
+    const connection = await createConnection(uri)
+    onTestFinished(() => connection.end())
+    const keysBy = async (index: string): Promise<unknown> =>
+      (
+        await connection.query(
+          `select call_key from verdict_call force index (${index}) where participant = ? order by 1`,
+          [payments],
+        )
+      )[0]
+    expect(await keysBy('verdict_call_queue')).not.toEqual([])
+    expect(await keysBy('verdict_call_queue')).toEqual(await keysBy('verdict_call_due'))
   })
 })

@@ -1,0 +1,36 @@
+import type { Catcher, Mutant } from './mutant.ts'
+
+function onMariaDb(name: string): readonly Catcher[] {
+  return [
+    {
+      kind: 'test',
+      file: 'packages/mysql/test/branches.test.ts',
+      name: `on MariaDB > queues of deferred calls > ${name}`,
+    },
+  ]
+}
+
+/** The rules that keep the bookkeeping in MySQL and MariaDB from repeating a job. */
+export const mysqlOutboxMutants: readonly Mutant[] = [
+  {
+    fault: 'locking the row of a job starts the snapshot of its operation in MariaDB',
+    package: 'mysql',
+    code: 'connection.knowsSnapshotIsolation ?',
+    replacement: 'false ?',
+    caughtBy: onMariaDb('with innodb_snapshot_isolation, only the operation starts the snapshot of an attempt'),
+  },
+  {
+    fault: 'an attempt in MySQL gives up when another instance locks its row for a moment',
+    package: 'mysql',
+    code: 'maxLockRetries = 3',
+    replacement: 'maxLockRetries = 0',
+    caughtBy: onMariaDb('an attempt waits for another instance that locks its row for a moment'),
+  },
+  {
+    fault: 'a poll in MySQL takes a running job for an interrupted one',
+    package: 'mysql',
+    code: 'withoutRunningCalls(connection, () => heads(true))',
+    replacement: 'heads(true)',
+    caughtBy: onMariaDb('a poll reports each operation, and does not take a running call for an interrupted one'),
+  },
+]
