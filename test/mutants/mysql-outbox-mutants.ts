@@ -13,6 +13,13 @@ function onMariaDb(name: string): readonly Catcher[] {
 /** The rules that keep the bookkeeping in MySQL and MariaDB from repeating a job. */
 export const mysqlOutboxMutants: readonly Mutant[] = [
   {
+    fault: 'a hanging job in MySQL locks the gap before its row after a page split',
+    package: 'mysql',
+    code: 'gapGuardOf(connection, this.#xa, of.key)',
+    replacement: 'undefined',
+    caughtBy: onMariaDb('a hanging attempt does not block new calls when a page is split at its row'),
+  },
+  {
     fault: 'locking the row of a job starts the snapshot of its operation in MariaDB',
     package: 'mysql',
     code: 'connection.knowsSnapshotIsolation ?',

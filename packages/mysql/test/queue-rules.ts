@@ -1,4 +1,4 @@
-import type { CallTry, DeferredCallStore } from '@verdict/participant'
+import type { CallTry, DeferredCallStore, OpenCall } from '@verdict/participant'
 import { type CallKey, callKey, encodePayload, type GroupId, groupOf, participantName } from '@verdict/protocol'
 import type { PoolConnection, RowDataPacket } from 'mysql2/promise'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -185,6 +185,23 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
           `delete from verdict_call where participant = 'payments' and state = 'waiting' and begun = false and called = 'mailer'`,
         )
       }
+    })
+
+    test('a hanging attempt does not block new calls when a page is split at its row', async () => {
+      await using own = await start()
+      const calls = callsOf(own)
+      const note = makeNote()
+      const large = { input: encodePayload('x'.repeat(3_000), 'an input') } // A page holds five such rows.
+      const attempts: (OpenCall | undefined)[] = []
+      for (const key of await keep(own, note, [200, 300, 400, 500], large))
+        attempts.push(await calls.open(await claimed(calls.claimNew?.(key, 15_000)), { ...options, budgetMs: 60_000 }))
+      for (const offset of [1, 2, 3, 4, 5, 6])
+        await keep(own, note, [100 + offset, 200 + offset, 300 + offset, 400 + offset], large)
+      for (const open of attempts) {
+        await (open?.session as MysqlSession | undefined)?.sql.query('use information_schema')
+        expect(await open?.commit()).toEqual({ kind: 'committed' })
+      }
+      expect(await select(own, 'select count(*) as count from verdict_call')).toEqual([{ count: 24 }])
     })
 
     test('an attempt waits for another instance that locks its row for a moment', async () => {

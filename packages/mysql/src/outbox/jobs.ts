@@ -5,6 +5,7 @@ import type { Connection, OwnValue } from '../connection.ts'
 import { rowsByKey, type SqlPart } from '../rows-by-key.ts'
 import { errorNumber, errorNumbers } from '../server-error.ts'
 import { now, timestamp } from '../time.ts'
+import { type GapGuard, insertGapGuard } from './gap-guard.ts'
 import { findDueCalls, withoutRunningCalls } from './poll.ts'
 
 // The table `verdict_call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local transaction that
@@ -160,6 +161,7 @@ export async function deleteCall(
   connection: Connection,
   participant: ParticipantName,
   of: CallTry,
+  guard: GapGuard | undefined,
 ): Promise<DeletedCall | undefined> {
   const { text, values } = rowOfAttempt(
     participant,
@@ -169,6 +171,7 @@ export async function deleteCall(
   // With `innodb_snapshot_isolation`, MariaDB would take the transaction's snapshot here. The operation's first write would then fail if its row had changed since,
   // although the operation has read nothing yet. The setting stays in force for the statements of the operation.
   const prefix = connection.knowsSnapshotIsolation ? 'set statement innodb_snapshot_isolation = off for ' : ''
+  if (guard !== undefined) await connection.query(`${prefix}${insertGapGuard}`, [guard.key, guard.participant])
   const lock = `${prefix}${text} for update skip locked`
   const [found] = await connection.query<StoredCall & { readonly group: GroupId }>(lock, values)
   if (found === undefined) return undefined
