@@ -24,7 +24,7 @@ const recheckMs = 10_000
 
 const missingIndex: Fault = {
   what: `The table verdict_call lacks the index ${queueIndex}. Deferred calls still run, but many due calls of one operation slow down the others.`,
-  cure: `Run the SQL that \`verdict mysql schema\` prints, or run these statements as a user with the INDEX privilege, and repeat them after a lock timeout: set lock_wait_timeout = 1, innodb_lock_wait_timeout = 1; ${createQueueIndex};`,
+  cure: `Run these statements as a user with the INDEX privilege, and repeat them after a lock timeout: set lock_wait_timeout = 1, innodb_lock_wait_timeout = 1; ${createQueueIndex};`,
 }
 
 /** Adds the queue index to a table of an earlier release, and lets searches do without the index until it exists. */
