@@ -12,7 +12,6 @@ import {
   receiveOperation,
 } from '@verdict/protocol'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
-import { cancel } from '../../../examples/outbox/cancel.ts'
 import { memoryResource, startInProcess } from '../src/index.ts'
 import { endCall } from './operator.ts'
 
@@ -25,10 +24,14 @@ const orders = defineParticipant({
   name: 'orders',
   resource: memoryResource(),
   operations: {
-    async cancel(order: number, context: DeferredCallContext) {
-      refusals.push(context.refusal)
-      const sql = { query: () => cancelled.push(order) }
-      await cancel({ order }, { ...context, sql } as never)
+    // The check is that of examples/outbox/cancel.ts. The test of the guide compares them.
+    cancel(order: number, { refusal }: DeferredCallContext): void {
+      refusals.push(refusal)
+      const isTrusted = refusal?.participant === 'cards' || refusal?.participant === 'checkout'
+      if (!isTrusted || refusal.operation !== 'charge' || refusal.deferredBy !== 'checkout') {
+        throw refuse('not-allowed', 'Only a failed charge that checkout has deferred can cancel an order.')
+      }
+      cancelled.push(order)
     },
   },
 })
@@ -155,7 +158,7 @@ describe('the check in the manual refuses a client that', () => {
   const forged = (key: string, note: object = { calls: [cancelling(1)] }) => [{ ...job(checkout, 'charge', note), key }]
 
   test('calls the compensation directly', async () => {
-    await expect(send(support, 'orders', 'cancel', 1)).rejects.toThrow(/key|Only a failed charge/)
+    await expect(send(support, 'orders', 'cancel', 1)).rejects.toThrow(/Only a failed charge/)
     expect([refusals, cancelled]).toEqual([[undefined], []])
   })
 

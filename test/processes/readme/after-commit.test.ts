@@ -58,6 +58,13 @@ test.each(shown)('the page shows %s as it runs here', (file) => {
   expect(page).toContain(`\`\`\`ts\n// ${file}\n${readFileSync(join(programs, file), 'utf8')}\`\`\``)
 })
 
+test('the check in cancel.ts is the one that is tested with forged refusals', () => {
+  const checkIn = (file: string) =>
+    /const isTrusted.*?throw refuse/s.exec(readFileSync(join(root, file), 'utf8'))?.[0].replaceAll(/\s+/g, ' ')
+  expect(checkIn('examples/outbox/cancel.ts')).toContain('deferredBy')
+  expect(checkIn('packages/testing/test/trusted-refusal.test.ts')).toBe(checkIn('examples/outbox/cancel.ts'))
+})
+
 test('the guide to schedules shows books.ts as it runs here', () => {
   expect(schedulesPage).toContain(`\`\`\`ts\n// books.ts\n${readFileSync(join(programs, 'books.ts'), 'utf8')}\`\`\``)
 })
