@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type { DeferredCallStore } from '@verdict/participant'
 import { callKey, encodePayload, groupOf } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { Connection } from '../src/connection.ts'
 import { schemaSql } from '../src/index.ts'
@@ -102,8 +103,8 @@ test('an interrupted build is logged, and a later poll replaces its invalid inde
   await testDb.sql("commit prepared 'in doubt'")
   expect(await calls.look(due, 1)).not.toHaveProperty('queues')
   expect(await indexState()).toBe('invalid')
-  const now = performance.now.bind(performance)
-  vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000)
+  const later = timers.nowMs() + 60_000
+  vi.spyOn(timers, 'nowMs').mockReturnValue(later)
   await calls.look(due, 1)
   await untilIndexIs('valid')
 })

@@ -32,7 +32,7 @@ describe.each(['read committed', 'repeatable read', 'serializable'])('with the d
     await testDb.sql(`alter database postgres set default_transaction_isolation = '${isolation}'`)
     const pool = new pg.Pool({
       connectionString: testDb.server.url,
-      onConnect: (client) => client.query('set enable_tidscan = off'),
+      onConnect: (client) => void client.query('set enable_tidscan = off'),
     })
     const started = await testDb.startWithFacts({ pool })
     resource = started.resource

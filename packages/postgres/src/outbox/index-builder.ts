@@ -1,4 +1,5 @@
 import { warnOnce } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
 import type { Connection } from '../connection.ts'
 import { isServerError } from '../server-error.ts'
 import { queryOf } from '../server-settings.ts'
@@ -52,7 +53,7 @@ export class IndexBuilder {
     if (!state.isOwner) warn(`The role ${connection.role} may not create it.`)
     else if (!state.isConcurrentSafe)
       warn('Update PostgreSQL to 14.4 or later first, because it cannot build the index safely.')
-    else if (performance.now() >= this.#nextBuildAt) void this.#build()
+    else if (timers.nowMs() >= this.#nextBuildAt) void this.#build()
     return false
   }
 
@@ -74,7 +75,7 @@ export class IndexBuilder {
     } finally {
       this.#connection?.destroy()
       this.#connection = undefined
-      this.#nextBuildAt = performance.now() + retryMs
+      this.#nextBuildAt = timers.nowMs() + retryMs
     }
   }
 }
