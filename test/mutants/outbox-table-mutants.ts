@@ -1,7 +1,7 @@
 import { type Mutant, test } from './mutant.ts'
 
 const backlog = test('postgres/outbox-cost', 'statistics that are from an empty table')
-const overlapping = test('postgres/outbox-isolation', 'overlapping jobs, compensations and transactions')
+const overlapping = test('postgres/outbox-isolation', 'transactions that write and defer calls all commit')
 
 /** The rules that keep PostgreSQL's outbox table from slowing down, blocking or repeating jobs. */
 export const outboxTableMutants: readonly Mutant[] = [
@@ -24,13 +24,13 @@ export const outboxTableMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'this.#connection.keepsSnapshot && !this.#sql.hasSnapshot',
     replacement: 'false',
-    caughtBy: [test('postgres/outbox-isolation', 'overlapping relays commit')],
+    caughtBy: [test('postgres/outbox-isolation', 'overlapping relays commit, and take no predicate lock')],
   },
   {
     fault: 'an instance on PostgreSQL drops the index that an administrator is building',
     package: 'postgres',
     code: '(await connection.query({ text: selectBuilds })).rowCount !== 0',
     replacement: 'false',
-    caughtBy: [test('postgres/outbox-index', 'an index that an administrator is building')],
+    caughtBy: [test('postgres/outbox-index', 'an index that an administrator is building is not dropped')],
   },
 ]

@@ -1,13 +1,18 @@
 import { readFileSync } from 'node:fs'
 import type { DeferredCallStore } from '@verdict/participant'
 import { callKey, encodePayload, groupOf } from '@verdict/protocol'
-import { timers } from '@verdict/runtime'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { Connection } from '../src/connection.ts'
 import { schemaSql } from '../src/index.ts'
 import { createQueueIndexConcurrently } from '../src/outbox/queue-index.ts'
 import type { PostgresOptions } from '../src/resource.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
+
+const clock = vi.hoisted(() => ({ aheadMs: 0 }))
+vi.mock(import('@verdict/runtime'), async (original) => {
+  const runtime = await original()
+  return { ...runtime, timers: { ...runtime.timers, nowMs: () => runtime.timers.nowMs() + clock.aheadMs } }
+})
 
 let testDb: TestDatabase
 const running: { stop(): Promise<void> }[] = []
@@ -103,8 +108,7 @@ test('an interrupted build is logged, and a later poll replaces its invalid inde
   await testDb.sql("commit prepared 'in doubt'")
   expect(await calls.look(due, 1)).not.toHaveProperty('queues')
   expect(await indexState()).toBe('invalid')
-  const later = timers.nowMs() + 60_000
-  vi.spyOn(timers, 'nowMs').mockReturnValue(later)
+  clock.aheadMs += 60_000
   await calls.look(due, 1)
   await untilIndexIs('valid')
 })
