@@ -83,18 +83,11 @@ export const laterTables: readonly string[] = [
   ) engine = innodb comment 'The last time of each schedule. Kept by Verdict; a schedule whose row is deleted counts from then on.'`,
 ]
 
-/** Adds `queueIndex` unless it exists. MySQL has no ADD INDEX IF NOT EXISTS. The short timeouts keep writers from queueing behind the statement. */
-const addMissingQueueIndex: readonly string[] = [
-  `set @verdict_upgrade = if(exists(select 1 from information_schema.statistics
-    where table_schema = database() and table_name = 'verdict_call' and index_name = '${queueIndex}'),
-    'do 0', '${createQueueIndex}')`,
-  'set @verdict_table_wait = @@lock_wait_timeout, @verdict_row_wait = @@innodb_lock_wait_timeout',
-  'prepare verdict_upgrade from @verdict_upgrade',
-  'set lock_wait_timeout = 1, innodb_lock_wait_timeout = 1',
-  'execute verdict_upgrade',
-  'set lock_wait_timeout = @verdict_table_wait, innodb_lock_wait_timeout = @verdict_row_wait',
-  'deallocate prepare verdict_upgrade',
-]
+/** The upgrade is only a comment in `schemaSql`, because MySQL has no CREATE INDEX IF NOT EXISTS and the script must work on new and existing tables. */
+const upgradeNote = `/* If Verdict 0.3.0 has created verdict_call, add its new index with these two statements. Repeat them after a lock timeout.
+  set lock_wait_timeout = 1, innodb_lock_wait_timeout = 1
+  ${createQueueIndex}
+*/`
 
 /** The version of the tables that this version of Verdict uses. */
 export const version = 1
@@ -119,15 +112,13 @@ const rights: readonly (readonly [rights: string, table: string])[] = [
 
 /**
  * Returns the SQL that creates Verdict's tables, for services whose user may not create tables. Run it in the service's
- * database, with your own migrations. If the tables exist, `mysql()` creates nothing. The SQL also upgrades the tables
- * of an earlier release, and can be run more than once.
+ * database, with your own migrations. If the tables exist, `mysql()` creates nothing.
  */
 export function schemaSql({ user }: MysqlSchemaOptions = {}): string {
   const grants =
     user === undefined ? [] : rights.map(([what, table]) => `grant ${what} on ${table} to ${quotedUser(user)}`)
-  return [...tables, ...laterTables, ...grants, ...addMissingQueueIndex]
-    .map((statement) => `${statement};\n`)
-    .join('\n')
+  const later = laterTables.map((table) => (table.includes(queueIndex) ? `${upgradeNote}\n${table}` : table))
+  return [...tables, ...later, ...grants].map((statement) => `${statement};\n`).join('\n')
 }
 
 /** `'app'@'%'` for `app@%`, as GRANT takes it. */

@@ -332,7 +332,8 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       expect(await (await calls.open(attempt, options))?.commit()).toEqual({ kind: 'committed' })
 
       const admin = await own.pool.getConnection()
-      for (const text of (schemaSql() + schemaSql()).split(';\n')) if (text !== '') await admin.query(text)
+      for (const text of schemaSql().split(';\n')) if (text !== '') await admin.query(text)
+      for (const text of schemaSql().match(/^ {2}(?:set|create index) .*/gm) ?? []) await admin.query(text)
       admin.release()
       expect((await resource.examine?.())?.findings).toEqual([])
     })
