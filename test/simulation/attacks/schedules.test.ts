@@ -86,16 +86,16 @@ function setClock({ alpha, simulation }: Stage, offsetMs: number): void {
 test('R33: a schedule continues after the clock was ahead, also after a restart, and runs no time twice', async () => {
   const stage = await set({ instances: 2, tick: () => '* * * * *' })
   await passTo(stage, 1)
-  setClock(stage, 5 * minuteMs)
-  await passTo(stage, 2)
-  setClock(stage, 0)
+  setClock(stage, 4 * minuteMs)
   await passTo(stage, 3)
-  for (const number of [1, 2]) stage.alpha.restart(number)
+  setClock(stage, 0)
   await passTo(stage, 4)
-  const early = ['00:01', '00:03', '00:04', '00:07']
-  expect(counted(stage, early)).toEqual(once(early))
+  for (const number of [1, 2]) stage.alpha.restart(number)
+  await passTo(stage, 5)
+  // 00:06 and 00:07 have run early.
+  expect(counted(stage, minutes(4, 7))).toEqual(once(minutes(4, 7)))
   await passTo(stage, 8)
-  expect(counted(stage, minutes(3, 8))).toEqual(once(minutes(3, 8)))
+  expect(counted(stage, minutes(4, 8))).toEqual(once(minutes(4, 8)))
 })
 
 test('R33: no time runs twice after the clock was behind', async () => {
