@@ -51,6 +51,11 @@ export interface StoreUnderTest<Session extends object> {
   failover?(): Promise<void>
   /** Creates a resource on a store that cannot save a vote durably. */
   unfit?(): Promise<Resource<Session>>
+  /**
+   * Sets the default isolation level of the instances that are created afterwards. It needs no entry in `lacks`: without this method, its rules are skipped.
+   * @since 0.4
+   */
+  setDefaultIsolation?(level: 'repeatable read' | 'serializable'): Promise<void>
   /** Stops the store and deletes its data. */
   dispose(): Promise<void>
 }

@@ -10,6 +10,7 @@ import { lookRules } from './look-rules.ts'
 import { openRules } from './open-rules.ts'
 import { passedCallRules } from './passed-call-rules.ts'
 import { prepareRules } from './prepare-rules.ts'
+import { queueRules } from './queue-rules.ts'
 import type { Rule } from './rule.ts'
 import { scheduleRules } from './schedule-rules.ts'
 import { StoreFixture } from './store-fixture.ts'
@@ -21,6 +22,7 @@ export const resourceRules: readonly Rule[] = [
   ...endReadOnlyRules,
   ...commitRules,
   ...deferredCallRules,
+  ...queueRules,
   ...scheduleRules,
   ...endedCallRules,
   ...bulkCallRules,

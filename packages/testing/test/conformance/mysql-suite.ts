@@ -78,10 +78,12 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
         await query('', 'set global innodb_flush_log_at_trx_commit = 2')
         return instance()
       },
+      setDefaultIsolation: async (level) => void (await query('', `set global transaction isolation level ${level}`)),
       async dispose() {
         await Promise.all(instances.map((resource) => resource.stop()))
         await wire[Symbol.asyncDispose]()
         await query('', 'set global innodb_flush_log_at_trx_commit = 1')
+        await query('', 'set global transaction isolation level repeatable read')
         for (const { data } of await query<{ data: string }>('', 'xa recover')) await query('', `xa rollback '${data}'`)
         await query('', `drop database ${database}`)
       },

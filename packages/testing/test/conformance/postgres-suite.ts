@@ -132,6 +132,11 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
         await query(database, `alter database ${database} set synchronous_commit = off`)
         return instance()
       },
+      async setDefaultIsolation(level) {
+        // With statistics of a small table, as after autovacuum, the planner prefers sequential scans, which lock the whole table for SERIALIZABLE.
+        await query(database, 'vacuum analyze verdict.call')
+        await query(database, `alter database ${database} set default_transaction_isolation = '${level}'`)
+      },
       async dispose() {
         await Promise.all(instances.map((resource) => resource.stop()))
         await listener.end()
