@@ -53,11 +53,24 @@ export function witnessIn(path: string): Witness {
 /** How long the other system takes to reply to a request. Meanwhile the process may be killed. */
 const replyMs = 20
 
+/** A deferred operation that hangs until a given time, as a request to a system that is down does. It must not delay `confirm`. */
+const hang = {
+  input: z.object({ untilMs: z.number() }),
+  async run({ untilMs }: { readonly untilMs: number }): Promise<void> {
+    if (Date.now() < untilMs) await new Promise<never>(() => {})
+  },
+}
+
+/** A short time limit, so that the last hanging jobs end soon after the faults. */
+const outbox = { hang: { budgetMs: 2_000 } }
+
 export function defineBank(name: string, connectionString: string, witness: Witness) {
   return defineParticipant({
     name,
     resource: postgres({ connectionString }),
+    outbox,
     operations: {
+      hang,
       move: {
         input: move,
         async run({ transfer, account, cents }, { sql }) {
@@ -128,7 +141,9 @@ export function defineVault(name: string, path: string, accounts: number, witnes
     name,
     // Its disk may be one in memory, which can be filled; no fault here is a power cut.
     resource: lmdb({ path, durability: 'weak' }),
+    outbox,
     operations: {
+      hang,
       move: {
         input: move,
         async run({ transfer, account, cents }, { store }) {
@@ -164,5 +179,5 @@ export function defineVault(name: string, path: string, accounts: number, witnes
   })
 }
 
-/** What a client needs to call any of them: all kinds offer the same, but for `confirm`. */
+/** What a client needs to call any of them: all kinds offer the same, except for `confirm` and `hang`. */
 export type Bank = ReturnType<typeof defineBank>

@@ -14,6 +14,12 @@ import { z } from 'zod'
 import type { Bank } from './bank.ts'
 import { type Begun, entriesIn, Ledger, type Place, type Told } from './ledger.ts'
 
+/** One in this many transfers that defer a call also defers one that hangs. */
+const hangEvery = 10
+
+/** For how long after the start of its transfer that call hangs. */
+const hangMs = 5_000
+
 const { name, natsUrls, banks, ledgerFile, lanes, accounts, ownAccounts, keepEvery, paceMs, defers } = z
   .object({
     name: z.string(),
@@ -115,7 +121,9 @@ async function runOnce(transfer: Begun, run: number): Promise<Told> {
   }
 }
 
-async function execute(client: Verdict, { transfer, id, places, cents, way, confirmedBy }: Begun): Promise<void> {
+async function execute(client: Verdict, { transfer, id, places, cents, way, confirmedBy, atMs }: Begun): Promise<void> {
+  // Every run of a transfer must defer the same calls, so this depends only on its ledger entry.
+  const hanging = Math.floor(atMs) % hangEvery === 0 ? { untilMs: atMs + hangMs } : undefined
   const [from, to] = places
   const kept = id === undefined ? {} : { id }
   const moves = [
@@ -127,6 +135,7 @@ async function execute(client: Verdict, { transfer, id, places, cents, way, conf
       client.call<Bank>(place.bank).move({ transfer, account: place.account, cents: moved }),
     )
     const after = confirmedBy === undefined ? [] : [client.call<Bank>(confirmedBy).confirm({ transfer })]
+    if (confirmedBy !== undefined && hanging) after.push(client.call<Bank>(confirmedBy).hang(hanging))
     await client.submit(calls, { ...kept, after })
     return
   }
@@ -134,6 +143,7 @@ async function execute(client: Verdict, { transfer, id, places, cents, way, conf
     for (const { place, cents: moved } of moves)
       await tx.on<Bank>(place.bank).move({ transfer, account: place.account, cents: moved })
     if (confirmedBy !== undefined) tx.after<Bank>(confirmedBy).confirm({ transfer })
+    if (confirmedBy !== undefined && hanging) tx.after<Bank>(confirmedBy).hang(hanging)
   }
   await (id === undefined ? client.transaction(work) : client.transaction(work, { id }))
 }
