@@ -16,7 +16,9 @@ import type { SeededRandom, SimulatedProcess, SimulatedWorld, Simulation } from 
 import { SimulatedDatabase, type SimulatedSession, SimulatedSqlError, simulatedResource } from '@verdict/testing'
 import { z } from 'zod'
 import { crashingResource } from './crashing-resource.ts'
+import { defineFaultyOperations, Outage } from './faulty-operations.ts'
 import { Mutex } from './mutex.ts'
+import { type JobStep, observeHandlers, observeStore } from './observed-jobs.ts'
 
 /**
  * Accounts of each bank, and the first balance of each. Both are small, so that transactions conflict and are refused.
@@ -165,11 +167,27 @@ export function isDenied(error: unknown): boolean {
 /** Receives the events of all instances of a bank. */
 type EventListener = (instance: SimulatedProcess, event: ParticipantEvent) => void
 
-function defineBank(name: string, resource: Resource<SimulatedSession>, mutex: Mutex, random: SeededRandom) {
+/** Receives the steps of the jobs of all instances of a bank. */
+type JobListener = (instance: SimulatedProcess, step: JobStep) => void
+
+/** What the operations of one instance use. */
+interface Surroundings {
+  readonly mutex: Mutex
+  readonly random: SeededRandom
+  readonly outage: Outage
+  readonly observe: (step: JobStep) => void
+}
+
+function defineBank(
+  name: string,
+  resource: Resource<SimulatedSession>,
+  { mutex, random, outage, observe }: Surroundings,
+) {
   const charge = counting('made', () => random.chance(refusedShare))
-  const calls = { count: counting('made'), charge, release: counting('undone'), defer }
+  const deferred = { count: counting('made'), charge, release: counting('undone'), defer }
+  const calls = observeHandlers({ ...deferred, ...defineFaultyOperations(outage) }, observe)
   const operations = { move, moveUnseen: moveUnseen(mutex), announce, level, read, sum, ...calls }
-  return defineParticipant({ name, resource, operations })
+  return defineParticipant({ name, resource, operations, outbox: { hangToo: { concurrency: 4, budgetMs: 3_000 } } })
 }
 
 export type BankContract = ReturnType<typeof defineBank>
@@ -181,6 +199,9 @@ export class Bank {
   readonly instances: readonly SimulatedProcess[]
   /** Decides whether an instance dies at a step of its store. */
   diesAtStore: () => boolean = () => false
+  readonly outage = new Outage()
+  readonly #databaseClock: SimulatedWorld['clock']
+  readonly #jobListeners: JobListener[] = []
   readonly #settings: Partial<ParticipantSettings>
   readonly #listeners: EventListener[] = []
   /** The running participant of each instance, by the instance's name. */
@@ -203,6 +224,7 @@ export class Bank {
     const machine = simulation.process(`database-${name}`)
     machine.start()
     const { clock, random } = machine.world
+    this.#databaseClock = clock
     const values = Object.fromEntries(accounts.map((account) => [account, openingBalance]))
     const identity = logins === 0 ? {} : { identity: { place: name, text: name } }
     this.database = new SimulatedDatabase({ clock, random, values, ...identity })
@@ -247,6 +269,15 @@ export class Bank {
     this.#listeners.push(listener)
   }
 
+  onJobStep(listener: JobListener): void {
+    this.#jobListeners.push(listener)
+  }
+
+  /** The time by the clock of the database. */
+  get wallMs(): number {
+    return this.#databaseClock.wallMs()
+  }
+
   /** Instances whose mutex is locked. */
   blocked(): string[] {
     return this.instances
@@ -268,10 +299,15 @@ export class Bank {
       // The instance has stopped itself: its process is restarted, as a supervisor would do.
       if (event.kind === 'failed' && event.error instanceof ParticipantError) void this.renew(instance)
     }
+    const observe = (step: JobStep): void => {
+      if (instance.incarnation === world.incarnation)
+        for (const listener of this.#jobListeners) listener(instance, step)
+    }
+    const surroundings = { mutex, random: world.random, outage: this.outage, observe }
     const serve = async (): Promise<void> => {
-      const resource = this.#connect(instance, world)
+      const resource = observeStore(this.#connect(instance, world), observe)
       const options = { world, settings: this.#settings, onEvent }
-      this.#serving.set(world.name, await defineBank(this.name, resource, mutex, world.random).serve(options))
+      this.#serving.set(world.name, await defineBank(this.name, resource, surroundings).serve(options))
       // Another participant uses the same resource, which is refused.
       await defineParticipant({ name: `${this.name}-reports`, resource })
         .serve(options)

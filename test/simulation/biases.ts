@@ -106,6 +106,15 @@ export const biases = {
     from: 1,
     seeds,
   },
+  'jobs that hang, fail or have no handler beside healthy ones': {
+    given: [
+      ['faultyJobs', 0.4],
+      ['deferring', 0.5],
+    ],
+    from: 1,
+    seeds: 10,
+    tested: 2,
+  },
   'operators who change the members of the group': {
     given: [['changesPerSecond', 1.5]],
     from: 200_000,

@@ -93,6 +93,8 @@ export interface Workload {
   readonly locked: number
   /** Share of transfers that also defer calls. 0 unless it is given. */
   readonly deferring: number
+  /** Share of the transactions of `JobClient` that defer a backlog of faulty jobs. 0 unless it is given, and then there is no such client. */
+  readonly faultyJobs: number
   readonly budgetMs: number
 }
 

@@ -87,6 +87,7 @@ function draw(random: SeededRandom): HistoryConfig {
       mixed: random.pick([0, 0.3]),
       guarded: 0,
       deferring: 0,
+      faultyJobs: 0,
       locked: 1,
       announcements: random.pick([0, 0, 0.3]),
       unseen: random.pick([0, 0, 0, 0.1]),

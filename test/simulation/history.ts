@@ -80,10 +80,12 @@ export async function runHistory(
   await simulation.run({ untilMs: faultPeriodMs })
   faults.stop()
   system.operator.stop()
+  system.jobClient?.onCalm(simulation)
   system.administrator?.repair()
   const reconciler = system.disaster && new Reconciler(system)
   startHazardResolver(system, invariants)
-  const finished = (): boolean => system.clients.every((client) => client.finished)
+  const finished = (): boolean =>
+    system.clients.every((client) => client.finished) && system.jobClient?.finished !== false
   const leftovers = (): string[] => invariants.leftovers()
   await rest(simulation, () => finished() && leftovers().length === 0, restWithinMs, leftovers)
   await simulation.run({ untilMs: simulation.nowMs + afterglowMs })

@@ -7,18 +7,24 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import type { DepartingMessage } from '@verdict/runtime/simulated'
+import { AttemptChecker } from './attempt-checker.ts'
 import { accounts, customer, isDenied, openingBalance } from './bank.ts'
 import type { Client, ClientResult } from './clients.ts'
 import { checkDeferredCalls } from './deferred-call-checker.ts'
 import { EffectChecker } from './effect-checker.ts'
+import { removedOperation } from './faulty-operations.ts'
 import { FloorChecker } from './floor-checker.ts'
 import { HazardChecker, type UnresolvedBranch } from './hazard-checker.ts'
 import { InvariantError } from './invariant-error.ts'
+import { JobStartChecker } from './job-start-checker.ts'
 import { countersIn, isRaftMessage, outcomesIn, readMessage } from './read-message.ts'
 import { replayerName } from './replayer.ts'
 import { ReportChecker } from './report-checker.ts'
 import { RetentionChecker } from './retention-checker.ts'
 import type { System } from './system.ts'
+
+/** The pause between two checks of the waiting jobs. A check reads all of them. */
+const jobCheckMs = 100
 
 /** Names one branch at a store. */
 type BranchName = ReturnType<EffectChecker['fresh']>[number]['effect']['name']
@@ -56,6 +62,9 @@ export class Invariants {
   readonly #retention: RetentionChecker
   readonly #floors: FloorChecker
   readonly #reports: ReportChecker
+  readonly #jobs: { readonly attempts: AttemptChecker; readonly starts: JobStartChecker }[] = []
+  #calmSinceMs: number | undefined
+  #nextJobCheckMs = 0
   /** How many results of each client are checked already. */
   readonly #checked = new Map<Client, number>()
   readonly #counts = { committed: 0, aborted: 0, lone: 0 }
@@ -78,8 +87,17 @@ export class Invariants {
       })
     })
     for (const bank of system.banks) {
+      const [attempts, starts] = [new AttemptChecker(system, bank), new JobStartChecker(system, bank)]
+      this.#jobs.push({ attempts, starts })
+      bank.onJobStep((instance, step) => {
+        this.#keep(() => {
+          attempts.onStep(instance, step)
+          starts.onStep(instance, step)
+        })
+      })
       bank.onEvent((instance, event) => {
         this.#keep(() => {
+          attempts.onEvent(instance, event)
           if (customer.getStore() !== undefined)
             throw new InvariantError(`${instance.name} works in the context of ${customer.getStore()}`)
           if (event.kind === 'retrying' && isDenied(event.error))
@@ -194,10 +212,23 @@ export class Invariants {
     this.#hazards.step()
     this.#floors.step()
     this.#checkFreshEffects()
+    this.#checkJobs()
     for (const client of this.#system.clients) {
       const checked = this.#checked.get(client) ?? 0
       for (const result of client.results.slice(checked)) this.#checkResult(result)
       if (client.results.length > checked) this.#checked.set(client, client.results.length)
+    }
+  }
+
+  /** The time limits for jobs apply once all faults have stopped. */
+  #checkJobs(): void {
+    const { isCalm, simulation } = this.#system
+    if (!isCalm || simulation.nowMs < this.#nextJobCheckMs) return
+    this.#calmSinceMs ??= simulation.nowMs
+    this.#nextJobCheckMs = simulation.nowMs + jobCheckMs
+    for (const { attempts, starts } of this.#jobs) {
+      attempts.check(this.#calmSinceMs)
+      starts.check()
     }
   }
 
@@ -328,8 +359,14 @@ export class Invariants {
       ...banks.flatMap(({ name, database }) => [
         ...database
           .deferredCalls()
-          .filter(({ state }) => state !== 'discarded')
-          .map(({ key, state }) => `${name} has not made the deferred call ${key}: ${state}`),
+          .filter(
+            ({ state, operation, called }) =>
+              state !== 'discarded' && (operation !== removedOperation || called !== undefined),
+          )
+          .map(
+            ({ key, operation, state, tries }) =>
+              `${name} has not made the deferred call ${key} of ${operation}: ${state} after ${tries} attempts`,
+          ),
         ...database
           .prepared()
           .filter((prepared) => !losses.mayStay(name, prepared.name.id))

@@ -30,7 +30,7 @@ const restingShare = 0.3
  */
 export function drawRoleSettings(
   random: SeededRandom,
-  { budgetMs, deferring }: Pick<Workload, 'budgetMs' | 'deferring'>,
+  { budgetMs, deferring, faultyJobs }: Pick<Workload, 'budgetMs' | 'deferring' | 'faultyJobs'>,
 ): RoleSettings {
   const keptEpochs = random.pick([3, 10])
   const shortestMs = (budgetsPerRetention * budgetMs) / keptEpochs
@@ -60,7 +60,7 @@ export function drawRoleSettings(
       idleMs: random.pick([1_000, 30_000]),
       drainMs: random.pick([0, 20, 10_000]),
       // Where no client defers calls, no instance looks for them: the statements would make another history of each seed.
-      callsAtOnce: deferring > 0 ? 8 : 0,
+      callsAtOnce: deferring + faultyJobs > 0 ? 8 : 0,
       callBudgetMs: 2_000, // so that an interrupted call is soon made again
     },
     raft: random.fork('rest').chance(restingShare) ? {} : { maxRestMs: 1 },

@@ -7,6 +7,7 @@ import { CallOperator } from './call-operator.ts'
 import { Client, type SharedNotes, type Workload } from './clients.ts'
 import { Disaster } from './disaster.ts'
 import { Group } from './group.ts'
+import { JobClient } from './job-client.ts'
 import { Losses } from './losses.ts'
 import { Members } from './members.ts'
 import { Operator } from './operator.ts'
@@ -55,6 +56,8 @@ export class System {
   readonly operator: Operator
   /** Ends deferred calls, in histories that have some. */
   readonly callOperator: CallOperator | undefined
+  /** Defers jobs that hang or fail, in histories that have some. */
+  readonly jobClient: JobClient | undefined
   /** Changes the group's members, in histories that have that. */
   readonly administrator: Administrator | undefined
   /** Loses all disks of the group and restores it, in histories that have that. */
@@ -84,7 +87,10 @@ export class System {
     const participants = this.banks.map(({ name }) => name)
     const { group, members } = this
     this.operator = new Operator(simulation, groupIdOf(group.manifest), participants, size.ordersPerSecond)
-    this.callOperator = workload.deferring > 0 ? new CallOperator(simulation, this.banks, () => this.isCalm) : undefined
+    const { deferring, faultyJobs } = workload
+    this.jobClient = faultyJobs > 0 ? new JobClient(simulation, this.banks, faultyJobs) : undefined
+    this.callOperator =
+      deferring + faultyJobs > 0 ? new CallOperator(simulation, this.banks, () => this.isCalm) : undefined
     this.administrator = areReplaced ? new Administrator(group, members, changesPerSecond) : undefined
     if (backupsPerSecond === 0) return
     const { epochMs } = roles.coordinator
@@ -150,7 +156,7 @@ export class System {
       ...this.banks.flatMap(({ instances }) => instances),
       ...this.clients.map((client) => client.process),
       this.operator.process,
-      ...[this.callOperator, this.administrator].flatMap((role) => role?.process ?? []),
+      ...[this.callOperator, this.jobClient, this.administrator].flatMap((role) => role?.process ?? []),
     ]
   }
 

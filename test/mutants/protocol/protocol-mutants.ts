@@ -4,6 +4,7 @@ import { coordinationMutants } from './coordination-mutants.ts'
 import { decisionMutants } from './decision-mutants.ts'
 import { deferredCallMutants } from './deferred-call-mutants.ts'
 import { forgettingMutants } from './forgetting-mutants.ts'
+import { jobQueueMutants } from './job-queue-mutants.ts'
 import { loneMutants } from './lone-mutants.ts'
 import { oneWriterMutants } from './one-writer-mutants.ts'
 import { outcomeMutants } from './outcome-mutants.ts'
@@ -22,6 +23,7 @@ export const protocolMutants: readonly ProtocolMutant[] = [
   ...loneMutants,
   ...oneWriterMutants,
   ...deferredCallMutants,
+  ...jobQueueMutants,
   ...scheduleMutants,
   ...passedCallMutants,
   ...unpreparedMutants,

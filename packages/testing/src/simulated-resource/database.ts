@@ -64,7 +64,7 @@ export interface SimulatedLock {
 const defaultMaxPrepared = 1000 // ten times what a simulation has open at a time
 
 /** A deferred call as a test sees it. */
-interface SimulatedCall extends Pick<CallRow, 'state' | 'input'> {
+interface SimulatedCall extends Pick<CallRow, 'state' | 'input' | 'operation' | 'called' | 'dueMs' | 'tries'> {
   readonly key: CallKey
 }
 
@@ -224,7 +224,15 @@ export class SimulatedDatabase {
 
   /** The deferred calls that are not done: they wait, have failed, or were discarded. */
   deferredCalls(): readonly SimulatedCall[] {
-    return this.#server.tables.allCalls.map(([key, { state, input }]) => ({ key, state, input }))
+    return this.#server.tables.allCalls.map(([key, { state, input, operation, called, dueMs, tries }]) => ({
+      key,
+      state,
+      input,
+      operation,
+      dueMs,
+      tries,
+      ...(called !== undefined && { called }),
+    }))
   }
 
   /** All rows of the journal. */
