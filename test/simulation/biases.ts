@@ -110,6 +110,7 @@ export const biases = {
     given: [
       ['faultyJobs', 0.4],
       ['deferring', 0.5],
+      ['instanceCrash', 0.5],
     ],
     from: 1,
     seeds: 10,

@@ -68,7 +68,7 @@ export class JobClient {
   }
 
   #draw(random: SeededRandom): { readonly operation: string; readonly count: number } {
-    if (this.#needsHanging) return { operation: random.pick(['hang', 'hangToo']), count: hangingBacklog }
+    if (this.#needsHanging) return { operation: 'hang', count: hangingBacklog }
     if (this.#left <= 0 || !random.chance(this.#faultyShare)) return { operation: healthyOperation, count: 1 }
     const count = random.pick(backlogs)
     this.#left -= count
