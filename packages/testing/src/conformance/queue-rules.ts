@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type { CallTry, DeferredCallStore, DueOptions, NewCall, OpenCall, Resource } from '@verdict/participant'
 import { type CallKey, callKey, encodePayload, type GroupId } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
 import { first, opened, rule } from './deferred-call-rules.ts'
 import type { Rule } from './rule.ts'
 import type { StoreFixture } from './store-fixture.ts'
@@ -43,7 +44,7 @@ async function storeOne<Session extends object>(
 
 const times = (count: number, terms: Terms): readonly Terms[] => Array.from({ length: count }, () => terms)
 
-const hoursAgo = (hours: number): Date => new Date(Date.now() - hours * hourMs)
+const hoursAgo = (hours: number): Date => new Date(timers.wallMs() - hours * hourMs)
 
 const only = (group: GroupId, ...operations: string[]): DueOptions => ({ groups: [group], operations })
 
