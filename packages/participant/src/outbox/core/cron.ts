@@ -63,7 +63,7 @@ export const maxFailedTimes = 10_000
 export const maxWaitingRuns = 100
 
 /** The age at which a time counts as missed. A restart or a failover of the database takes less. */
-export const missedAfterMs = 5 * 60_000
+export const missedAfterMs: number = 5 * 60_000
 
 /** The longest pause between two looks: wall clocks may be set, and timers do not notice. */
 const longestPauseMs = 60_000
