@@ -174,7 +174,7 @@ test('a store without filters refuses them, and still lists its calls', async ()
 
 test('a batch changes nothing if the leader drops its keys, as that of 0.3.0 does', async () => {
   await failed(2)
-  const { sendOrder } = GroupClient.prototype
+  const sendOrder = Reflect.get(GroupClient.prototype, 'sendOrder')
   vi.spyOn(GroupClient.prototype, 'sendOrder').mockImplementation(function (this: GroupClient, group, message, answer) {
     return sendOrder.call(
       this,
