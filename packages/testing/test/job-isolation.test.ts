@@ -68,8 +68,9 @@ describe('1,000 hanging jobs of one operation', () => {
     ['', (calls: DeferredCallStore) => calls],
     [
       ', also in a store that was written for 0.3.0',
-      ({ claimNew: _, ...calls }: DeferredCallStore): DeferredCallStore => ({
+      (calls: DeferredCallStore): DeferredCallStore => ({
         ...calls,
+        claimNew: undefined as never,
         look: async (...given) => {
           const { queues: _queues, ...found } = await calls.look(...given)
           return found
@@ -229,7 +230,10 @@ test.each<[string, () => Promise<undefined>]>([
   ['finds the row locked', async () => undefined],
 ])('a job with one attempt still runs if beginning its transaction %s once', async (_, fault) => {
   const send = vi.fn()
-  const store = (calls: DeferredCallStore) => ({ ...calls, open: vi.fn(calls.open).mockImplementationOnce(fault) })
+  const store = (calls: DeferredCallStore) => ({
+    ...calls,
+    open: vi.fn(calls.open.bind(calls)).mockImplementationOnce(fault),
+  })
   const { defer } = await serve({ send }, { store, settings: { callLookMs: 20 }, outbox: { send: { attempts: 1 } } })
   await defer('send')
   await eventually(() => expect(send).toHaveBeenCalledTimes(1))
