@@ -25,8 +25,17 @@ const interrupted: Job = { kind: 'interrupted', operation: 'send' }
 const suspect = (operation: string): Job => ({ kind: 'suspect', operation })
 const poll = { kind: 'poll' }
 
-function limits(slots = 16, concurrency: Record<string, number> = { send: 4, charge: 4 }) {
-  return { slots, concurrency: new Map(Object.entries(concurrency)), pollMs: 2_000 }
+function limits(
+  slots = 16,
+  concurrency: Record<string, number> = { send: 4, charge: 4 },
+  singleAttempt: string[] = [],
+) {
+  return {
+    slots,
+    concurrency: new Map(Object.entries(concurrency)),
+    singleAttempt: new Set(singleAttempt),
+    pollMs: 2_000,
+  }
 }
 
 /** A worker that has polled once and found nothing, and a clock that the test moves. */
@@ -208,6 +217,30 @@ describe('an instance', () => {
     expect(instance.polled({ charge: { count: 9 } })).toEqual([])
     expect(instance.ended(fresh(1))).toEqual(runs(fresh(5)))
     expect(instance.wakeAtMs).toBeUndefined()
+  })
+
+  test('starts a job that has only one attempt only during the first second of draining', () => {
+    const instance = new Instance(16, { send: 1, charge: 1 }, ['send'])
+    instance.committed(3)
+    instance.committed(2, 'charge')
+    instance.send({ kind: 'draining' })
+    instance.nowMs = 999
+    expect(instance.ended(fresh(1))).toEqual(runs(fresh(2)))
+    instance.nowMs = 1_000
+    expect([instance.ended(fresh(2)), instance.committed(1)]).toEqual([[], []])
+    expect(instance.ended(fresh(1, 'charge'))).toEqual(runs(fresh(2, 'charge')))
+  })
+
+  test('lets a hanging suspect delay the suspects of other operations for at most 30 s', () => {
+    const instance = new Instance()
+    const found = { count: 0, interrupted: 'suspect' } as const
+    instance.nowMs = 1_000
+    expect(instance.polled({ send: found })).toEqual(runs(suspect('send')))
+    instance.nowMs = 30_999
+    expect(instance.polled({ send: found, charge: found })).toEqual([poll])
+    instance.nowMs = 31_000
+    expect(instance.polled({ send: found, charge: found })).toEqual(runs(suspect('charge')))
+    expect(instance.ended(suspect('charge'))).toEqual([poll])
   })
 
   test('starts nothing once it has stopped', () => {

@@ -238,3 +238,17 @@ test.each<[string, () => Promise<undefined>]>([
   await defer('send')
   await eventually(() => expect(send).toHaveBeenCalledTimes(1))
 })
+
+test('a job with one attempt keeps its lease beyond its time limit, so that no instance takes it for interrupted after its rollback', async () => {
+  const leases: number[] = []
+  const store = (calls: DeferredCallStore): DeferredCallStore => ({
+    ...calls,
+    claimNew: async (key, leaseMs) => {
+      leases.push(leaseMs)
+      return await calls.claimNew?.(key, leaseMs)
+    },
+  })
+  const { defer } = await serve({ send() {} }, { store, outbox: { send: { attempts: 1, budgetMs: 60_000 } } })
+  await defer('send')
+  await eventually(() => expect(leases).toEqual([75_000]))
+})

@@ -105,6 +105,7 @@ export function workerLimits({ operations, facts, settings }: Host, options: Job
   return {
     slots: callsAtOnce === 0 ? 0 : Math.min(Math.ceil(totalCallsAtOnce), share(2)),
     concurrency: new Map(Object.keys(operations).map((name) => [name, options.get(name)?.concurrency ?? usual])),
+    singleAttempt: new Set([...options].filter(([, { attempts }]) => attempts === 1).map(([name]) => name)),
     pollMs: callLookMs,
   }
 }

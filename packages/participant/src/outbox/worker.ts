@@ -3,7 +3,7 @@ import { inRootContext } from '@verdict/runtime'
 import type { CallTry, DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { OutboxBacklog } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'
-import { Attempt } from './attempt.ts'
+import { Attempt, type ClaimedJob } from './attempt.ts'
 import { type Runnable, readPoll } from './core/poll.ts'
 import {
   advanceWorker,
@@ -216,7 +216,7 @@ export class DeferredCalls {
     let attempt: Attempt | undefined
     try {
       if (release === undefined || this.#state.isStopped) return { wasClaimed: false }
-      const of = await this.#claim(store, job, limits.budgetMs)
+      const of = await this.#claim(store, job, limits)
       if (of === undefined) return { wasClaimed: false }
       const claimed = { of, operation, ...limits, wasInterrupted: kind === 'interrupted' || kind === 'suspect' }
       attempt = new Attempt(this.#context, store, claimed, (group, calls) => this.#stored(group, calls))
@@ -232,13 +232,19 @@ export class DeferredCalls {
     }
   }
 
-  async #claim(store: DeferredCallStore, job: Job, budgetMs: number): Promise<CallTry | undefined> {
+  async #claim(
+    store: DeferredCallStore,
+    job: Job,
+    { budgetMs, attempts }: Pick<ClaimedJob, 'budgetMs' | 'attempts'>,
+  ): Promise<CallTry | undefined> {
+    const leaseMs = Math.min(budgetMs + leaseGraceMs, maxLeaseMs)
     if (job.kind !== 'fresh') {
-      const leaseMs = Math.min(budgetMs + leaseGraceMs, maxLeaseMs)
       const due = { groups: [...this.#groups], operations: [job.operation] }
       return await store.claim({ ...due, isInterrupted: job.kind !== 'due', leaseMs })
     }
     if (store.claimNew === undefined) return { key: job.key, tries: 1, forgiven: 0, isCounted: false }
-    return await store.claimNew(job.key, firstLeaseMs(this.#context.settings))
+    // A short lease gets a job retried soon after a crash. But once it has ended, another instance can claim the job as interrupted between its rollback and
+    // the storing of its result. A job with only one attempt would then fail without its compensation.
+    return await store.claimNew(job.key, attempts === 1 ? leaseMs : firstLeaseMs(this.#context.settings))
   }
 }

@@ -17,6 +17,12 @@ const maxFresh = 10_000
 /** The share of the slots that is kept free for operations that have no job running. */
 const reservedShare = 1 / 4
 
+/** How long a running suspect keeps the suspects of other operations waiting. This is the default time limit, so only an attempt with a longer one outlasts it. */
+const suspectHoldMs = 30_000
+
+/** How long a stopping instance still starts jobs that have only one attempt. The end of the shutdown would abort a later job, and fail it permanently. */
+const singleAttemptDrainMs = 1_000
+
 /**
  * A job to claim. `fresh`: this instance has committed it. `due`: the earliest due job. `interrupted`: the earliest job whose last attempt never finished.
  * `suspect`: the same, for a job that was attempted more than once, and so may be what crashes its process.
@@ -53,6 +59,8 @@ interface Queue {
   readonly running: Record<Job['kind'], number>
   /** The number of the last attempt that this queue started, counted over all queues. */
   lastStart: number
+  /** When this queue last started a suspect. */
+  suspectAtMs: number
 }
 
 export interface WorkerLimits {
@@ -60,6 +68,8 @@ export interface WorkerLimits {
   readonly slots: number
   /** The attempts that may run concurrently, for each operation of the instance. */
   readonly concurrency: ReadonlyMap<string, number>
+  /** The operations whose jobs have only one attempt. */
+  readonly singleAttempt: ReadonlySet<string>
   /** The longest pause between two polls, once the participant has had a job. */
   readonly pollMs: number
 }
@@ -77,6 +87,8 @@ export interface WorkerState {
   isUsed: boolean
   /** Whether the instance only runs the jobs that it commits itself. */
   isDraining: boolean
+  /** When the instance began to drain. */
+  drainAtMs: number
   isStopped: boolean
 }
 
@@ -107,6 +119,7 @@ export function newWorker(nowMs: number, limits: WorkerLimits): WorkerState {
     pollAtMs: nowMs,
     isUsed: false,
     isDraining: false,
+    drainAtMs: Infinity,
     isStopped: false,
   }
 }
@@ -156,12 +169,15 @@ export function advanceWorker(state: WorkerState, event: WorkerEvent, nowMs: num
     case 'draining':
     case 'stopped':
       state.isDraining = true
+      state.drainAtMs = Math.min(state.drainAtMs, nowMs)
       state.isStopped ||= event.kind === 'stopped'
       setDue(state, new Map())
       break
     case 'timer':
       break
   }
+  if (nowMs >= state.drainAtMs + singleAttemptDrainMs)
+    for (const operation of state.limits.singleAttempt) state.queues.get(operation)?.fresh.clear()
   return state.isStopped ? [] : [...startJobs(state, nowMs), ...startPoll(state, nowMs)]
 }
 
@@ -170,7 +186,7 @@ function queueOf({ queues, limits }: WorkerState, operation: string): Queue | un
   const concurrency = limits.concurrency.get(operation)
   if (concurrency !== undefined && !queues.has(operation)) {
     const running = { fresh: 0, due: 0, interrupted: 0, suspect: 0 }
-    const empty = { due: 0, hasMore: false, interrupted: undefined, lastStart: 0 }
+    const empty = { due: 0, hasMore: false, interrupted: undefined, lastStart: 0, suspectAtMs: 0 }
     queues.set(operation, { operation, concurrency, fresh: new Map(), running, ...empty })
   }
   return queues.get(operation)
@@ -224,16 +240,19 @@ function takeNext(state: WorkerState, nowMs: number): Job | undefined {
   const queues = [...state.queues.values()].sort((a, b) => runningIn(a) - runningIn(b) || a.lastStart - b.lastStart)
   const shared = sharedSlots(slots, concurrency.size - queues.filter((queue) => runningIn(queue) > 0).length)
   // If suspects ran together, one that crashes the process would use up the attempts of the others.
-  const mayRunSuspect = queues.every(({ running }) => running.suspect === 0)
+  const mayRunSuspect = queues.every(
+    (queue) => queue.running.suspect === 0 || nowMs >= queue.suspectAtMs + suspectHoldMs,
+  )
   for (const queue of queues) {
     const running = runningIn(queue)
     if (running >= queue.concurrency || state.running >= (running === 0 ? slots : shared)) continue
-    const job = takeFrom(queue, mayRunSuspect)
+    const job = takeFrom(queue, mayRunSuspect && queue.running.suspect === 0)
     if (job === undefined) continue
     state.running += 1
     state.started += 1
     queue.running[job.kind] += 1
     queue.lastStart = state.started
+    if (job.kind === 'suspect') queue.suspectAtMs = nowMs
     if (queue.due === 0 && queue.hasMore) {
       queue.hasMore = false
       state.pollAtMs = nowMs
