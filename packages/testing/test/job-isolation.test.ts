@@ -252,3 +252,27 @@ test('a job with one attempt keeps its lease beyond its time limit, so that no i
   await defer('send')
   await eventually(() => expect(leases).toEqual([75_000]))
 })
+
+test('the backlog of one operation causes no claims for the others in a store that does not report its queues', async () => {
+  let [looks, claims] = [0, 0]
+  const store = (calls: DeferredCallStore): DeferredCallStore => ({
+    ...calls,
+    look: async (...given) => {
+      looks += 1
+      const { queues: _queues, ...found } = await calls.look(...given)
+      return found
+    },
+    claim: (options) => {
+      claims += 1
+      return calls.claim(options)
+    },
+  })
+  const notify = vi.fn(hang)
+  const { defer } = await serve({ notify, charge() {} }, { store, settings: { callLookMs: 20 } })
+  await defer('notify', 8)
+  await eventually(() => expect(notify).toHaveBeenCalledTimes(8))
+  await defer('notify', 20, { delayMs: 1 })
+  looks = 0
+  await eventually(() => expect(looks).toBeGreaterThan(10))
+  expect(claims).toBe(0)
+})

@@ -1,13 +1,14 @@
 import { type CallKey, type GroupId, groupOf, type TransactionId } from '@verdict/protocol'
 import { inRootContext } from '@verdict/runtime'
 import type { CallTry, DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
-import type { OutboxBacklog } from '../core/job-types.ts'
+import type { DueCalls, OutboxBacklog } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'
 import { Attempt, type ClaimedJob } from './attempt.ts'
 import { type Runnable, readPoll } from './core/poll.ts'
 import {
   advanceWorker,
   freshWaitMs,
+  idleOperations,
   isQuiet,
   type Job,
   maxFound,
@@ -201,11 +202,25 @@ export class DeferredCalls {
       const found = await store.look(runnable, maxFound)
       this.#lastPoll = { failed: found.failed, dueForMs: found.dueForMs }
       await this.#stranded.checkPoll(found, runnable, store)
-      return readPoll(found, runnable, new Set([...running, ...this.#attempts.values()]))
+      const asked = await this.#narrow(store, found, runnable)
+      return readPoll(found, asked, new Set([...running, ...this.#attempts.values()]))
     } catch (error) {
       this.#context.emit({ kind: 'failed', what: 'looking for deferred calls', error })
       return { due: new Map(), isEmpty: false }
     }
+  }
+
+  /**
+   * A store without `queues` does not say which operation has the due jobs, so every operation would try a claim, and each claim may read the whole backlog.
+   * One more search can rule out all operations that have no job running.
+   */
+  async #narrow(store: DeferredCallStore, found: DueCalls, runnable: Runnable): Promise<Runnable> {
+    if (found.queues !== undefined || (found.count === 0 && !found.hasInterrupted)) return runnable
+    const idle = idleOperations(this.#state)
+    const busy = runnable.operations.filter((operation) => !idle.includes(operation))
+    if (idle.length === 0 || busy.length === 0) return runnable
+    const { count, hasInterrupted } = await store.look({ ...runnable, operations: idle }, 1)
+    return count > 0 || hasInterrupted ? runnable : { ...runnable, operations: busy }
   }
 
   async #run(store: DeferredCallStore, job: Job): Promise<{ wasClaimed: boolean; retryInMs?: number | undefined }> {

@@ -130,6 +130,12 @@ export function isQuiet({ queues, isPolling, running, isStopped }: WorkerState):
   return running === 0 && !isPolling && (isStopped || [...queues.values()].every(isEmpty))
 }
 
+/** The operations that have no job running. */
+export function idleOperations({ limits, queues }: WorkerState): readonly string[] {
+  const busy = new Set([...queues.values()].filter((queue) => runningIn(queue) > 0).map(({ operation }) => operation))
+  return [...limits.concurrency.keys()].filter((operation) => !busy.has(operation))
+}
+
 /** When to send the event `timer`. The instance polls even while all slots are taken, so that its metrics stay current. */
 export function workerWakeAtMs({ isDraining, isPolling, pollAtMs, limits }: WorkerState): number | undefined {
   return isDraining || isPolling || limits.slots === 0 ? undefined : pollAtMs
