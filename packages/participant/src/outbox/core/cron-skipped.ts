@@ -34,7 +34,7 @@ export function planSkippedMove(
   { text, missed }: Schedule,
   row: ScheduleRow | undefined,
   nowMs: number,
-  doneMs = -Infinity,
+  doneMs: number = -Infinity,
 ): ScheduleMove | undefined {
   const dueMs = new CronTimes(text).newest(nowMs)
   if (row === undefined || dueMs === undefined || !wasSkipped(row, dueMs)) return undefined
