@@ -107,6 +107,7 @@ test('the default list shows stranded calls beside 60 failed ones, and says why 
     calls: [{ key: started, notes: ['started'] }],
   })
   expect(keysIn(await list('--older-than', '2 d'))).toEqual([unknown])
+  expect(keysIn(await list('--older-than', '2 Days'))).toEqual([unknown])
   expect(keysIn(await list('--foreign'))).toEqual([foreign])
   expect((await run('list', 'mailer', '--operation', 'mailer.send')).err).toContain('try --operation send.')
 })
@@ -142,6 +143,14 @@ test('an operator stops and then discards the calls of a removed operation, and 
   expect(JSON.parse(out)).toEqual({ participant: 'mailer', discarded: count, skipped: 0 })
   expect(await list()).toMatchObject({ waiting: 1, failed: 1 })
   expect(await store.find(key)).toMatchObject({ state: 'discarded', reason: 'alice (cli): the operation was removed' })
+})
+
+test('--failed selects the failed calls for list and discard, as it does for retry', async () => {
+  await Promise.all([stored(1, {}), failed(2)])
+  expect(await list('--failed')).toMatchObject({ matching: 2 })
+  expect(await run('discard', 'mailer', '--failed', ...signed)).toMatchObject({ code: 5 })
+  expect(await run('discard', 'mailer', '--failed', ...signed, '--yes')).toMatchObject({ out: 'mailer: 2 discarded\n' })
+  expect(await list()).toMatchObject({ waiting: 1, failed: 0 })
 })
 
 test('a retry by a filter needs --yes, and takes over the calls of another group only with --foreign', async () => {
@@ -206,6 +215,7 @@ test.each([
   [['retry', 'mailer', '--failed', '--state', 'waiting'], 'cannot be used with'],
   [['list', 'mailer', '--operation', 'a', '--operation', 'b'], 'only once'],
   [['list', 'mailer', '--older-than', '10'], 'one of the units'],
+  [['list', 'mailer', '--older-than', '10ms'], 'one of the units'],
   [['list', 'mailer', '--limit', '0'], 'positive integer'],
 ])('verdict call %j is a usage error', async (args, message) => {
   expect(await run(...args)).toMatchObject({ code: 2, err: expect.stringContaining(message) })

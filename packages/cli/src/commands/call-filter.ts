@@ -9,6 +9,7 @@ type State = NonNullable<CallFilter['state']>
 /** The options that select deferred calls. */
 export interface FilterOptions {
   readonly state?: State
+  readonly failed?: true
   readonly operation?: string
   /** In ms. */
   readonly olderThan?: number
@@ -42,9 +43,15 @@ export function withFilterOptions(
     .option('--foreign', foreign)
 }
 
+/** `--failed` as a short form of `--state failed`, so that the option of `retry` also works with other commands. */
+export function failedOption(): Option {
+  return new Option('--failed', 'the same as --state failed').conflicts('state')
+}
+
 /** The filter that the options describe. Undefined if none of them was given. */
-export function filterOf({ state, operation, olderThan, foreign }: FilterOptions): CallFilter | undefined {
+export function filterOf({ state, failed, operation, olderThan, foreign }: FilterOptions): CallFilter | undefined {
   const filter = {
+    ...(failed && { state: 'failed' as const }),
     ...(state !== undefined && { state }),
     ...(operation !== undefined && { operation }),
     ...(olderThan !== undefined && { dueForMs: olderThan }),
@@ -75,17 +82,17 @@ function operation(text: string): string {
   throw new InvalidArgumentError('Expected the name of an operation.')
 }
 
-const unitsMs = new Map([
-  ['s', 1_000],
-  ['m', 60_000],
-  ['min', 60_000],
-  ['h', 3_600_000],
-  ['d', 86_400_000],
-])
+const units: readonly (readonly [spelling: RegExp, ms: number])[] = [
+  [/^(s|secs?|seconds?)$/, 1_000],
+  [/^(m|mins?|minutes?)$/, 60_000],
+  [/^(h|hrs?|hours?)$/, 3_600_000],
+  [/^(d|days?)$/, 86_400_000],
+]
 
 function age(text: string): number {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) *([a-z]+)$/.exec(typedName(text)) ?? []
-  const ms = Math.round(Number(amount) * (unitsMs.get(unit) ?? Number.NaN))
+  const [, unitMs = Number.NaN] = units.find(([spelling]) => spelling.test(unit)) ?? []
+  const ms = Math.round(Number(amount) * unitMs)
   if (ms <= maxDueForMs) return ms
   throw new InvalidArgumentError(
     'Expected a number with one of the units s, min, h and d, such as 10min, and at most 10000d.',

@@ -14,7 +14,7 @@ import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
 import { typedCallKey, typedName } from '../requests/typed-names.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { changeMatching } from './call-batches.ts'
-import { type FilterOptions, filterOf, withFilterOptions } from './call-filter.ts'
+import { type FilterOptions, failedOption, filterOf, withFilterOptions } from './call-filter.ts'
 import { type ListOptions, listCalls } from './call-list.ts'
 import {
   type DecisionOptions,
@@ -49,7 +49,6 @@ interface EndOptions extends DecisionOptions, GroupOptions, FilterOptions {}
 
 interface RetryOptions extends GroupOptions, FilterOptions {
   readonly all?: true
-  readonly failed?: true
   readonly yes?: true
 }
 
@@ -63,6 +62,7 @@ export function addCallCommand(commands: Command, context: CommandContext): void
     'discarded',
   ])
     .description("list the waiting and failed calls in a service's outbox")
+    .addOption(failedOption())
     .option('--limit <count>', 'list this many calls, ordered by key; a page has 50 by default', count)
     .option('--after <key>', 'list the page that follows this key')
     .addOption(new Option('--all', 'list every matching call, ordered by key').conflicts('limit'))
@@ -109,6 +109,7 @@ export function addCallCommand(commands: Command, context: CommandContext): void
     .description(
       'give up a failed or stopped call, or those that match a filter, and delete the arguments; no compensation runs',
     )
+    .addOption(failedOption())
     .addOption(groupOption())
     .addHelpText(
       'after',
@@ -151,7 +152,7 @@ async function retry(
   if (retried === 0)
     throw new CommandError(
       'notFound',
-      `${participant} has no waiting or failed call that matches. The call may be running right now.`,
+      `${participant} has no waiting or failed call that matches.${keys.length === 0 ? '' : ' The call may be running right now, or may have completed or been discarded. Check it with `verdict call show`.'}`,
     )
   print(context, options.json, { participant, retried }, () => `${participant}: ${retried} to be retried\n`)
 }
@@ -211,7 +212,7 @@ function whyNotEndable(participant: string, { key, state, undo }: ShownCall, how
   if (how === 'undone' && undo.length === 0)
     return 'The call has no compensation (otherwise), so it can only be discarded.'
   return state === 'waiting'
-    ? `An instance could run the call while you check whether it has taken effect. Stop it first: ${program()} call stop ${participant} ${key}`
+    ? `An instance could run the call while you check whether it has taken effect. Stop it first: ${program()} call stop ${participant} ${key} --by NAME --because TEXT --yes`
     : undefined
 }
 
