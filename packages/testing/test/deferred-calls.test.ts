@@ -371,7 +371,9 @@ describe('an instance', () => {
     await using _serving = await mailer.serve({ world: verdict.world, onEvent })
     await using client = await connect<{ mailer: typeof mailer }>({ owner: 'shop', world: verdict.world })
     await client.transaction((tx) => tx.after('mailer').send())
-    expect(await failed.promise).toMatch(/^Error: "declined"\. Run `verdict call list mailer` to see the reason, .*$/)
+    expect(await failed.promise).toMatch(
+      /^Error: "declined"\. Run `verdict call show mailer \S+` to see the reason\. .*$/,
+    )
   })
 
   test('reports a try that threw or timed out, with its call and the pause until the next', async () => {

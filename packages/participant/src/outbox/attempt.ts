@@ -239,7 +239,7 @@ export class Attempt {
     const { participant, emit } = this.#context
     const { key } = this.#job.of
     const error = new Error(
-      `${JSON.stringify(code)}. Run \`verdict call list ${participant}\` to see the reason, and \`verdict call retry ${participant} ${key}\` to retry the call.`,
+      `${JSON.stringify(code)}. Run \`verdict call show ${participant} ${key}\` to see the reason. Check whether the call had an effect in another system before you retry it with \`verdict call retry\`.`,
     )
     // The manual of 0.3.0 told operators to watch their logs for these exact words.
     emit({ kind: 'failed', id: this.#id, what: 'a deferred call, for good', error, call: key, attempt: this.#number })
