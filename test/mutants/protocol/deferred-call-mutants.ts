@@ -228,7 +228,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     package: 'lmdb',
     code: 'const [first] = groups',
     replacement: 'const [first] = sets.labels().map(({ group }) => group)',
-    caughtBy: [test('lmdb/job-index', 'the index gives the same results as a scan of all calls')],
+    caughtBy: [test('lmdb/job-index', 'the index gives the same results as a scan of all calls, after any changes')],
   },
   {
     rule: 'R31',

@@ -76,7 +76,7 @@ export class Attempt {
    */
   async run(): Promise<number | undefined> {
     const { of, attempts, wasInterrupted } = this.#job
-    if (wasInterrupted) this.#report('interrupted', new Error(interrupted.message), { attempt: this.#number - 1 })
+    if (wasInterrupted) this.#report('interrupted', withoutStack(interrupted.message), { attempt: this.#number - 1 })
     const isSpent = wasInterrupted && this.#number > attempts
     const made: TryResult | undefined = isSpent ? { kind: 'refused', reason: interrupted } : await this.#open()
     const result = made?.kind === 'refused' && made.hasUndo ? await this.#compensate(made.reason) : made
@@ -169,7 +169,7 @@ export class Attempt {
       if (result.kind === 'refused') return { kind: 'failed', reason: result.reason }
       const committed = await open.commit(deferred)
       if (committed.kind === 'refused') return { kind: 'failed', reason: committed.reason }
-      if (committed.kind === 'busy') this.#report('commit-unknown', new Error(commitUnknown))
+      if (committed.kind === 'busy') this.#report('commit-unknown', withoutStack(commitUnknown))
       if (committed.kind === 'busy') return undefined
       isCommitted = true
       this.#onStored(group, deferred)
@@ -216,15 +216,17 @@ export class Attempt {
   }
 
   #errorFor({ code, message }: Reason): Error {
-    return new Error(`${JSON.stringify(code)}: ${message}`)
+    return withoutStack(`${JSON.stringify(code)}: ${message}`)
   }
 
-  /** The message of a refusal stays out of the log, because it is meant for callers and may contain their data. */
-  #errorForRefusal({ code }: { readonly code: string }): Error {
+  /** The message of the service's own refusal stays out of the log, because it is meant for callers and may contain their data. */
+  #errorForRefusal(reason: Reason): Error {
+    const { code } = reason
+    if (deferralCodes.has(code)) return this.#errorFor(reason)
     const cause =
       code === reasonCodes.invalidInput ? "The operation's schema rejected the input" : 'The call was refused'
     const command = `verdict call show ${this.#context.participant} ${this.#job.of.key}`
-    return new Error(`${cause} (${JSON.stringify(code)}). Run \`${command}\` to see the reason.`)
+    return withoutStack(`${cause} (${JSON.stringify(code)}). Run \`${command}\` to see the reason.`)
   }
 
   #report(code: string, error: unknown, more: { readonly attempt?: number; readonly retryInMs?: number } = {}): void {
@@ -238,12 +240,25 @@ export class Attempt {
   #reportPermanentFailure({ code }: Reason): void {
     const { participant, emit } = this.#context
     const { key } = this.#job.of
-    const error = new Error(
-      `${JSON.stringify(code)}. Run \`verdict call show ${participant} ${key}\` to see the reason. Check whether the call had an effect in another system before you retry it with \`verdict call retry\`.`,
+    const error = withoutStack(
+      `${JSON.stringify(code)} in ${participant}.${this.#job.operation}. Run \`verdict call show ${participant} ${key}\` to see the reason. Check whether the call had an effect in another system before you retry it with \`verdict call retry\`.`,
     )
     // The manual of 0.3.0 told operators to watch their logs for these exact words.
     emit({ kind: 'failed', id: this.#id, what: 'a deferred call, for good', error, call: key, attempt: this.#number })
   }
+}
+
+/** The codes with which Verdict refuses a call that an operation defers. Their messages contain no data of callers. */
+const deferralCodes: ReadonlySet<string> = new Set([
+  reasonCodes.resourceRefused,
+  reasonCodes.keepsNoCalls,
+  reasonCodes.mayNotPassOn,
+  reasonCodes.unknownOperation,
+])
+
+/** An error for the log. Its stack would show only Verdict's own functions, and an outage logs one such error for every job. */
+function withoutStack(message: string): Error {
+  return Object.assign(new Error(message), { stack: `Error: ${message}` })
 }
 
 const outOfTime: Reason = {

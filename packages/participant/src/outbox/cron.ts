@@ -20,7 +20,7 @@ import { CronTimes } from './core/cron-times.ts'
 import { type CronProblem, CronReports } from './cron-reports.ts'
 import { firstLeaseMs } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
-import type { DeferredCalls } from './worker.ts'
+import type { Worker } from './worker.ts'
 
 const noInput = encodePayload(undefined, 'The input of a schedule')
 
@@ -60,12 +60,12 @@ interface Snapshot {
 export class Cron {
   readonly #context: OutboxContext
   readonly #entries: readonly Entry[]
-  readonly #worker: DeferredCalls
+  readonly #worker: Worker
   readonly #isCopyable: boolean
   #timer: Timer | undefined
   #isStopped = false
 
-  constructor(context: OutboxContext, schedules: ReadonlyMap<string, Schedule>, worker: DeferredCalls) {
+  constructor(context: OutboxContext, schedules: ReadonlyMap<string, Schedule>, worker: Worker) {
     const { store } = context.facts
     this.#context = context
     this.#entries = [...schedules].map(([name, schedule]) => ({

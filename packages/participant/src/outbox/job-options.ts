@@ -1,4 +1,4 @@
-import { describeValue, faultInOptions, nearName, type OptionNames } from '@verdict/protocol'
+import { describeValue, faultInOptions, nearName, type OptionNames, warnOnce } from '@verdict/protocol'
 import { ParticipantError } from '../core/errors.ts'
 import { defaultAttempts } from './core/retry.ts'
 import { sharedSlots, type WorkerLimits } from './core/worker.ts'
@@ -58,6 +58,16 @@ export function readJobOptions(participant: string, given: unknown, operations: 
       return fault === undefined ? [name, { ...options }] : refuse(fault)
     }),
   )
+}
+
+/** Warns of options that were put beside an operation's `run`, where they have no effect. They are not refused, because earlier versions ignored such fields. */
+export function warnOfMisplacedOptions(participant: string, operations: object): void {
+  for (const [operation, definition] of Object.entries(operations)) {
+    const name = Object.keys(optionNames).find((option) => Object.hasOwn(definition, option))
+    if (name === undefined) continue
+    const message = `The operation ${participant}.${operation} has no option ${name}, so it is ignored. Pass it to defineParticipant, as in outbox: { ${operation}: { ${name} } }.`
+    warnOnce(message, { code: 'VERDICT_UNKNOWN_OPTION' })
+  }
 }
 
 function faultInName(name: string, operations: readonly string[]): string | undefined {

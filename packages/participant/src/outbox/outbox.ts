@@ -12,13 +12,13 @@ import type { OutboxContext, OutboxHost } from './host.ts'
 import { defaultBudgetMs, type JobOptions } from './job-options.ts'
 import { Relay, type RelayOptions } from './relay.ts'
 import { reservedOperations } from './requests.ts'
-import { DeferredCalls } from './worker.ts'
+import { Worker } from './worker.ts'
 
 // The only file of this folder that the rest of the participant imports. docs/internals/outbox.md describes how the parts work together.
 
 export { readSchedules, type Schedules } from './cron-options.ts'
 export type { OutboxHost } from './host.ts'
-export { type DeferredCallOptions, readJobOptions } from './job-options.ts'
+export { type DeferredCallOptions, readJobOptions, warnOfMisplacedOptions } from './job-options.ts'
 export type { ConnectPassing } from './relay.ts'
 
 export interface OutboxOptions extends Omit<RelayOptions, 'groups'> {
@@ -31,7 +31,7 @@ export interface OutboxOptions extends Omit<RelayOptions, 'groups'> {
 /** The outbox of one instance. It collects the jobs of branches, runs them, relays them to other services, and creates them from schedules. */
 export class Outbox {
   readonly #context: OutboxContext
-  readonly #worker: DeferredCalls
+  readonly #worker: Worker
   readonly #cron: Cron
   readonly #groupSearch: GroupSearch
   readonly #relay: Relay
@@ -47,7 +47,7 @@ export class Outbox {
         },
       received: (id, calls) => this.onCommitted(id, calls),
     }
-    this.#worker = new DeferredCalls(this.#context, jobOptions)
+    this.#worker = new Worker(this.#context, jobOptions)
     this.#cron = new Cron(this.#context, schedules, this.#worker)
     const hasSchedules = schedules.size > 0
     this.#groupSearch = new GroupSearch(this.#context, { groups: () => this.#worker.groups, askGroups, hasSchedules })

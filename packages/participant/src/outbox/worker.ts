@@ -37,7 +37,7 @@ const maxLeaseMs = 3_600_000
 const maxAbandonMs = 2_000
 
 /** Polls for jobs, claims them and runs them (rules R30, R32). It performs the effects of `core/worker.ts`. */
-export class DeferredCalls {
+export class Worker {
   readonly #context: OutboxContext
   readonly #options: JobOptions
   readonly #state: WorkerState
