@@ -372,7 +372,7 @@ describe('an instance', () => {
     await using client = await connect<{ mailer: typeof mailer }>({ owner: 'shop', world: verdict.world })
     await client.transaction((tx) => tx.after('mailer').send())
     expect(await failed.promise).toMatch(
-      /^Error: "declined"\. Run `verdict call show mailer \S+` to see the reason\. .*$/,
+      /^Error: "declined" in mailer\.send\. Run `verdict call show mailer \S+` to see the reason\. .*$/,
     )
   })
 

@@ -215,12 +215,12 @@ export class Attempt {
     return { kind: 'failed', reason: error instanceof ResourceRefusal ? error.reason : notOpened }
   }
 
-  #errorFor({ code, message }: Reason): Error {
+  #errorFor({ code, message }: Pick<Reason, 'code' | 'message'>): Error {
     return withoutStack(`${JSON.stringify(code)}: ${message}`)
   }
 
   /** The message of the service's own refusal stays out of the log, because it is meant for callers and may contain their data. */
-  #errorForRefusal(reason: Reason): Error {
+  #errorForRefusal(reason: Pick<Reason, 'code' | 'message'>): Error {
     const { code } = reason
     if (deferralCodes.has(code)) return this.#errorFor(reason)
     const cause =
