@@ -41,6 +41,11 @@ describe('the whole system, from one seed, under crashes, power cuts, partitions
     for (let seed = 1; seed <= 6; seed += 1) addReached(reached, (await runHistory(seed, { given })).reached)
   })
 
+  test('keeps every promise if an operator starts the compensation of a job', async () => {
+    const given = biases['clients that defer calls']?.given ?? []
+    addReached(reached, (await runHistory(16, { given })).reached)
+  })
+
   test('keeps every promise if a database comes back whose effects end like those of its substitute', async () => {
     expect((await runHistory(9_108_978)).committed).toBeGreaterThan(0)
   })
