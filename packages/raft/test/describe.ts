@@ -3,6 +3,7 @@ import type { RaftEvent } from '../src/core/leader/observer-event.ts'
 import type { Entry } from '../src/core/log/entry.ts'
 import { decodeMembership, type Membership } from '../src/core/log/membership.ts'
 import type { SnapshotHeader, SpaceValues } from '../src/core/log/snapshot.ts'
+import { pingBase } from '../src/core/paxos/promises.ts'
 
 // How transcripts show events: one line each.
 
@@ -45,6 +46,10 @@ export function describeMessage(message: Message): string {
     const { term, index, snapshotTerm, position } = message
     return `snapshotReply term ${term} snapshot ${index}:${snapshotTerm} position "${position}"`
   }
+  if (message.kind === 'prepare' && message.from > pingBase)
+    return `ping term ${message.term} number ${message.from - pingBase}`
+  if (message.kind === 'promise' && message.prevIndex >= pingBase)
+    return `reply to ping term ${message.term} number ${message.prevIndex + 1 - pingBase}`
   const { kind, term, ...rest } = message
   const fields = Object.entries(rest)
     .filter(([name, value]) => name !== 'isTransfer' || value === true)

@@ -53,7 +53,9 @@ const { values } = parseArgs({
 if (values.help) process.stdout.write(usage)
 else if (values.locks) process.exitCode = await strikeHolders(Number(values.minutes) * 60_000)
 else if (values.calls !== undefined && values.mysql !== undefined) {
-  process.stderr.write('--calls and --mysql exclude each other: MySQL databases keep no deferred calls.\n')
+  process.stderr.write(
+    '--calls and --mysql cannot be used together, because the audit of deferred calls reads only PostgreSQL.\n',
+  )
   process.exitCode = 2
 } else {
   // They may be fetched, which the sandbox has no network for.

@@ -134,7 +134,8 @@ function after(consensus: Consensus, world: World, at: ReplicaId, event: Event, 
       if (isPreVote) waiting.push({ to, event: { kind: 'received', from: id, message } })
       else mail.set(JSON.stringify([id, to, message], plain), { from: id, to, message })
     }
-    Object.assign(state, { electionElapsedMs: 0, sinceLeaderMs: unheardMs, writes: 0 })
+    Object.assign(state, { electionElapsedMs: 0, sinceLeaderMs: unheardMs, writes: 0, promising: undefined })
+    if (state.role.kind === 'preparing') state.role.isStalled = true
   }
   // A message of an older term than its receiver's changes nothing, but for the refusal that its sender may get. That is always lost.
   for (const [text, { to, message }] of mail) {

@@ -22,6 +22,8 @@ export function heardLeader(state: RaftState): void {
   state.sinceProbeMs = 0
   state.restMs = 0
   state.suspicion = undefined
+  state.promising = undefined
+  state.patience = 1
   hearLeaderInShutdown(state)
 }
 

@@ -148,7 +148,7 @@ export interface SnapshotReply {
 export interface Prepare {
   readonly kind: 'prepare'
   readonly term: Term
-  /** The first entry of the page. At first, the first one that the sender does not know to be committed. */
+  /** The first entry of the page. At first, the first one that the sender does not know to be committed. An index above `pingBase` makes the request a ping. */
   readonly from: LogIndex
   /** As in `RequestVote`. */
   readonly isTransfer: boolean

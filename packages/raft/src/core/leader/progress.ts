@@ -13,6 +13,7 @@ export function createProgress(lastIndex: LogIndex): Progress {
     round: 0,
     outgoing: undefined,
     catchUp: undefined,
+    pages: undefined,
     votes: false,
     leavingMs: undefined,
   }
@@ -21,7 +22,7 @@ export function createProgress(lastIndex: LogIndex): Progress {
 /** Whether another append may be sent now. */
 export function hasRoom(progress: Progress, maxInFlight: number): boolean {
   if (progress.loading || progress.mode === 'snapshot') return false
-  return progress.inFlight.length < (progress.mode === 'probe' ? 1 : maxInFlight)
+  return progress.inFlight.length < (progress.mode === 'probe' || progress.pages !== undefined ? 1 : maxInFlight)
 }
 
 /** The last entry that the follower has by now, if no message was lost. */

@@ -4,6 +4,7 @@ import type { Event } from './event.ts'
 import { heardFollower } from './failure-detector.ts'
 import { lastIndexOf, lastPossibleMatch, push, slice, termAt, within } from './log.ts'
 import type { AppendRefusal, AppendReply, HeartbeatReply, SnapshotReply } from './message.ts'
+import { adaptPageSize } from './page-size.ts'
 import { acknowledged, hasRoom, probeFrom, refused, sent, sentIndexOf } from './progress.ts'
 import { isQuiescent, noteRestReply, planQuiescence, trackIdleTime } from './quiescence.ts'
 import { reachedByVoters } from './quorum.ts'
@@ -53,6 +54,7 @@ export function appendOwn({ log }: RaftState, role: Leader, kind: Entry['kind'],
 export function replicate(state: RaftState, effects: Effect[]): void {
   if (state.role.kind !== 'leader') return
   for (const [to, progress] of state.role.followers) {
+    if (progress.matchIndex >= state.role.noopIndex) progress.pages = undefined
     if (progress.mode === 'snapshot') readNextChunk(state, to, progress, effects)
     while (hasRoom(progress, state.settings.maxAppendsInFlight) && wantsMore(progress, lastIndexOf(state.log))) {
       sendNext(state, state.role, to, progress, effects)
@@ -87,10 +89,14 @@ function sendEntries(
   to: ReplicaId,
   progress: Progress,
   prevTerm: Term,
-  entries: readonly Entry[],
+  available: readonly Entry[],
   effects: Effect[],
 ): void {
+  const { pages, mode } = progress
   const prevIndex = plus(progress.nextIndex, -1)
+  if (pages !== undefined && mode === 'replicate') adaptPageSize(pages, state.settings)
+  if (pages !== undefined) pages.elapsedMs = 0
+  const entries = pages === undefined ? available : within(available, pages.maxBytes)
   send(state, to, { kind: 'append', term, prevIndex, prevTerm, entries, commitIndex: state.commitIndex }, effects)
   sent(progress, plus(prevIndex, entries.length))
 }

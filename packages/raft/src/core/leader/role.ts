@@ -42,6 +42,7 @@ export function createLeader({ log, commitIndex, hardState }: RaftState, noopInd
 export function enterTerm(state: RaftState, term: Term, votedFor: ReplicaId | undefined): void {
   state.hardState = { term, votedFor }
   state.awaitingHardState = []
+  state.promising = undefined
 }
 
 /** Changes the role. No other function does. */

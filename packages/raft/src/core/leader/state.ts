@@ -5,6 +5,7 @@ import type { SnapshotHeader, StagedSnapshot } from '../log/snapshot.ts'
 import type { Effect } from './effect.ts'
 import { createLog, type LogTail } from './log.ts'
 import type { Message, SnapshotChunk } from './message.ts'
+import type { PageSize } from './page-size.ts'
 import type { RaftSettings } from './settings.ts'
 
 /** Most messages that wait for one flush. More are dropped, as on a lossy network. Far more than a group sends during the slowest flush. */
@@ -46,15 +47,29 @@ export interface Preparing {
   readonly kind: 'preparing'
   /** Granted once the last page of the promise has arrived. */
   readonly ballots: Map<ReplicaId, Ballot>
-  /** The entry with which the next page of each acceptor begins. */
-  readonly wanted: Map<ReplicaId, LogIndex>
-  /** Up to where each acceptor knows the log to be committed. */
-  readonly committed: Map<ReplicaId, LogIndex>
+  /** The last request for a page to each acceptor: the first entry of the page, and how many pings were sent before the request. */
+  readonly requests: Map<ReplicaId, { readonly from: LogIndex; readonly pingsBefore: number }>
   /** The entry with the highest number for each index that is not known to be committed. */
   readonly found: Map<LogIndex, Entry>
   readonly isTransfer: boolean
-  /** Time since pages were last requested again. */
-  askedMs: number
+  /** The number of the last ping. */
+  pings: number
+  sincePingMs: number
+  /** Whether no page has arrived for so long that other replicas may take over. */
+  isStalled: boolean
+}
+
+/** Paxos: what an acceptor knows about the proposer to which it has promised the present number. */
+export interface Promising {
+  readonly size: PageSize
+  /** The entry after the last page that was sent. */
+  nextIndex: LogIndex | undefined
+  /** Whether the store is reading a page. */
+  isLoading: boolean
+  /** Whether the proposer lacks committed entries, even after the last page. */
+  isCatchingUp: boolean
+  /** The time since the proposer's last request. Infinite while it is catching up. */
+  sinceRequestMs: number
 }
 
 /** A request to confirm the leadership. It succeeds once a majority has replied to a heartbeat that was sent after it. */
@@ -159,6 +174,10 @@ export interface RaftState {
   restMs: number
   /** Set when the bus reports that the leader's process is gone: an election begins when `electionElapsedMs` reaches `dueMs`. */
   suspicion: { readonly dueMs: number } | undefined
+  /** Paxos: defined from the promise of a number until that number has a leader. */
+  promising: Promising | undefined
+  /** Paxos: for how many election timeouts this replica waits for a page as a proposer. It is 1 once there is a leader. */
+  patience: number
   /** The transfer in progress. It outlives the leader's role, and ends when another leader sends a message. */
   transfer: Transfer | undefined
   shutdown: Shutdown | undefined
@@ -213,6 +232,8 @@ export function createState(options: CreateStateOptions): RaftState {
     sinceProbeMs: 0,
     restMs: 0,
     suspicion: undefined,
+    promising: undefined,
+    patience: 1,
     transfer: undefined,
     shutdown: undefined,
   }
@@ -330,6 +351,8 @@ export interface Progress {
   outgoing: OutgoingSnapshot | undefined
   /** Defined after a snapshot, until the follower has made no progress for `catchUpPatienceMs`. */
   catchUp: CatchUp | undefined
+  /** Paxos: defined until the follower has the leader's opening entry. So long it gets one append at a time, of a size that fits its link. */
+  pages: PageSize | undefined
   /** Whether it counts for majorities. */
   votes: boolean
   /** Time since its removal was committed; undefined for a member. */

@@ -18,14 +18,8 @@ import { waitForSnapshots } from '../leader/snapshot-send.ts'
 import type { RaftState } from '../leader/state.ts'
 import { waitForTransfer } from '../leader/transfer.ts'
 import type { ReplicaId } from '../log/entry.ts'
-import {
-  promiseLoaded,
-  receiveAppend,
-  receiveChunk,
-  receiveLeaderHeartbeat,
-  receivePrepare,
-  refuseCompacted,
-} from './acceptor.ts'
+import { receiveAppend, receiveChunk, receiveLeaderHeartbeat } from './acceptor.ts'
+import { advancePromiseTimers, promiseLoaded, receivePrepare, refuseCompacted } from './promises.ts'
 import {
   countOwnPromise,
   receivePreVoteReply,
@@ -120,9 +114,11 @@ function tick(state: RaftState, elapsedMs: number, chance: number, effects: Effe
   waitForTransfer(state, elapsedMs, effects)
   if (state.role.kind !== 'leader') {
     waitForGoal(state, elapsedMs)
+    advancePromiseTimers(state, elapsedMs)
     waitForLeader(state, elapsedMs, chance, effects)
     return
   }
+  for (const { pages } of state.role.followers.values()) if (pages !== undefined) pages.elapsedMs += elapsedMs
   waitForFollowers(state, elapsedMs, effects)
   checkQuorum(state, effects)
   waitForSnapshots(state, elapsedMs, effects)

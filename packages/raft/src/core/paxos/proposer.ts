@@ -1,7 +1,9 @@
 import { askVoters, castBallot, nextTerm, openBallots } from '../leader/ballots.ts'
 import type { Effect } from '../leader/effect.ts'
 import { advanceElectionTimer, probeLeader } from '../leader/failure-detector.ts'
+import { lastIndexOf } from '../leader/log.ts'
 import type { PreVoteReply, PromisePage, RequestPreVote, TimeoutNow, VoteReply } from '../leader/message.ts'
+import { firstPageSize } from '../leader/page-size.ts'
 import { answerPreVote, isReplyToPreVote, outranks, startPreVote } from '../leader/pre-vote.ts'
 import { createProgress } from '../leader/progress.ts'
 import { appendOwn } from '../leader/replication.ts'
@@ -9,29 +11,51 @@ import { becomeFollower, changeRole, createLeader, enterTerm } from '../leader/r
 import { isInstalling } from '../leader/snapshot-receive.ts'
 import { type Candidate, isHardStateDurable, type Preparing, type RaftState, send } from '../leader/state.ts'
 import { endTransfer, isTransferTarget } from '../leader/transfer.ts'
-import { type Entry, originOf, plus, type ReplicaId } from '../log/entry.ts'
+import { type Entry, type LogIndex, originOf, plus, type ReplicaId } from '../log/entry.ts'
 import { invariant } from '../log/invariant.ts'
+import { isPromisedToOther, pingBase } from './promises.ts'
 import { dropFrom, follows, openingAfter, originAt, proposedIn, putEntry } from './slots.ts'
+
+/** A candidate that lacks more entries than this gives way to the replicas that have them. */
+const maxCandidateLag = 256
+
+/** The most election timeouts for which a proposer waits for a page before it lets other replicas take over. */
+const maxPatience = 16
 
 /** Advances the timers of a replica that does not lead. */
 export function waitForLeader(state: RaftState, elapsedMs: number, chance: number, effects: Effect[]): void {
-  const { id, isVoter } = state
+  const { id, isVoter, role } = state
+  const isDue = advanceElectionTimer(state, elapsedMs)
+  // Only a refusal makes a proposer give up its number. Without one, the missing pages may just be slow.
+  if (role.kind === 'preparing' && !(isDue && [...role.ballots.values()].includes('refused')))
+    waitForPages(state, role, elapsedMs, effects)
   // A pre-vote comes first, so that a number is taken only if a majority would promise it.
-  if (advanceElectionTimer(state, elapsedMs) && isVoter && !isInstalling(state))
+  else if (isDue && isVoter && !isInstalling(state))
     receiveBallot(state, startPreVote(state, chance, effects), id, true, effects)
-  else if (state.role.kind === 'preparing') askAgain(state, state.role, elapsedMs, effects)
   else probeLeader(state, effects)
 }
 
-/** Supports any replica if this one knows no live leader. Its log does not matter, because a proposer learns what it lacks. */
+/** Supports any replica if this one knows no live leader or proposer, and has no better claim itself. */
 export function receiveRequestPreVote(
   state: RaftState,
   from: ReplicaId,
   request: RequestPreVote,
   effects: Effect[],
 ): void {
-  const isRival = request.term === nextTerm(state) && outranks(state, from)
-  answerPreVote(state, from, request, !isRival, effects)
+  const { role, log, settings, sinceLeaderMs } = state
+  const lag = lastIndexOf(log) - request.lastIndex
+  // A proposer learns what it lacks, so a lagging one is supported once the replicas with better logs have had their turn. It may be the only one that reaches
+  // a majority.
+  const hasHadTurn = sinceLeaderMs >= settings.electionTimeoutMaxMs + settings.electionTimeoutMinMs / 2
+  const isLagging = lag > maxCandidateLag && !hasHadTurn
+  const isRival = request.term === nextTerm(state) && outranks(state, from) && -lag <= maxCandidateLag
+  const isBusy = role.kind === 'preparing' ? isCollecting(role) : isPromisedToOther(state, from)
+  answerPreVote(state, from, request, !(isLagging || isRival || isBusy), effects)
+}
+
+/** Whether a proposer can expect to finish: its pages arrive, and no acceptor has promised its number to a rival. */
+function isCollecting({ isStalled, ballots }: Preparing): boolean {
+  return !isStalled && ![...ballots.values()].includes('refused')
 }
 
 export function receivePreVoteReply(state: RaftState, from: ReplicaId, reply: PreVoteReply, effects: Effect[]): void {
@@ -54,35 +78,55 @@ function prepare(state: RaftState, isTransfer: boolean, effects: Effect[]): void
   const { term } = state.hardState
   const from = plus(state.commitIndex, 1)
   const ballots = openBallots(state)
-  const wanted = new Map([...ballots.keys()].map((acceptor) => [acceptor, from]))
-  const told = { wanted, committed: new Map(), found: new Map() }
-  const role: Preparing = { kind: 'preparing', ballots, ...told, isTransfer, askedMs: 0 }
+  const requests = new Map([...ballots.keys()].map((acceptor) => [acceptor, { from, pingsBefore: 0 }]))
+  const told = { requests, found: new Map() }
+  const role: Preparing = {
+    kind: 'preparing',
+    ballots,
+    ...told,
+    isTransfer,
+    pings: 0,
+    sincePingMs: 0,
+    isStalled: false,
+  }
+  state.electionElapsedMs = 0
+  state.suspicion = undefined
   changeRole(state, role, 'an election begins', effects)
   effects.push({ kind: 'notice', event: { kind: 'electionStarted', term } })
   askVoters(state, { kind: 'prepare', term, from, isTransfer }, effects)
 }
 
 /**
- * Sends requests again with each heartbeat interval. An acceptor that has promised must hear from this proposer, or it starts an election.
- * One whose page is missing gets a request only after half an election time-out without any page: they may be slow, and not lost.
+ * Pings the acceptors with each heartbeat interval. That keeps them from starting elections, and their replies show whether a page was lost.
+ *
+ * If no page arrives for an election timeout, the proposer is stalled. It keeps its number and its pages, because a slow page may still arrive, but it pings so
+ * rarely that another replica can take over. Next time it waits twice as long, so that some proposer finishes however slow the links are.
  */
-function askAgain(state: RaftState, role: Preparing, elapsedMs: number, effects: Effect[]): void {
-  const { id, settings, electionElapsedMs } = state
-  role.askedMs += elapsedMs
-  if (role.askedMs < settings.heartbeatMs) return
-  role.askedMs = 0
-  const isLate = electionElapsedMs >= settings.electionTimeoutMinMs / 2
-  for (const [acceptor, ballot] of role.ballots) {
-    if (acceptor !== id && (ballot === 'granted' || (ballot === 'pending' && isLate)))
-      askFor(state, role, acceptor, effects)
+function waitForPages(state: RaftState, role: Preparing, elapsedMs: number, effects: Effect[]): void {
+  const { id, settings, hardState } = state
+  if (!role.isStalled && state.electionElapsedMs >= state.electionTimeoutMs * state.patience) {
+    role.isStalled = true
+    state.patience = Math.min(maxPatience, 2 * state.patience)
   }
+  role.sincePingMs += elapsedMs
+  if (role.sincePingMs < (role.isStalled ? 2 * settings.electionTimeoutMaxMs : settings.heartbeatMs)) return
+  role.sincePingMs = 0
+  role.pings += 1
+  const ping = {
+    kind: 'prepare',
+    term: hardState.term,
+    from: plus(pingBase, role.pings),
+    isTransfer: role.isTransfer,
+  } as const
+  for (const [acceptor, ballot] of role.ballots)
+    if (acceptor !== id && ballot !== 'refused') send(state, acceptor, ping, effects)
 }
 
-function askFor(state: RaftState, role: Preparing, acceptor: ReplicaId, effects: Effect[]): void {
-  const { wanted, isTransfer } = role
-  const from = wanted.get(acceptor)
-  invariant(from !== undefined, `${acceptor} is an acceptor`)
-  send(state, acceptor, { kind: 'prepare', term: state.hardState.term, from, isTransfer }, effects)
+/** Requests the page that begins at `from`, or later if this replica has learned in the meantime that these entries are committed. */
+function requestPage(state: RaftState, role: Preparing, acceptor: ReplicaId, first: LogIndex, effects: Effect[]): void {
+  const from = Math.max(first, state.commitIndex + 1) as LogIndex
+  role.requests.set(acceptor, { from, pingsBefore: role.pings })
+  send(state, acceptor, { kind: 'prepare', term: state.hardState.term, from, isTransfer: role.isTransfer }, effects)
 }
 
 /** Counts the own promise once it is on disk. */
@@ -94,19 +138,22 @@ export function countOwnPromise(state: RaftState, effects: Effect[]): void {
 /** Collects the entries that an acceptor has accepted. Its promise counts when the last page has arrived. */
 export function receivePromise(state: RaftState, from: ReplicaId, page: PromisePage, effects: Effect[]): void {
   const { role } = state
-  if (role.kind !== 'preparing' || role.wanted.get(from) !== plus(page.prevIndex, 1)) return
-  if (role.ballots.get(from) === 'granted') return
+  const request = role.kind === 'preparing' ? role.requests.get(from) : undefined
+  if (role.kind !== 'preparing' || request === undefined || role.ballots.get(from) === 'granted') return
+  const first = plus(page.prevIndex, 1)
+  // An acceptor replies in order. So if it replies to a ping that was sent after the request, the request or its page is lost, however slow the link is.
+  if (first > pingBase + request.pingsBefore) requestPage(state, role, from, request.from, effects)
+  if (first !== request.from) return
   for (const entry of page.entries) {
     if (entry.index <= state.commitIndex) continue
     const isNext = entry.index === plus(state.commitIndex, 1)
     if (isNext && entry.index <= page.commitIndex) learn(state, entry)
     else if (entry.term > (role.found.get(entry.index)?.term ?? 0)) role.found.set(entry.index, entry)
   }
-  role.wanted.set(from, plus(page.prevIndex, page.entries.length + 1))
-  role.committed.set(from, page.commitIndex)
+  role.isStalled = false
   state.electionElapsedMs = 0
   if (page.done) receiveBallot(state, role, from, true, effects)
-  else askFor(state, role, from, effects)
+  else requestPage(state, role, from, plus(first, page.entries.length), effects)
 }
 
 /** Adds the next committed entry to the own log. */
@@ -138,7 +185,7 @@ function receiveBallot(
  * that is committed. From the first entry that does not follow the one before it, nothing is proposed again: a committed entry follows all
  * that its leader had proposed before it, and these were found, too.
  */
-function startLeading(state: RaftState, { found, committed }: Preparing, effects: Effect[]): void {
+function startLeading(state: RaftState, { found }: Preparing, effects: Effect[]): void {
   const { log, commitIndex, hardState } = state
   let before = originAt(log, commitIndex)
   invariant(before !== undefined, `entry ${commitIndex} is in memory, or directly before it`)
@@ -153,9 +200,11 @@ function startLeading(state: RaftState, { found, committed }: Preparing, effects
   dropFrom(state, index)
   const role = createLeader(state, index)
   appendOwn(state, role, 'noop', openingAfter(before))
+  // The first append has only the opening entry, because a follower that has the entries before it accepts them without receiving them again.
   for (const peer of state.peers) {
-    role.followers.set(peer, { ...createProgress(committed.get(peer) ?? commitIndex), votes: true })
+    role.followers.set(peer, { ...createProgress(plus(index, -1)), pages: firstPageSize(state.settings), votes: true })
   }
+  state.patience = 1
   endTransfer(state, 'timedOut', effects)
   changeRole(state, role, 'the election was won', effects)
 }

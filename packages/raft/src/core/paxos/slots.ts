@@ -67,6 +67,16 @@ export function follows(entry: Entry, before: Term): boolean {
   return Buffer.compare(entry.command, openingAfter(before)) === 0
 }
 
+/** Returns the entries after `after`, at most up to `upTo`, as long as each follows the one before it. Later entries are left over from other leaders. */
+export function chainAfter(log: LogTail, after: LogIndex, upTo: LogIndex): readonly Entry[] {
+  const entries = log.entries.slice(after - log.baseIndex, upTo - log.baseIndex)
+  const end = entries.findIndex((entry) => {
+    const before = originAt(log, plus(entry.index, -1))
+    return before === undefined || !follows(entry, before)
+  })
+  return end < 0 ? entries : entries.slice(0, end)
+}
+
 /** Restores the entries after a snapshot to the log: they may be committed, and this disk may be needed for their majority. */
 export function keepEntriesAfter(state: RaftState, before: RaftState['log']): void {
   const { log } = state
