@@ -3,6 +3,6 @@ import { paxos } from '../../src/core/paxos/paxos.ts'
 import { searchStates } from './search.ts'
 
 test('in no state of a small group on Paxos a leader lacks what is committed', () => {
-  const found = searchStates(paxos, { candidates: ['n1', 'n2'], commands: 1, maxStates: 20_000 })
-  expect(found).toEqual({ states: 17_125, committed: 3, counterexample: undefined })
+  const found = searchStates(paxos, { candidates: ['n1', 'n2'], commands: 1, maxStates: 25_000 })
+  expect(found).toEqual({ states: 20_505, committed: 3, counterexample: undefined })
 })

@@ -134,14 +134,22 @@ function after(consensus: Consensus, world: World, at: ReplicaId, event: Event, 
       if (isPreVote) waiting.push({ to, event: { kind: 'received', from: id, message } })
       else mail.set(JSON.stringify([id, to, message], plain), { from: id, to, message })
     }
-    Object.assign(state, { electionElapsedMs: 0, sinceLeaderMs: unheardMs, writes: 0, promising: undefined })
-    if (state.role.kind === 'preparing') state.role.isStalled = true
+    expireTimers(state)
   }
   // A message of an older term than its receiver's changes nothing, but for the refusal that its sender may get. That is always lost.
   for (const [text, { to, message }] of mail) {
     if (message.term < (replicas[voters.indexOf(to)]?.hardState.term ?? 0)) mail.delete(text)
   }
   return { ...world, replicas, mail, before: world, step }
+}
+
+/**
+ * Lets so much time pass that a replica waits for no leader and for no proposer. It then grants every pre-vote that it could grant at some time, so the search
+ * includes elections that interrupt a takeover.
+ */
+function expireTimers(state: RaftState): void {
+  Object.assign(state, { electionElapsedMs: 0, sinceLeaderMs: unheardMs, writes: 0, promising: undefined })
+  if (state.role.kind === 'preparing') state.role.isStalled = true
 }
 
 /** Two worlds with the same key go on in the same ways. */
@@ -159,7 +167,8 @@ function textOfReplica(state: RaftState): string {
 }
 
 function plain(name: string, value: unknown): unknown {
-  if (name === 'settings') return undefined
+  // The size of a page does not matter, because even the smallest one holds all entries of a search.
+  if (name === 'settings' || name === 'maxBytes') return undefined
   if (value instanceof Map) return [...value]
   return value instanceof Uint8Array ? Buffer.from(value).toString() : value
 }
