@@ -168,7 +168,8 @@ function textOfReplica(state: RaftState): string {
 
 function plain(name: string, value: unknown): unknown {
   // The size of a page does not matter, because even the smallest one holds all entries of a search.
-  if (name === 'settings' || name === 'maxBytes') return undefined
+  if (name === 'pages' || name === 'size') return value !== undefined
+  if (name === 'settings') return undefined
   if (value instanceof Map) return [...value]
   return value instanceof Uint8Array ? Buffer.from(value).toString() : value
 }

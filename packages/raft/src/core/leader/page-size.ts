@@ -1,7 +1,10 @@
+import type { Entry } from '../log/entry.ts'
+import { bytesOf, within } from './log.ts'
 import type { RaftSettings } from './settings.ts'
 
 // During a Paxos takeover, entries are sent in pages, one at a time. Every later message on the link waits behind a page, so a page has to arrive well within
 // an election timeout. The speed of the link is unknown, so the first page is small, and each later one is sized by how long the previous one took.
+// Latency is left out of that time, because a smaller page would not reduce it.
 
 const firstPageBytes = 16 * 1024
 
@@ -11,9 +14,17 @@ const minPageBytes = 4 * 1024
 /** The most that a page grows in one step. The time of a small page says little about the link. */
 const maxGrowth = 4
 
-/** The share of the shortest election timeout that a page should take, and the share above which the next page is smaller. */
+/** The share of the shortest election timeout that a page should take, without the latency. */
 const targetShare = 0.4
-const slowShare = 0.75
+
+/** Two pages show the latency only if one is at least this many times as large as the other. */
+const minSizeRatio = 1.5
+
+/** How long a page took to arrive. */
+interface Sample {
+  readonly bytes: number
+  readonly ms: number
+}
 
 /** The size of the pages for one replica. */
 export interface PageSize {
@@ -21,16 +32,46 @@ export interface PageSize {
   maxBytes: number
   /** The time since the last page was sent. */
   elapsedMs: number
+  /** The size of the last page that was sent. */
+  sentBytes: number
+  /** The number of pages that have arrived. */
+  arrived: number
+  previous: Sample | undefined
+  /** The estimated time that even an empty page would take: the round trip, and a follower's flush. */
+  latencyMs: number
 }
 
 export function firstPageSize({ maxAppendBytes }: RaftSettings): PageSize {
-  return { maxBytes: Math.min(firstPageBytes, maxAppendBytes), elapsedMs: 0 }
+  const maxBytes = Math.min(firstPageBytes, maxAppendBytes)
+  return { maxBytes, elapsedMs: 0, sentBytes: 0, arrived: 0, previous: undefined, latencyMs: 0 }
+}
+
+/** Returns the entries of the next page, and starts to time it. */
+export function takePage(size: PageSize, available: readonly Entry[]): readonly Entry[] {
+  const entries = within(available, size.maxBytes)
+  size.elapsedMs = 0
+  size.sentBytes = bytesOf(entries)
+  return entries
 }
 
 /** Sizes the next page, now that the previous one has arrived. */
 export function adaptPageSize(size: PageSize, { electionTimeoutMinMs, maxAppendBytes }: RaftSettings): void {
-  const share = size.elapsedMs / electionTimeoutMinMs
-  if (share >= targetShare && share <= slowShare) return
-  const bytes = Math.floor(size.maxBytes * Math.min(maxGrowth, targetShare / share))
-  size.maxBytes = Math.min(maxAppendBytes, Math.max(minPageBytes, bytes))
+  const sample = { bytes: size.sentBytes, ms: size.elapsedMs }
+  size.latencyMs = Math.min(sample.ms, latencyOf(size.previous ?? sample, sample) ?? size.latencyMs)
+  size.previous = sample
+  size.arrived += 1
+  const share = (sample.ms - size.latencyMs) / electionTimeoutMinMs
+  const factor = Math.min(maxGrowth, targetShare / share)
+  // Pages of one size cannot distinguish latency from low bandwidth. So a larger page is tried after 2, 4, 8 and so on have arrived.
+  const isTrial = size.arrived > 1 && Number.isInteger(Math.log2(size.arrived)) && sample.ms < 2 * electionTimeoutMinMs
+  const bytes = Math.max(minPageBytes, Math.floor(size.maxBytes * factor), isTrial ? 2 * sample.bytes : 0)
+  size.maxBytes = Math.min(maxAppendBytes, bytes)
+}
+
+/** Extrapolates from two pages to an empty one. Returns undefined if their sizes are too similar. */
+function latencyOf(one: Sample, other: Sample): number | undefined {
+  const [small, large] = one.bytes < other.bytes ? [one, other] : [other, one]
+  if (large.bytes <= minSizeRatio * small.bytes) return undefined
+  const msPerByte = (large.ms - small.ms) / (large.bytes - small.bytes)
+  return Math.max(0, Math.min(large.ms, small.ms - small.bytes * msPerByte))
 }

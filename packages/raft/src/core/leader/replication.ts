@@ -4,7 +4,7 @@ import type { Event } from './event.ts'
 import { heardFollower } from './failure-detector.ts'
 import { lastIndexOf, lastPossibleMatch, push, slice, termAt, within } from './log.ts'
 import type { AppendRefusal, AppendReply, HeartbeatReply, SnapshotReply } from './message.ts'
-import { adaptPageSize } from './page-size.ts'
+import { adaptPageSize, takePage } from './page-size.ts'
 import { acknowledged, hasRoom, probeFrom, refused, sent, sentIndexOf } from './progress.ts'
 import { isQuiescent, noteRestReply, planQuiescence, trackIdleTime } from './quiescence.ts'
 import { reachedByVoters } from './quorum.ts'
@@ -95,8 +95,7 @@ function sendEntries(
   const { pages, mode } = progress
   const prevIndex = plus(progress.nextIndex, -1)
   if (pages !== undefined && mode === 'replicate') adaptPageSize(pages, state.settings)
-  if (pages !== undefined) pages.elapsedMs = 0
-  const entries = pages === undefined ? available : within(available, pages.maxBytes)
+  const entries = pages === undefined ? available : takePage(pages, available)
   send(state, to, { kind: 'append', term, prevIndex, prevTerm, entries, commitIndex: state.commitIndex }, effects)
   sent(progress, plus(prevIndex, entries.length))
 }

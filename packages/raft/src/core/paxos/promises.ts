@@ -1,8 +1,8 @@
 import type { Effect } from '../leader/effect.ts'
 import type { Event } from '../leader/event.ts'
-import { lastIndexOf, slice, within } from '../leader/log.ts'
+import { lastIndexOf, slice } from '../leader/log.ts'
 import type { Prepare } from '../leader/message.ts'
-import { adaptPageSize, firstPageSize } from '../leader/page-size.ts'
+import { adaptPageSize, firstPageSize, takePage } from '../leader/page-size.ts'
 import { leaderOf, type Promising, type RaftState, send } from '../leader/state.ts'
 import { type Entry, type LogIndex, plus, type ReplicaId } from '../log/entry.ts'
 
@@ -63,9 +63,8 @@ function sendPage(
   effects: Effect[],
 ): void {
   const { hardState, commitIndex, log } = state
-  const entries = within(available, promising.size.maxBytes)
+  const entries = takePage(promising.size, available)
   const lastIndex = plus(prevIndex, entries.length)
-  promising.size.elapsedMs = 0
   promising.nextIndex = plus(lastIndex, 1)
   promising.isCatchingUp = lastIndex < commitIndex
   waitForProposer(state, promising)
