@@ -4,6 +4,7 @@ import type { Message } from '../src/core/leader/message.ts'
 import type { RaftSettings } from '../src/core/leader/settings.ts'
 import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { paxos } from '../src/core/paxos/paxos.ts'
+import { pingBase } from '../src/core/paxos/promises.ts'
 import { openingAfter } from '../src/core/paxos/slots.ts'
 import { DrivenCore } from './driven-core.ts'
 
@@ -64,7 +65,7 @@ test('a leader sends from its store only what is older than its memory: later en
   const core = lead(coreWith(old, { entriesInMemory: 1 }), [...entriesOf(3, 1), entryOf(4, 1)], 3)
   expect(core.state.log.baseIndex).toBe(3)
   const [term, none] = [2 as Term, 0 as LogIndex]
-  core.hear('n3', { kind: 'appendRefusal', term, prevIndex: 3 as LogIndex, hintIndex: none, hintTerm: term })
+  core.hear('n3', { kind: 'appendRefusal', term, prevIndex: 4 as LogIndex, hintIndex: none, hintTerm: term })
   expect(core.effects).toContainEqual({ kind: 'load', to: 'n3', prevIndex: 0 })
   core.happen({
     kind: 'loaded',
@@ -132,15 +133,15 @@ test('an acceptor that has promised hears from its proposer while that collects 
   expect(acceptor.term).toBe(2)
 })
 
-test('a page that is on its way is not requested again before half an election time-out', () => {
+test('a page that is on its way is not requested again, however long it takes', () => {
   const core = prepareAmongFive()
-  const askedOf = (): readonly string[] => core.sent.map(({ to }) => to)
-  for (let elapsedMs = 50; elapsedMs < 250; elapsedMs += 50) expect(core.tick(50).sent).toEqual([])
-  core.tick(50)
-  expect(askedOf()).toEqual(['n2', 'n3', 'n4', 'n5'])
+  const sentDuring = (totalMs: number): readonly Message[] =>
+    Array.from({ length: totalMs / 50 }, () => core.tick(50).sent).flat()
+  const isPing = (message: Message): boolean => message.kind === 'prepare' && message.from > pingBase
+  expect(new Set(sentDuring(5_000).map(isPing))).toEqual(new Set([true]))
   core.hear('n3', pageOf([entryOf(1, 1)], false))
-  expect(askedOf()).toEqual(['n3'])
-  expect(core.tick(50).sent).toEqual([])
+  expect(core.sent).toMatchObject([{ kind: 'prepare', to: 'n3', from: 2 }])
+  expect(new Set(sentDuring(5_000).map(isPing))).toEqual(new Set([true]))
 })
 
 test('a proposer can lack more entries than a function takes arguments, and keeps none that it knows to be committed', () => {

@@ -113,12 +113,15 @@ class Stage {
 
   /**
    * Writes a log with these terms to a disk, and starts the replica on it. With `term=3` first, the replica's term is higher than the
-   * log's. With Paxos the first entry of a higher term is the opening entry of its leader.
+   * log's. With Paxos the first entry of a higher term is the opening entry of its leader. `1*300` stands for 300 entries of term 1.
    */
   #writeLog(id: ReplicaId, words: readonly string[]): void {
     const [known, ...rest] = words
     const above = known?.startsWith('term=') === true ? Number(known.slice('term='.length)) : undefined
-    const terms = above === undefined ? words : rest
+    const terms = (above === undefined ? words : rest).flatMap((word) => {
+      const [term = '', count = 1] = word.split('*')
+      return Array.from({ length: Number(count) }, () => term)
+    })
     const entries = terms.map((text, position): Entry => {
       const index = (position + 1) as LogIndex
       const term = Number(text) as Term
