@@ -193,7 +193,7 @@ export const coreMutants: readonly Mutant[] = [
   {
     fault: 'no bound on appends on their way',
     package: 'raft',
-    code: `progress.inFlight.length < (progress.mode === 'probe' ? 1 : maxInFlight)`,
+    code: `progress.inFlight.length < (progress.mode === 'probe' || progress.pages !== undefined ? 1 : maxInFlight)`,
     replacement: 'progress.inFlight.length < 1000',
     caughtBy: [test('raft/transcripts', 'crash-before-flush.txt')],
   },

@@ -1,6 +1,7 @@
 import { type Mutant, test } from '../../../../test/mutants/mutant.ts'
 
 const scene = (name: string): ReturnType<typeof test> => test('raft/transcripts', `paxos-${name}.txt`)
+const takeover = (name: string): ReturnType<typeof test> => test('raft/paxos-takeover', name)
 
 /** Takeovers, proposals and stores of groups on Paxos. */
 export const paxosMutants: readonly Mutant[] = [
@@ -14,7 +15,7 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: a replica without the newest entries is not supported',
     package: 'raft',
-    code: 'answerPreVote(state, from, request, !isRival, effects)',
+    code: 'answerPreVote(state, from, request, !(isLagging || isRival || isBusy), effects)',
     replacement: 'answerPreVote(state, from, request, request.lastIndex >= lastIndexOf(state.log), effects)',
     caughtBy: [scene('hub')],
   },
@@ -39,8 +40,8 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: a lost page is not requested again',
     package: 'raft',
-    code: 'if (role.askedMs < settings.heartbeatMs) return',
-    replacement: 'if (role.askedMs >= 0) return',
+    code: 'if (first > pingBase + request.pingsBefore) requestPage(state, role, from, request.from, effects)',
+    replacement: '',
     caughtBy: [scene('pages')],
   },
   {
@@ -102,8 +103,8 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: an acceptor that has promised hears nothing more from its proposer',
     package: 'raft',
-    code: "(ballot === 'granted' || (ballot === 'pending' && isLate))",
-    replacement: "ballot === 'pending' && isLate",
+    code: "acceptor !== id && ballot !== 'refused'",
+    replacement: "acceptor !== id && ballot === 'pending'",
     caughtBy: [
       test(
         'raft/paxos',
@@ -114,14 +115,14 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: a page that is on its way is requested with each heartbeat',
     package: 'raft',
-    code: 'electionElapsedMs >= settings.electionTimeoutMinMs / 2\n  for',
-    replacement: 'electionElapsedMs >= 0\n  for',
-    caughtBy: [test('raft/paxos', 'a page that is on its way is not requested again before half an election time-out')],
+    code: 'send(state, acceptor, ping, effects)',
+    replacement: 'requestPage(state, role, acceptor, role.requests.get(acceptor).from, effects)',
+    caughtBy: [test('raft/paxos', 'a page that is on its way is not requested again, however long it takes')],
   },
   {
     fault: 'Paxos: a restarted follower believes its leader only while no entry is being replaced',
     package: 'raft',
-    code: 'matchIndex <= lastIndexOf(log)) role.receivedIndex = matchIndex',
+    code: 'matchIndex <= lastIndexOf(log))\n    role.receivedIndex = matchIndex',
     replacement: 'matchIndex <= log.durableIndex) role.receivedIndex = matchIndex',
     caughtBy: [
       test(
@@ -158,7 +159,7 @@ export const paxosMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'if (prevIndex > receivedIndex) {',
     replacement: 'if (prevIndex > lastIndexOf(state.log)) {',
-    caughtBy: [scene('restarted-follower')],
+    caughtBy: [scene('own-entries')],
   },
   {
     fault: 'Paxos: a replaced entry is acknowledged before its flush',
@@ -191,8 +192,8 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: a restarted follower does not learn what it has acknowledged',
     package: 'raft',
-    code: 'if (matchIndex > role.receivedIndex && matchIndex <= lastIndexOf(log)) role.receivedIndex = matchIndex',
-    replacement: '',
+    code: 'matchIndex > role.receivedIndex && matchIndex <= lastIndexOf(log)',
+    replacement: 'false',
     caughtBy: [scene('restarted-follower')],
   },
   {
@@ -248,5 +249,368 @@ export const paxosMutants: readonly Mutant[] = [
     caughtBy: [
       test('raft/redo-log', 'the store of a group on Paxos has version 6 while it is open, after a crash, and closed'),
     ],
+  },
+  {
+    fault: 'Paxos: the reply to an earlier ping makes a proposer request a page again',
+    package: 'raft',
+    code: 'first > pingBase + request.pingsBefore',
+    replacement: 'first > pingBase',
+    caughtBy: [takeover('a proposer requests a page again only when a later ping is answered first')],
+  },
+  {
+    fault: 'Paxos: the reply to a ping counts as the last page',
+    package: 'raft',
+    code: 'if (first !== request.from) return',
+    replacement: 'if (first !== request.from && first <= pingBase) return',
+    caughtBy: [takeover('the reply to a ping does not count as a promise')],
+  },
+  {
+    fault: 'Paxos: each copy of a page makes a proposer request the next one',
+    package: 'raft',
+    code: 'if (first !== request.from) return',
+    replacement: 'if (first > request.from) return',
+    caughtBy: [takeover('a proposer ignores a second copy of a page')],
+  },
+  {
+    fault: 'Paxos: a proposer requests committed entries from each acceptor',
+    package: 'raft',
+    code: 'Math.max(first, state.commitIndex + 1)',
+    replacement: 'first',
+    caughtBy: [takeover('a proposer does not request entries that it has learned to be committed')],
+  },
+  {
+    fault: 'Paxos: the reply to a ping overtakes a page that is being loaded',
+    package: 'raft',
+    code: 'if (promising.isLoading) return',
+    replacement: 'if (promising.isLoading && first <= pingBase) return',
+    caughtBy: [takeover('an acceptor answers no ping while it loads a page, and loads the page once')],
+  },
+  {
+    fault: 'Paxos: an acceptor stays silent after it has loaded a page',
+    package: 'raft',
+    code: 'promising.isLoading = false',
+    replacement: '',
+    caughtBy: [takeover('an acceptor answers no ping while it loads a page, and loads the page once')],
+  },
+  {
+    fault: 'Paxos: a ping is answered like a request for a page',
+    package: 'raft',
+    code: 'if (first > pingBase) {',
+    replacement: 'if (false) {',
+    caughtBy: [takeover('pings and repeated requests do not change the size of a page')],
+  },
+  {
+    fault: 'Paxos: the first page has the largest size',
+    package: 'raft',
+    code: 'Math.min(firstPageBytes, maxAppendBytes)',
+    replacement: 'maxAppendBytes',
+    caughtBy: [takeover('the pages of a promise start small, and adapt to the time that the previous page took')],
+  },
+  {
+    fault: 'Paxos: the pages of a promise keep their size',
+    package: 'raft',
+    code: 'adaptPageSize(promising.size, settings)',
+    replacement: '{}',
+    caughtBy: [takeover('the pages of a promise start small, and adapt to the time that the previous page took')],
+  },
+  {
+    fault: 'Paxos: a repeated request makes the pages grow',
+    package: 'raft',
+    code: ' && first >= promising.nextIndex',
+    replacement: '',
+    caughtBy: [takeover('pings and repeated requests do not change the size of a page')],
+  },
+  {
+    fault: 'Paxos: a slow page does not make the next one smaller',
+    package: 'raft',
+    code: 'share >= targetShare && share <= slowShare',
+    replacement: 'share >= targetShare',
+    caughtBy: [takeover('the pages of a promise start small, and adapt to the time that the previous page took')],
+  },
+  {
+    fault: 'Paxos: pages grow without a limit',
+    package: 'raft',
+    code: 'Math.min(maxAppendBytes, Math.max(minPageBytes, bytes))',
+    replacement: 'Math.max(minPageBytes, bytes)',
+    caughtBy: [takeover('the pages of a promise start small, and adapt to the time that the previous page took')],
+  },
+  {
+    fault: 'Paxos: pages shrink without a limit',
+    package: 'raft',
+    code: 'Math.max(minPageBytes, bytes)',
+    replacement: 'bytes',
+    caughtBy: [takeover('the pages of a promise start small, and adapt to the time that the previous page took')],
+  },
+  {
+    fault: 'Paxos: a new leader sends appends of the largest size',
+    package: 'raft',
+    code: 'within(available, pages.maxBytes)',
+    replacement: 'available',
+    caughtBy: [
+      takeover('a new leader sends one append at a time, sized for the link, until the follower has the opening entry'),
+    ],
+  },
+  {
+    fault: 'Paxos: a new leader sends several pages at once',
+    package: 'raft',
+    code: ' || progress.pages !== undefined ? 1',
+    replacement: ' ? 1',
+    caughtBy: [
+      takeover('a new leader sends one append at a time, sized for the link, until the follower has the opening entry'),
+    ],
+  },
+  {
+    fault: 'Paxos: a new leader does not measure how long a page takes',
+    package: 'raft',
+    code: 'pages.elapsedMs += elapsedMs',
+    replacement: '{}',
+    caughtBy: [
+      takeover('a new leader sends one append at a time, sized for the link, until the follower has the opening entry'),
+    ],
+  },
+  {
+    fault: 'Paxos: a leader sends one append at a time after its takeover',
+    package: 'raft',
+    code: 'if (progress.matchIndex >= state.role.noopIndex) progress.pages = undefined',
+    replacement: '',
+    caughtBy: [
+      takeover('a new leader sends one append at a time, sized for the link, until the follower has the opening entry'),
+    ],
+  },
+  {
+    fault: 'Paxos: a new leader first sends entries that its followers may have',
+    package: 'raft',
+    code: 'createProgress(plus(index, -1))',
+    replacement: 'createProgress(commitIndex)',
+    caughtBy: [scene('own-entries')],
+  },
+  {
+    fault: 'Paxos: an election timeout discards the pages of a proposer',
+    package: 'raft',
+    code: "!(isDue && [...role.ballots.values()].includes('refused'))",
+    replacement: '!isDue',
+    caughtBy: [takeover('a proposer keeps its number and its pages after an election timeout')],
+  },
+  {
+    fault: 'Paxos: a proposer that was refused keeps its number',
+    package: 'raft',
+    code: "!(isDue && [...role.ballots.values()].includes('refused'))",
+    replacement: 'true',
+    caughtBy: [takeover('a proposer that was refused starts a new election after an election timeout')],
+  },
+  {
+    fault: 'Paxos: a stalled proposer keeps its acceptors from starting an election',
+    package: 'raft',
+    code: 'role.isStalled ? 2 * settings.electionTimeoutMaxMs : settings.heartbeatMs',
+    replacement: 'settings.heartbeatMs',
+    caughtBy: [takeover('a stalled proposer pings so rarely that its acceptors can start an election')],
+  },
+  {
+    fault: 'Paxos: a stalled proposer refuses pre-votes',
+    package: 'raft',
+    code: 'return !isStalled && ',
+    replacement: 'return ',
+    caughtBy: [
+      takeover('a stalled proposer grants pre-votes, and waits twice as long for its next page, up to 16 timeouts'),
+    ],
+  },
+  {
+    fault: 'Paxos: a proposer stays stalled although a page has arrived',
+    package: 'raft',
+    code: 'role.isStalled = false',
+    replacement: '',
+    caughtBy: [
+      takeover('a stalled proposer grants pre-votes, and waits twice as long for its next page, up to 16 timeouts'),
+    ],
+  },
+  {
+    fault: 'Paxos: the patience of a proposer does not grow',
+    package: 'raft',
+    code: 'Math.min(maxPatience, 2 * state.patience)',
+    replacement: '1',
+    caughtBy: [
+      takeover('a stalled proposer grants pre-votes, and waits twice as long for its next page, up to 16 timeouts'),
+    ],
+  },
+  {
+    fault: 'Paxos: the patience of a proposer has no limit',
+    package: 'raft',
+    code: 'Math.min(maxPatience, 2 * state.patience)',
+    replacement: '2 * state.patience',
+    caughtBy: [
+      takeover('a stalled proposer grants pre-votes, and waits twice as long for its next page, up to 16 timeouts'),
+    ],
+  },
+  {
+    fault: 'Paxos: a follower keeps the patience that it had as a proposer',
+    package: 'raft',
+    code: 'state.patience = 1\n  hearLeaderInShutdown',
+    replacement: 'hearLeaderInShutdown',
+    caughtBy: [takeover('a proposer waits for one timeout again after it has followed a leader')],
+  },
+  {
+    fault: 'Paxos: a leader keeps the patience that it had as a proposer',
+    package: 'raft',
+    code: 'state.patience = 1\n  endTransfer',
+    replacement: 'endTransfer',
+    caughtBy: [takeover('a proposer waits for one timeout again after it has led')],
+  },
+  {
+    fault: 'Paxos: a proposer grants pre-votes while it collects pages',
+    package: 'raft',
+    code: '? isCollecting(role) :',
+    replacement: '? false :',
+    caughtBy: [takeover('a proposer refuses pre-votes until an acceptor refuses its number')],
+  },
+  {
+    fault: "Paxos: two proposers of one number refuse each other's pre-votes",
+    package: 'raft',
+    code: "!isStalled && ![...ballots.values()].includes('refused')",
+    replacement: '!isStalled',
+    caughtBy: [takeover('a proposer refuses pre-votes until an acceptor refuses its number')],
+  },
+  {
+    fault: 'Paxos: an acceptor grants pre-votes while its proposer collects pages',
+    package: 'raft',
+    code: ': isPromisedToOther(state, from)',
+    replacement: ': false',
+    caughtBy: [
+      takeover(
+        'an acceptor refuses the pre-votes of other candidates until its proposer is silent for an election timeout',
+      ),
+    ],
+  },
+  {
+    fault: 'Paxos: an acceptor refuses the pre-vote of its own proposer',
+    package: 'raft',
+    code: 'hardState.votedFor !== candidate && ',
+    replacement: '',
+    caughtBy: [
+      takeover(
+        'an acceptor refuses the pre-votes of other candidates until its proposer is silent for an election timeout',
+      ),
+    ],
+  },
+  {
+    fault: 'Paxos: an acceptor waits for a silent proposer forever',
+    package: 'raft',
+    code: 'promising.sinceRequestMs += elapsedMs',
+    replacement: '',
+    caughtBy: [
+      takeover(
+        'an acceptor refuses the pre-votes of other candidates until its proposer is silent for an election timeout',
+      ),
+    ],
+  },
+  {
+    fault: 'Paxos: an acceptor refuses pre-votes for a proposer that lacks committed entries',
+    package: 'raft',
+    code: 'promising.isCatchingUp ? Infinity : 0',
+    replacement: '0',
+    caughtBy: [takeover('an acceptor grants pre-votes while its proposer lacks committed entries')],
+  },
+  {
+    fault: 'Paxos: a proposer that lacks committed entries postpones other elections',
+    package: 'raft',
+    code: 'if (!promising.isCatchingUp) state.electionElapsedMs = 0',
+    replacement: 'state.electionElapsedMs = 0',
+    caughtBy: [takeover('a proposer that lacks committed entries does not postpone the election of an acceptor')],
+  },
+  {
+    fault: 'Paxos: an acceptor keeps the state of an earlier proposer',
+    package: 'raft',
+    code: 'state.awaitingHardState = []\n  state.promising = undefined',
+    replacement: 'state.awaitingHardState = []',
+    caughtBy: [
+      takeover('an acceptor sends a new proposer a page, although it was loading one for the previous proposer'),
+    ],
+  },
+  {
+    fault: 'Paxos: a lagging candidate is supported at once',
+    package: 'raft',
+    code: 'lag > maxCandidateLag && !hasHadTurn',
+    replacement: 'false',
+    caughtBy: [
+      takeover('a candidate that lacks more than 256 entries is refused until the other replicas have had their turn'),
+      scene('lagging-candidate'),
+    ],
+  },
+  {
+    fault: 'Paxos: a lagging candidate is never supported',
+    package: 'raft',
+    code: 'lag > maxCandidateLag && !hasHadTurn',
+    replacement: 'lag > maxCandidateLag',
+    caughtBy: [
+      takeover('a candidate that lacks more than 256 entries is refused until the other replicas have had their turn'),
+      scene('lagging-candidate'),
+    ],
+  },
+  {
+    fault: 'Paxos: a lagging candidate has priority over one with a better log',
+    package: 'raft',
+    code: ' && -lag <= maxCandidateLag',
+    replacement: '',
+    caughtBy: [takeover('a lagging candidate gives way to a simultaneous candidate, although its own id is lower')],
+  },
+  {
+    fault: 'Paxos: a follower receives the entries again that it already has',
+    package: 'raft',
+    code: 'acceptOwnEntries(state, role, prevIndex, prevTerm)',
+    replacement: 'role.receivedIndex',
+    caughtBy: [
+      takeover('a follower accepts its own entries under the new number, and acknowledges them after writing them'),
+      scene('own-entries'),
+    ],
+  },
+  {
+    fault: 'Paxos: a follower acknowledges its own entries under their old number',
+    package: 'raft',
+    code: 'for (const entry of chain) putEntry(state, proposedIn(state.hardState.term, entry))',
+    replacement: '',
+    caughtBy: [
+      takeover('a follower accepts its own entries under the new number, and acknowledges them after writing them'),
+    ],
+  },
+  {
+    fault: 'Paxos: a follower accepts its own entries although they have another origin',
+    package: 'raft',
+    code: 'if (originOf(last) !== origin) {',
+    replacement: 'if (false) {',
+    caughtBy: [
+      takeover('a follower does not accept its own entries if the last one has another origin'),
+      scene('own-entries'),
+    ],
+  },
+  {
+    fault: 'Paxos: a follower accepts its own entries although they do not follow each other',
+    package: 'raft',
+    code: 'return end < 0 ? entries : entries.slice(0, end)',
+    replacement: 'return entries',
+    caughtBy: [
+      takeover(
+        'a follower does not accept entries that do not follow each other, although the last one has the right origin',
+      ),
+    ],
+  },
+  {
+    fault: 'Paxos: a follower accepts more of its own entries than it has',
+    package: 'raft',
+    code: 'if (last?.index !== index) return',
+    replacement: 'if (last === undefined) return',
+    caughtBy: [takeover('a follower with a shorter log requests only the entries that it lacks')],
+  },
+  {
+    fault: 'Paxos: a follower installs a snapshot whose entries it has',
+    package: 'raft',
+    code: 'if (!isInstalling(state)) acceptOwnEntries(state, role, index, origin)',
+    replacement: '',
+    caughtBy: [takeover('a restarted follower that has the last entry of a late snapshot does not install it')],
+  },
+  {
+    fault: 'Paxos: a heartbeat commits entries while a snapshot is being installed',
+    package: 'raft',
+    code: '!isInstalling(state) && matchIndex > role.receivedIndex',
+    replacement: 'matchIndex > role.receivedIndex',
+    caughtBy: [takeover('a follower commits nothing while it installs a late snapshot, and continues afterwards')],
   },
 ]
