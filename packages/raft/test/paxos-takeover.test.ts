@@ -149,15 +149,28 @@ describe('pings', () => {
 })
 
 describe('page sizes', () => {
-  test('the pages of a promise start small, and adapt to the time that the previous page took', () => {
-    const core = follower(longLog(1_200))
+  /** Returns the sizes in KB of the first ten pages of a promise. */
+  function pagesOn({ latencyMs = 0, msPerKb = 0 }): readonly number[] {
+    const core = follower(longLog(2_400))
     let from = 2
-    const sizes = [0, 0, 250, 400, 0, 0, 0, 10_000, 10_000].map((elapsedMs) => {
-      const [size = 0] = sizesSent(core.tick(elapsedMs).hear('n2', prepare(from)))
+    return Array.from({ length: 10 }, () => {
+      const [size = 0] = sizesSent(core.hear('n2', prepare(from)))
+      core.tick(latencyMs + size * msPerKb)
       from += size
       return size
     })
-    expect(sizes).toEqual([16, 64, 64, 32, 128, 256, 256, 5, 4])
+  }
+
+  test('the pages of a promise start small, and grow to the size of an append on a fast link', () => {
+    expect(pagesOn({}).slice(0, 4)).toEqual([16, 64, 256, 256])
+  })
+
+  test('on a slow link, a page shrinks until it takes 200 ms, but not below 4 KB', () => {
+    expect([25, 1_000].map((msPerKb) => pagesOn({ msPerKb }).at(-1))).toEqual([8, 4])
+  })
+
+  test('the latency of a link does not keep pages small', () => {
+    for (const latencyMs of [200, 400]) expect(pagesOn({ latencyMs }).at(-1)).toBe(256)
   })
 
   test('pings and repeated requests do not change the size of a page', () => {
@@ -181,9 +194,8 @@ describe('page sizes', () => {
       hintTerm: term,
     })
     expect(sizesSent(core)).toEqual([16])
-    expect(acknowledge(17)).toEqual([64])
     core.tick(400)
-    expect([acknowledge(81), acknowledge(113), acknowledge(201)]).toEqual([[32], [88], []])
+    expect([17, 25, 57, 185, 201].map(acknowledge)).toEqual([[8], [32], [128], [16], []])
     expect([sizesSent(core.propose('a')), sizesSent(core.propose('b'))]).toEqual([[1], [1]])
   })
 })

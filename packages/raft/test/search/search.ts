@@ -167,9 +167,9 @@ function textOfReplica(state: RaftState): string {
 }
 
 function plain(name: string, value: unknown): unknown {
-  // The size of a page does not matter, because even the smallest one holds all entries of a search.
-  if (name === 'pages' || name === 'size') return value !== undefined
   if (name === 'settings') return undefined
+  // The size and timing of pages do not matter, because even the smallest page holds all entries of a search.
+  if (name === 'pages') return value !== undefined
   if (value instanceof Map) return [...value]
   return value instanceof Uint8Array ? Buffer.from(value).toString() : value
 }
