@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { faultNames } from './faults.ts'
 import { runHistory } from './history.ts'
+import { takeoverNames } from './slow-takeover.ts'
 
 /** How many `npm test` runs, from the first on. `npm run simulate:raft` has the others. */
 const testedSeeds = 40
@@ -38,7 +39,7 @@ describe('groups of replicas, each from one seed', () => {
   })
 
   test('and every fault occurred, with successful operations between them', () => {
-    expect([...seen]).toEqual(expect.arrayContaining([...faultNames, ...strains, ...events]))
+    expect([...seen]).toEqual(expect.arrayContaining([...faultNames, ...strains, ...takeoverNames, ...events]))
     expect(operations / testedSeeds).toBeGreaterThan(100)
     expect(uncertain / testedSeeds).toBeGreaterThan(3)
     expect(terms / testedSeeds).toBeGreaterThan(3)
@@ -48,14 +49,23 @@ describe('groups of replicas, each from one seed', () => {
 /** How many histories of Paxos `npm test` runs. */
 const paxosSeeds = 20
 
-test.each([1, 1 + paxosSeeds / 2])(
-  `groups on Paxos keep every promise: ${paxosSeeds / 2} seeds from %i`,
-  async (from) => {
-    let terms = 0
-    for (let seed = from; seed < from + paxosSeeds / 2; seed++) {
-      const history = await runHistory(seed, undefined, 'paxos')
-      terms += history.terms
-    }
-    expect(terms).toBeGreaterThan(paxosSeeds)
-  },
-)
+describe('histories of Paxos, each from one seed', () => {
+  const seen = new Set<string>()
+
+  test.each([1, 1 + paxosSeeds / 2])(
+    `groups on Paxos keep every promise: ${paxosSeeds / 2} seeds from %i`,
+    async (from) => {
+      let terms = 0
+      for (let seed = from; seed < from + paxosSeeds / 2; seed++) {
+        const history = await runHistory(seed, undefined, 'paxos')
+        for (const name of history.faults.keys()) seen.add(name)
+        terms += history.terms
+      }
+      expect(terms).toBeGreaterThan(paxosSeeds)
+    },
+  )
+
+  test('the histories include takeovers with slow links, an uncommitted tail and a lagging candidate', () => {
+    expect([...seen]).toEqual(expect.arrayContaining([...takeoverNames]))
+  })
+})

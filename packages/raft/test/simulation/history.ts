@@ -11,6 +11,7 @@ import { Group, simulationOf } from './group.ts'
 import { type Call, register, withoutUnseen } from './register.ts'
 import { Restarts } from './restarts.ts'
 import { joinOverThinLink } from './slow-follower.ts'
+import { checkSlowTakeover } from './slow-takeover.ts'
 
 /** Duration of the faults, in shortest election time-outs: enough for some elections, and short enough for many seeds. */
 const faultyTimeouts = 30
@@ -84,6 +85,7 @@ async function run(seed: number, consensus: ConsensusName, print?: (line: string
   checkLinearizable(operations)
   group.checkSpaces()
   await restoreAfterStop(group)
+  const takeover = await checkSlowTakeover(seed, circumstances, consensus, print)
   return {
     replicas: group.members.length,
     virtualMs: simulation.nowMs,
@@ -95,9 +97,10 @@ async function run(seed: number, consensus: ConsensusName, print?: (line: string
       ...copies.made,
       ...restarts.made,
       ...(isThinLinkTried ? [['thinLink', 1] as const] : []),
+      ...(takeover?.situations ?? []).map((name) => [name, 1] as const),
     ]),
     events: group.events,
-    traceHash: simulation.trace.hash,
+    traceHash: simulation.trace.hash + (takeover?.traceHash ?? ''),
   }
 }
 

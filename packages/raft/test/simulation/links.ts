@@ -27,3 +27,33 @@ export function makeThin(simulation: Simulation, to: string, bytesPerMs: number)
     return { delayMs: freeAtMs - nowMs }
   })
 }
+
+/** The directions in which a replica's link is slow. */
+export type Directions = 'in' | 'out' | 'both'
+
+/** The time that a message needs on a slow link in addition to the time of its bytes. It keeps the message behind those that were sent before the limit. */
+const latencyMs = 0.6
+
+/**
+ * Limits the bandwidth of some replicas' links, which lose nothing and keep the order of messages. A replica has one link, which it shares between all its
+ * peers. Returns a function that removes the limit.
+ */
+export function limitBandwidth(
+  simulation: Simulation,
+  links: ReadonlyMap<string, Directions>,
+  bytesPerMs: number,
+): () => void {
+  const freeAtMs = new Map<string, number>()
+  const enqueue = (replica: string, direction: 'in' | 'out', bytes: number): number => {
+    if (links.get(replica) !== direction && links.get(replica) !== 'both') return 0
+    const queue = `${replica} ${direction}`
+    const endMs = Math.max(freeAtMs.get(queue) ?? 0, simulation.nowMs) + bytes / bytesPerMs
+    freeAtMs.set(queue, endMs)
+    return endMs - simulation.nowMs
+  }
+  return simulation.network.intercept(({ from, subject, payload }) => {
+    const to = subject.slice(subject.lastIndexOf('.') + 1)
+    const delayMs = Math.max(enqueue(from, 'out', payload.length), enqueue(to, 'in', payload.length))
+    return delayMs === 0 ? 'pass' : { delayMs: delayMs + latencyMs }
+  })
+}
