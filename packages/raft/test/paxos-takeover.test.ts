@@ -248,7 +248,7 @@ describe('a stalled proposer', () => {
       .tick(500)
       .hear('n2', page(1, [], true))
       .hear('n3', page(1, [], true))
-    expect(core.tick(500).state.role.kind).toBe('follower')
+    expect(core.tick(1_000).state.role.kind).toBe('follower')
     expect(patienceMs(proposer(core))).toBe(500)
   })
 })

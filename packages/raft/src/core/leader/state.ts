@@ -57,6 +57,8 @@ export interface Preparing {
   sincePingMs: number
   /** Whether no page has arrived for so long that other replicas may take over. */
   isStalled: boolean
+  /** The time since the first request. */
+  elapsedMs: number
 }
 
 /** Paxos: what an acceptor knows about the proposer to which it has promised the present number. */
@@ -343,7 +345,7 @@ export interface Progress {
   loading: boolean
   /** Time since its last message in this term, without announced pauses. */
   silentMs: number
-  /** What is left of the announced pause that it has acknowledged. */
+  /** What is left of the announced pause that it has acknowledged, or of the time that a new Paxos leader allows for its first reply. */
   restMs: number
   /** The last leadership check that it has replied to. */
   round: number

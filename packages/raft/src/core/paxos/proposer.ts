@@ -85,6 +85,7 @@ function prepare(state: RaftState, isTransfer: boolean, effects: Effect[]): void
     ballots,
     ...told,
     isTransfer,
+    elapsedMs: 0,
     pings: 0,
     sincePingMs: 0,
     isStalled: false,
@@ -108,6 +109,7 @@ function waitForPages(state: RaftState, role: Preparing, elapsedMs: number, effe
     role.isStalled = true
     state.patience = Math.min(maxPatience, 2 * state.patience)
   }
+  role.elapsedMs += elapsedMs
   role.sincePingMs += elapsedMs
   if (role.sincePingMs < (role.isStalled ? 2 * settings.electionTimeoutMaxMs : settings.heartbeatMs)) return
   role.sincePingMs = 0
@@ -185,8 +187,8 @@ function receiveBallot(
  * that is committed. From the first entry that does not follow the one before it, nothing is proposed again: a committed entry follows all
  * that its leader had proposed before it, and these were found, too.
  */
-function startLeading(state: RaftState, { found }: Preparing, effects: Effect[]): void {
-  const { log, commitIndex, hardState } = state
+function startLeading(state: RaftState, { found, elapsedMs }: Preparing, effects: Effect[]): void {
+  const { log, commitIndex, hardState, settings } = state
   let before = originAt(log, commitIndex)
   invariant(before !== undefined, `entry ${commitIndex} is in memory, or directly before it`)
   let index = plus(commitIndex, 1)
@@ -200,9 +202,12 @@ function startLeading(state: RaftState, { found }: Preparing, effects: Effect[])
   dropFrom(state, index)
   const role = createLeader(state, index)
   appendOwn(state, role, 'noop', openingAfter(before))
+  // Pages of the remaining acceptors may still fill the link. A leader that stepped down for the silence behind them would collect all pages again, and
+  // meet the same silence. So the first replies may be late by as long as the pages took.
+  const restMs = Math.min(elapsedMs, maxPatience * settings.electionTimeoutMaxMs)
   // The first append has only the opening entry, because a follower that has the entries before it accepts them without receiving them again.
   for (const peer of state.peers) {
-    role.followers.set(peer, { ...createProgress(plus(index, -1)), pages: firstPageSize(state.settings), votes: true })
+    role.followers.set(peer, { ...createProgress(plus(index, -1)), pages: firstPageSize(settings), restMs, votes: true })
   }
   state.patience = 1
   endTransfer(state, 'timedOut', effects)
