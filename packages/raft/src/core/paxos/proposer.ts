@@ -207,7 +207,12 @@ function startLeading(state: RaftState, { found, elapsedMs }: Preparing, effects
   const restMs = Math.min(elapsedMs, maxPatience * settings.electionTimeoutMaxMs)
   // The first append has only the opening entry, because a follower that has the entries before it accepts them without receiving them again.
   for (const peer of state.peers) {
-    role.followers.set(peer, { ...createProgress(plus(index, -1)), pages: firstPageSize(settings), restMs, votes: true })
+    role.followers.set(peer, {
+      ...createProgress(plus(index, -1)),
+      pages: firstPageSize(settings),
+      restMs,
+      votes: true,
+    })
   }
   state.patience = 1
   endTransfer(state, 'timedOut', effects)
