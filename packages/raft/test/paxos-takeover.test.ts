@@ -364,3 +364,26 @@ describe('a late snapshot chunk', () => {
     expect(core.hear('n2', heartbeat(6)).state.appliedIndex).toBe(6)
   })
 })
+
+describe('the own entries of a proposer', () => {
+  const requested = (core: DrivenCore) =>
+    core.sent.flatMap((message) => (message.kind === 'prepare' ? [message.from] : []))
+
+  test('are not requested if they were accepted under the number directly before its own', () => {
+    expect(requested(proposer(follower(logOf([4, 4, 4]))))).toEqual([4, 4, 4, 4])
+  })
+
+  test('are requested if they were accepted under an older number, because an acceptor may have newer ones', () => {
+    const core = proposer(follower(logOf([3, 3, 3])))
+    expect(requested(core)).toEqual([1, 1, 1, 1])
+    core.hear('n2', page(1, logOf([4, 4]), true)).hear('n3', page(1, [], true))
+    expect(core.state.log.entries.map(({ origin }) => origin)).toEqual([4, 4, undefined])
+  })
+
+  test('are requested after all if a long run of committed entries follows them', () => {
+    const entries = logOf([4, 4, 4, 4])
+    const core = proposer(follower(entries.slice(0, 2)))
+    core.hear('n2', { ...page(3, entries.slice(2), false), commitIndex: 100 } as Message)
+    expect(requested(core)).toEqual([1])
+  })
+})

@@ -24,9 +24,14 @@ function coreWith(entries: readonly Entry[], settings: Partial<RaftSettings> = {
   return new DrivenCore({ consensus: paxos, voters, entries, term: 1, settings })
 }
 
-/** Lets a replica lead under 2 after one promise. */
+/** Returns a replica that has seen the number 2, so that its entries of the number 1 may have been superseded. */
+function laterCoreWith(entries: readonly Entry[], settings: Partial<RaftSettings> = {}): DrivenCore {
+  return new DrivenCore({ consensus: paxos, voters, entries, term: 2, settings })
+}
+
+/** Lets a replica lead under its next number after one promise. */
 function lead(core: DrivenCore, entries: readonly Entry[], commitIndex: number): DrivenCore {
-  const [term, prevIndex] = [2 as Term, 0 as LogIndex]
+  const [term, prevIndex] = [(core.term + 1) as Term, 0 as LogIndex]
   core.tick(1_000).hear('n2', { kind: 'preVoteReply', term, granted: true })
   return core.hear('n2', {
     kind: 'promise',
@@ -62,9 +67,9 @@ test('a takeover writes each open entry once at the leader, and once at each fol
 
 test('a leader sends from its store only what is older than its memory: later entries may be replaced there', () => {
   const old = [...entriesOf(3, 1), entryOf(4, 1, 'replaced')]
-  const core = lead(coreWith(old, { entriesInMemory: 1 }), [...entriesOf(3, 1), entryOf(4, 1)], 3)
+  const core = lead(laterCoreWith(old, { entriesInMemory: 1 }), [...entriesOf(3, 1), entryOf(4, 1)], 3)
   expect(core.state.log.baseIndex).toBe(3)
-  const [term, none] = [2 as Term, 0 as LogIndex]
+  const [term, none] = [3 as Term, 0 as LogIndex]
   core.hear('n3', { kind: 'appendRefusal', term, prevIndex: 4 as LogIndex, hintIndex: none, hintTerm: term })
   expect(core.effects).toContainEqual({ kind: 'load', to: 'n3', prevIndex: 0 })
   core.happen({
@@ -83,8 +88,8 @@ test('a leader sends from its store only what is older than its memory: later en
 })
 
 test('a proposer takes over what is known to be committed before it leads', () => {
-  const core = coreWith([entryOf(1, 1, 'own')])
-  const term = 2 as Term
+  const core = laterCoreWith([entryOf(1, 1, 'own')])
+  const term = 3 as Term
   core.tick(1_000).hear('n2', { kind: 'preVoteReply', term, granted: true })
   const page = { term, prevIndex: 0 as LogIndex, entries: [entryOf(1, 1, 'own'), entryOf(2, 1)], done: false }
   core.hear('n2', { kind: 'promise', ...page, commitIndex: 9 as LogIndex })

@@ -627,4 +627,25 @@ export const paxosMutants: readonly Mutant[] = [
     replacement: 'matchIndex > role.receivedIndex',
     caughtBy: [takeover('a follower commits nothing while it installs a late snapshot, and continues afterwards')],
   },
+  {
+    fault: 'Paxos: a proposer does not ask for entries that a newer leader may have replaced',
+    package: 'raft',
+    code: 'while (termAt(log, index) === hardState.term - 1)',
+    replacement: 'while (termAt(log, index) !== undefined)',
+    caughtBy: [
+      takeover('are requested if they were accepted under an older number, because an acceptor may have newer ones'),
+    ],
+  },
+  {
+    fault: 'Paxos: a new leader steps down while late pages fill its link',
+    package: 'raft',
+    code: 'const restMs = Math.min(elapsedMs, maxPatience',
+    replacement: 'const restMs = Math.min(0, elapsedMs, maxPatience',
+    caughtBy: [
+      test(
+        'raft/slow-takeover',
+        'a new Paxos leader does not step down while the pages of the remaining acceptors fill its link',
+      ),
+    ],
+  },
 ]

@@ -1,7 +1,7 @@
 import { askVoters, castBallot, nextTerm, openBallots } from '../leader/ballots.ts'
 import type { Effect } from '../leader/effect.ts'
 import { advanceElectionTimer, probeLeader } from '../leader/failure-detector.ts'
-import { lastIndexOf } from '../leader/log.ts'
+import { lastIndexOf, termAt } from '../leader/log.ts'
 import type { PreVoteReply, PromisePage, RequestPreVote, TimeoutNow, VoteReply } from '../leader/message.ts'
 import { firstPageSize } from '../leader/page-size.ts'
 import { answerPreVote, isReplyToPreVote, outranks, startPreVote } from '../leader/pre-vote.ts'
@@ -70,13 +70,13 @@ export function receiveTimeoutNow(state: RaftState, from: ReplicaId, message: Ti
 }
 
 /**
- * Takes the next number, and requests the promise of all acceptors. They reply with what they have accepted after the last entry that this
- * replica knows to be committed.
+ * Takes the next number, and requests the promise of all acceptors. They reply with what they have accepted, from the first entry that this
+ * replica is not sure of.
  */
 function prepare(state: RaftState, isTransfer: boolean, effects: Effect[]): void {
   enterTerm(state, nextTerm(state), state.id)
   const { term } = state.hardState
-  const from = plus(state.commitIndex, 1)
+  const from = firstUnknownIndex(state)
   const ballots = openBallots(state)
   const requests = new Map([...ballots.keys()].map((acceptor) => [acceptor, { from, pingsBefore: 0 }]))
   const told = { requests, found: new Map() }
@@ -95,6 +95,16 @@ function prepare(state: RaftState, isTransfer: boolean, effects: Effect[]): void
   changeRole(state, role, 'an election begins', effects)
   effects.push({ kind: 'notice', event: { kind: 'electionStarted', term } })
   askVoters(state, { kind: 'prepare', term, from, isTransfer }, effects)
+}
+
+/**
+ * Returns the first index at which an acceptor may have a better entry than this proposer. Committed entries are final. An entry that this replica has accepted
+ * under the number directly before its own cannot be beaten either, because no acceptor can report a higher number, and a number has one entry at each index.
+ */
+function firstUnknownIndex({ log, commitIndex, hardState }: RaftState): LogIndex {
+  let index = plus(commitIndex, 1)
+  while (termAt(log, index) === hardState.term - 1) index = plus(index, 1)
+  return index
 }
 
 /**
@@ -155,6 +165,9 @@ export function receivePromise(state: RaftState, from: ReplicaId, page: PromiseP
   role.isStalled = false
   state.electionElapsedMs = 0
   if (page.done) receiveBallot(state, role, from, true, effects)
+  // Committed entries are learned only in order, so a proposer that lags goes back for the entries that it has skipped.
+  else if (page.commitIndex >= first && first > state.commitIndex + 1)
+    requestPage(state, role, from, state.commitIndex, effects)
   else requestPage(state, role, from, plus(first, page.entries.length), effects)
 }
 
