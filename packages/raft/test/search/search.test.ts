@@ -4,5 +4,5 @@ import { searchStates } from './search.ts'
 
 test('in no state of a small group on Paxos a leader lacks what is committed', () => {
   const found = searchStates(paxos, { candidates: ['n1', 'n2'], commands: 1, maxStates: 25_000 })
-  expect(found).toEqual({ states: 20_505, committed: 3, counterexample: undefined })
+  expect(found).toEqual({ states: 21_329, committed: 3, counterexample: undefined })
 })
