@@ -172,6 +172,7 @@ test('a restarted follower goes on, though a late copy of an earlier append come
   const term = 2 as Term
   const [commitIndex, held] = [4 as LogIndex, 6 as LogIndex]
   core.hear('n2', { kind: 'heartbeat', term, commitIndex, round: 1, sentIndex: held, matchIndex: held })
+  expect(core.sent).toContainEqual(expect.objectContaining({ kind: 'heartbeatReply', receivedIndex: 6 }))
   core.hear('n2', appendOf(2, [entryOf(7, 2)]))
   expect(core.sent.at(-1)).toMatchObject({ kind: 'appendReply', matchIndex: 7 })
 })
