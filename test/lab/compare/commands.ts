@@ -1,7 +1,10 @@
 import { parseArgs } from 'node:util'
 import type { ComparisonOptions, Figures } from './comparison.ts'
 import { compareHub } from './hub.ts'
+import { playLaggard } from './laggard.ts'
 import { compareLines } from './lines.ts'
+import { comparePauses } from './pause.ts'
+import { playSlowLink } from './slow-link.ts'
 import { compareStates } from './states.ts'
 import { compareSteady } from './steady.ts'
 import { compareTakeover } from './takeover.ts'
@@ -16,6 +19,12 @@ time, and print the same each time.
   states                           states of a small group
   hub [--any] [--seeds 100]        groups of five that go on after the leader died, and the others reach each other through one replica
                                    alone: one that lacks the last entries, or any
+  slow-link [--rate 500] [--open 0] [--seeds 9]
+                                   time without a commit if one of three replicas has a link of so many KB/s, and the leader dies just
+                                   after it has sent so many commands
+  laggard [--rate 500] [--behind 20] [--seeds 3]
+                                   time without a commit if one of five replicas returns so many MB behind, over a link of so many KB/s,
+                                   just after the leader has gone silent
   steady [--in-flight 1]           messages and flushes for each write
   takeover [--open 0]              what follows one another until the next leader is ready, with so many entries not known to be committed
   writes [--in-flight 1]           writes per second of real processes, as a share of Raft's mean: two groups of each, because rates
@@ -28,6 +37,9 @@ const comparisons: Readonly<Record<string, (options: ComparisonOptions) => Promi
   lines: (options) => compareLines({ ...options, seeds: options.seeds || 30 }),
   states: compareStates,
   hub: (options) => compareHub({ ...options, seeds: options.seeds || 100 }),
+  'slow-link': (options) =>
+    comparePauses(options.seeds || 9, (consensus, seed) => playSlowLink(consensus, seed, options)),
+  laggard: (options) => comparePauses(options.seeds || 3, (consensus, seed) => playLaggard(consensus, seed, options)),
   steady: compareSteady,
   takeover: compareTakeover,
   writes: compareWrites,
@@ -42,6 +54,8 @@ export async function runComparison(text: string): Promise<Figures> {
       any: { type: 'boolean', default: false },
       open: { type: 'string', default: '0' },
       'in-flight': { type: 'string', default: '1' },
+      rate: { type: 'string', default: '500' },
+      behind: { type: 'string', default: '20' },
       seeds: { type: 'string', default: '0' },
     },
   })
@@ -53,6 +67,8 @@ export async function runComparison(text: string): Promise<Figures> {
     any: values.any,
     open: Number(values.open),
     inFlight: Number(values['in-flight']),
+    rate: Number(values.rate),
+    behind: Number(values.behind),
     seeds: Number(values.seeds),
   })
 }

@@ -7,9 +7,13 @@ export type Figures = Readonly<Record<ConsensusName, string> & Partial<Record<'e
 export interface ComparisonOptions {
   /** Any replica may be the one that reaches the others, not only one that lacks entries. */
   readonly any: boolean
-  /** Entries that a majority has when the leader dies, and that are not known to be committed. */
+  /** Entries that the leader has sent when it dies, and that are not known to be committed. */
   readonly open: number
   readonly inFlight: number
+  /** The speed of a slow link, in KB per second. */
+  readonly rate: number
+  /** How far a replica lags, in MB of commands. */
+  readonly behind: number
   /** Number of histories. */
   readonly seeds: number
 }

@@ -10,6 +10,11 @@ export const topics: Readonly<Record<string, Readonly<Record<string, string>>>> 
   'Fault tolerance': {
     hub: 'groups of five that elect a new leader, if the others reach each other only through one that lacks the last entries',
     'hub --any': 'the same, through any one of them',
+    'slow-link --rate 500 --open 1000':
+      'time without a commit, if one of three replicas has a link of 500 KB/s and the leader dies with 1,000 uncommitted commands',
+    'slow-link --rate 300 --open 5000': 'the same, with 300 KB/s and 5,000 commands',
+    'laggard --rate 2000 --behind 20':
+      'time without a commit, if one of five replicas returns 20 MB behind, over a link of 2 MB/s, just after the leader has gone silent',
   },
   Performance: {
     steady: 'for each write, one at a time',
