@@ -21,10 +21,9 @@ test.each([
   },
 )
 
-// The laggard needs 10 seconds to catch up, like the one in the manual's table, but its backlog is cheaper to build. The majority lacks nothing, so the limit
-// includes no time for a transfer.
+// The backlog is smaller than in the manual's table, because it is slow to build. The majority lacks nothing, so the limit includes no time for a transfer.
 test.each([1, 2, 3])("a lagging replica does not delay Paxos beyond three times Raft's pause (seed %i)", async (seed) => {
-  const scene = { rate: 100, behind: 1 }
+  const scene = { rate: 1_000, behind: 2 }
   const raftMs = await playLaggard('raft', seed, scene)
   expect(raftMs).toBeLessThan(Infinity)
   expect(await playLaggard('paxos', seed, scene)).toBeLessThan(maxFactor * raftMs)
