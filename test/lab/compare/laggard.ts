@@ -1,8 +1,9 @@
 import { defaultSettings } from '../../../packages/raft/src/core/leader/settings.ts'
 import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts'
 import { Scene } from '../../../packages/raft/test/scene.ts'
+import { limitBandwidth } from '../../../packages/raft/test/simulation/links.ts'
 import type { ComparisonOptions } from './comparison.ts'
-import { commandBytes, limitBandwidth, measurePause, paddedCommand } from './pause.ts'
+import { commandBytes, measurePause, paddedCommand } from './pause.ts'
 
 const commandsPerMegabyte = 1_000_000 / commandBytes
 
@@ -37,7 +38,7 @@ export async function playLaggard(
   const returnAtMs = silentAtMs + electionTimeoutMinMs
   network.heal()
   network.partition([id], [laggard])
-  limitBandwidth(scene, laggard, rate, returnAtMs)
+  limitBandwidth(simulation, new Map([[laggard, 'both']]), rate, returnAtMs)
   await simulation.run({ untilMs: silentAtMs })
   // Unlike after a crash, the bus does not report that the leader is gone, so the followers wait for their election timeouts.
   network.partition([id], followers)

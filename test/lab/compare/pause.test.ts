@@ -22,9 +22,12 @@ test.each([
 )
 
 // The backlog is smaller than in the manual's table, because it is slow to build. The majority lacks nothing, so the limit includes no time for a transfer.
-test.each([1, 2, 3])("a lagging replica does not delay Paxos beyond three times Raft's pause (seed %i)", async (seed) => {
-  const scene = { rate: 1_000, behind: 2 }
-  const raftMs = await playLaggard('raft', seed, scene)
-  expect(raftMs).toBeLessThan(Infinity)
-  expect(await playLaggard('paxos', seed, scene)).toBeLessThan(maxFactor * raftMs)
-})
+test.each([1, 2, 3])(
+  "a lagging replica does not delay Paxos beyond three times Raft's pause (seed %i)",
+  async (seed) => {
+    const scene = { rate: 2_000, behind: 2 }
+    const raftMs = await playLaggard('raft', seed, scene)
+    expect(raftMs).toBeLessThan(Infinity)
+    expect(await playLaggard('paxos', seed, scene)).toBeLessThan(maxFactor * raftMs)
+  },
+)

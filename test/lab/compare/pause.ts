@@ -4,8 +4,6 @@ import { type Figures, forEach } from './comparison.ts'
 
 /** A group that commits nothing for this long counts as stopped. */
 const patienceMs = 60_000
-/** The time that a message needs on a slow link, in addition to the time of its bytes. */
-const latencyMs = 0.3
 
 /** The size of each command in the scenes that measure a pause. */
 export const commandBytes = 200
@@ -13,18 +11,6 @@ export const commandBytes = 200
 /** Returns a command of `commandBytes`. There are only a few different ones, so that the state of a replica stays small. */
 export function paddedCommand(count: number): Uint8Array {
   return command(`${count % 10}`.padEnd(commandBytes, '.'))
-}
-
-/** Puts a replica behind a link that loses nothing. Each direction carries one message after the other, at `rate` KB per second, from `upAtMs` on. */
-export function limitBandwidth({ simulation }: Scene, replica: string, rate: number, upAtMs = 0): void {
-  const freeAtMs = { inbound: upAtMs, outbound: upAtMs }
-  simulation.network.intercept(({ from, subject, payload }) => {
-    if (from !== replica && !subject.endsWith(`.${replica}`)) return 'pass'
-    const direction = from === replica ? 'outbound' : 'inbound'
-    const { nowMs } = simulation
-    freeAtMs[direction] = Math.max(freeAtMs[direction], nowMs) + payload.length / rate
-    return { delayMs: freeAtMs[direction] - nowMs + latencyMs }
-  })
 }
 
 /** Proposes a command to each new leader. Returns the time from now until one is committed, or `Infinity` if the group has stopped. */

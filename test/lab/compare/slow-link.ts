@@ -1,7 +1,8 @@
 import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts'
 import { Scene } from '../../../packages/raft/test/scene.ts'
+import { limitBandwidth } from '../../../packages/raft/test/simulation/links.ts'
 import type { ComparisonOptions } from './comparison.ts'
-import { limitBandwidth, measurePause, paddedCommand } from './pause.ts'
+import { measurePause, paddedCommand } from './pause.ts'
 
 /** Long enough for the leader to send its appends, and too short for a reply to arrive. */
 const sendingMs = 0.1
@@ -19,7 +20,8 @@ export async function playSlowLink(
   const { simulation, members } = scene
   const { id, replica } = await scene.leader()
   await simulation.run({ untilMs: simulation.nowMs + 300 })
-  limitBandwidth(scene, simulation.random.pick(members.filter((member) => member !== id)), rate)
+  const slow = simulation.random.pick(members.filter((member) => member !== id))
+  limitBandwidth(simulation, new Map([[slow, 'both']]), rate)
   for (let count = 0; count < open; count++) replica.propose(paddedCommand(count)).catch(() => {})
   await simulation.run({ untilMs: simulation.nowMs + sendingMs })
   simulation.processes.get(id)?.crash()

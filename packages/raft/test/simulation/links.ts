@@ -36,18 +36,19 @@ const latencyMs = 0.6
 
 /**
  * Limits the bandwidth of some replicas' links, which lose nothing and keep the order of messages. A replica has one link, which it shares between all its
- * peers. Returns a function that removes the limit.
+ * peers. Until `upAtMs`, the links hold all messages. Returns a function that removes the limit.
  */
 export function limitBandwidth(
   simulation: Simulation,
   links: ReadonlyMap<string, Directions>,
   bytesPerMs: number,
+  upAtMs = 0,
 ): () => void {
   const freeAtMs = new Map<string, number>()
   const enqueue = (replica: string, direction: 'in' | 'out', bytes: number): number => {
     if (links.get(replica) !== direction && links.get(replica) !== 'both') return 0
     const queue = `${replica} ${direction}`
-    const endMs = Math.max(freeAtMs.get(queue) ?? 0, simulation.nowMs) + bytes / bytesPerMs
+    const endMs = Math.max(freeAtMs.get(queue) ?? upAtMs, simulation.nowMs) + bytes / bytesPerMs
     freeAtMs.set(queue, endMs)
     return endMs - simulation.nowMs
   }
