@@ -113,7 +113,7 @@ export const biases = {
       ['instanceCrash', 0.5],
     ],
     from: 1,
-    seeds: 10,
+    seeds: 60, // few histories crash an instance during an attempt
     tested: 2,
   },
   'operators who change the members of the group': {

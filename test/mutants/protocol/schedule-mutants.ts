@@ -45,6 +45,14 @@ export const scheduleMutants: readonly ProtocolMutant[] = [
     package: 'lmdb',
     code: "called === undefined && state === 'failed' && operation === call.operation",
     replacement: 'called === undefined && operation === call.operation',
+    caughtBy: [conformance('simulated', 'a new time deletes the old failures of its schedule, and no other call')],
+  },
+  {
+    rule: 'R33',
+    fault: 'a new time deletes more failed runs of its schedule than the limit allows',
+    package: 'lmdb',
+    code: '(runs?.size() ?? 0) - maxFailed',
+    replacement: 'runs?.size() ?? 0',
     caughtBy: [conformance('lmdb', 'a new time deletes the old failures of its schedule, and no other call')],
   },
   {
