@@ -127,7 +127,7 @@ test('an index that an administrator is building is not dropped', async () => {
   expect([await indexState(), await oid()]).toEqual(['valid', before])
 })
 
-test('a role that may not create the index runs jobs, and is told the SQL that its owner must run', async () => {
+test('a role that may not create the index runs jobs, and gets a warning with the SQL that its owner must run', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
   await testDb.sql(`create role clerk login; ${schemaSql({ from: 3, role: 'clerk' })} drop index verdict.call_queue`)
   const instance = await start({ connectionString: testDb.server.url.replace('postgres@', 'clerk@') })

@@ -94,7 +94,7 @@ const declined = { code: 'declined', message: 'The card has expired.', retryable
 const genuine = { ...declined, participant: 'cards', operation: 'charge', deferredBy: 'checkout', byOperator: false }
 
 describe('a compensation', () => {
-  test('is told which call was refused, by which service, and which client deferred it', async () => {
+  test('learns which call was refused, by which service, and which client deferred it', async () => {
     const key = await defer(checkout, 'cards', 'charge')
     expect([refusals, cancelled]).toEqual([[{ ...genuine, key }], [1]])
   })
@@ -103,12 +103,12 @@ describe('a compensation', () => {
     ['checkout', 'cards'],
     ['cards', 'cards'],
     [shop, gateway],
-  ])('is told the full names if an operation of %s defers a call that %s refuses', async (deferredBy, participant) => {
+  ])('receives the full names if an operation of %s defers a call that %s refuses', async (deferredBy, participant) => {
     await send(support, deferredBy, 'pay', participant)
     expect(refusals).toMatchObject([{ participant, deferredBy, operation: 'charge' }])
   })
 
-  test('is told that an operator started it, and passes the check, if the call was never forwarded', async () => {
+  test('learns that an operator started it, and passes the check, if the call was never forwarded', async () => {
     await send(support, 'checkout', 'pay', 'down')
     const { calls } = (await send(support, 'checkout', callsOperation, {})) as CallReport
     const key = calls[0]?.key ?? ''
