@@ -1,14 +1,8 @@
 import { beginTry, type CallRow, endTry, firstDue, firstForOthers, newRow, showsTry } from '@verdict/lmdb/internal'
 import type { CallTry } from '@verdict/participant'
 import { stateAfter, type TryResult } from '@verdict/participant/internal'
-import {
-  callKey,
-  type GroupId,
-  maxDeferredBytes,
-  maxPassedCalls,
-  type Token,
-  type TransactionId,
-} from '@verdict/protocol'
+import { type GroupId, maxDeferredBytes, maxPassedCalls, type Token, type TransactionId } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import type { Choose } from './choice.ts'
 import { nothing, q, refusal } from './names.ts'
 

@@ -7,7 +7,7 @@ import { importsOf, type Source, sources } from './sources.ts'
  * their paths. `core` decides, `store` keeps, `telemetry` looks on, and every other folder is a shell.
  */
 const layers: readonly (readonly [layer: string, mayKnow: RegExp])[] = [
-  ['core', /\/core\/|^@verdict\/(protocol(\/internal)?|raft|runtime)$|^(croner|zod|msgpackr|node:zlib|node:crypto)$/],
+  ['core', /\/core\/|^@verdict\/((protocol|runtime)(\/internal)?|raft)$|^(croner|zod|msgpackr|node:zlib|node:crypto)$/],
   ['store', /\/(core\/log|store)\/|^@verdict\/runtime|^(lmdb$|node:)/],
   ['telemetry', /\/(core|telemetry)\/|^@(verdict|opentelemetry)\//],
   ['src', /^(?!@opentelemetry\/)/], // only telemetry knows OpenTelemetry

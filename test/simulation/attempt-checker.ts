@@ -1,5 +1,6 @@
 import type { CallTry, ParticipantEvent } from '@verdict/participant'
-import { type CallKey, transactionOfCall } from '@verdict/protocol'
+import type { CallKey } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
 import type { SimulatedProcess } from '@verdict/runtime/simulated'
 import type { Bank } from './bank.ts'
 import { InvariantError } from './invariant-error.ts'

@@ -13,8 +13,8 @@ import {
   type Payload,
   participantName,
   subjects,
-  transactionOfCall,
 } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import type { Bank } from './bank.ts'
 

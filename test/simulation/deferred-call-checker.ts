@@ -1,4 +1,5 @@
-import { decodePayload, type Payload, type TransactionId, transactionOfCall } from '@verdict/protocol'
+import { decodePayload, type Payload, type TransactionId } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
 import { countedCall, type NumberedCall } from './bank.ts'
 import { InvariantError } from './invariant-error.ts'
 import type { System } from './system.ts'

@@ -1,4 +1,4 @@
-import { localInstances } from '@verdict/protocol'
+import { localInstances } from '@verdict/protocol/internal'
 import { Simulation } from '@verdict/runtime/simulated'
 import { checkAppended } from './appended-setting.ts'
 import { Coverage } from './coverage.ts'

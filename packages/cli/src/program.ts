@@ -1,4 +1,5 @@
-import { messageOf, ProtocolError, withoutLogin } from '@verdict/protocol'
+import { ProtocolError } from '@verdict/protocol'
+import { messageOf, withoutLogin } from '@verdict/protocol/internal'
 import { Command, CommanderError } from 'commander'
 import type { CommandContext } from './command-context.ts'
 import { addCallCommand } from './commands/call.ts'

@@ -1,16 +1,14 @@
 import { type DeferredCallStore, defineParticipant, type NewCall } from '@verdict/participant'
 import {
   type CallKey,
-  callKey,
   callsOperation,
-  decodeCallsRequest,
   encodePayload,
   namespace,
   ownerName,
   type ParticipantContract,
   participantName,
 } from '@verdict/protocol'
-import { maxCallsPerPage } from '@verdict/protocol/internal'
+import { callKey, decodeCallsRequest, maxCallsPerPage } from '@verdict/protocol/internal'
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'

@@ -1,4 +1,5 @@
-import { callKey, deferredCallKey, ownerName, participantName, passedKey } from '@verdict/protocol'
+import { ownerName, participantName } from '@verdict/protocol'
+import { callKey, deferredCallKey, passedKey } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { typedCallKey } from '../src/requests/typed-names.ts'
 import { id } from './samples.ts'

@@ -1,4 +1,4 @@
-export { type AfterOptions, afterCommit, type DeferredCalls, outside } from '@verdict/protocol'
+export { type AfterOptions, afterCommit, type DeferredCalls, outside } from '@verdict/protocol/internal'
 export { type ConnectOptions, connect, type LockOptions, type Verdict } from './connect.ts'
 export type { Contract, Implements } from './contract.ts'
 export type { Election, Leading, LeadOptions } from './coordination/election.ts'

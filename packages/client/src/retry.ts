@@ -1,5 +1,6 @@
 import { type Reason, reasonCodes } from '@verdict/protocol'
-import { backoffMs, type World } from '@verdict/runtime'
+import type { World } from '@verdict/runtime'
+import { backoffMs } from '@verdict/runtime/internal'
 import { pause } from './abort-signal.ts'
 import { appendToMessage, isTransactionAborted } from './core/errors.ts'
 import type { RetryPolicy } from './core/options.ts'

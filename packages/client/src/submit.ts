@@ -1,6 +1,4 @@
 import {
-  type Arguments,
-  callsTo,
   decodePayload,
   digestOf,
   encodeLogOperations,
@@ -22,6 +20,7 @@ import {
   sealList,
   type TransactionId,
 } from '@verdict/protocol'
+import { type Arguments, callsTo } from '@verdict/protocol/internal'
 import { CostCounter } from './core/cost.ts'
 import { ClientError, tooManyBranches } from './core/errors.ts'
 import type { Plan } from './core/options.ts'

@@ -1,4 +1,5 @@
-import { callKey, ownerName, reasonCodes } from '@verdict/protocol'
+import { ownerName, reasonCodes } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { LeaderHarness, on } from './leader-harness.ts'
 import { group, id, inboxToken, p, q } from './samples.ts'

@@ -3,13 +3,13 @@ import {
   type CallKey,
   type Digest,
   encodeValue,
-  messageOf,
   type Payload,
   type Token,
   type TraceContext,
   type TransactionId,
   ValueTooLargeError,
 } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { Packr } from 'msgpackr'
 import { branchTooLarge } from './errors.ts'
 import { maxBranchBytes, maxNesting } from './limits.ts'

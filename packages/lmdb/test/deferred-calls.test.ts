@@ -1,5 +1,6 @@
 import type { BranchNote, CallTry, DeferredCallStore, NewCall, OpenCall } from '@verdict/participant'
-import { callKey, encodePayload, groupOf } from '@verdict/protocol'
+import { encodePayload, groupOf } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { Environment } from '../src/environment.ts'
 import { readMark } from '../src/format.ts'

@@ -1,5 +1,5 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { messageOf } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { endpointsOf, type ListenersOf } from '@verdict/sql'
 import {

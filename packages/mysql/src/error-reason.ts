@@ -1,5 +1,6 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { errorsWithin, messageOf, type Reason, reasonCodes, type TroubleCode } from '@verdict/protocol'
+import { errorsWithin, type Reason, reasonCodes, type TroubleCode } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import {
   contextOf,
   findReason,

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { ResourceUnfitError } from '@verdict/participant'
-import { warnOnce } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 import { droppedTables, isStoreError, warnOfLoss } from '@verdict/sql'
 import type { Connection } from './connection.ts'
 import { laterTables, tables, version } from './schema.ts'

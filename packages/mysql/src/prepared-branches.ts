@@ -1,6 +1,7 @@
 import type { BranchKey } from '@verdict/participant'
 import type { ParticipantName } from '@verdict/protocol'
-import { BoundedMap, timers } from '@verdict/runtime'
+import { timers } from '@verdict/runtime'
+import { BoundedMap } from '@verdict/runtime/internal'
 import { endTimeoutMs, within } from '@verdict/sql'
 import type { Connection } from './connection.ts'
 import { errorNumber, errorNumbers } from './server-error.ts'

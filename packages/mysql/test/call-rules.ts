@@ -1,5 +1,6 @@
 import type { BranchNote, CallTry, DeferredCallStore, NewCall, Resource, ResourceFacts } from '@verdict/participant'
-import { type CallKey, callKey, encodePayload, type GroupId, groupOf, participantName } from '@verdict/protocol'
+import { type CallKey, encodePayload, type GroupId, groupOf, participantName } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import type { Pool } from 'mysql2/promise'
 import { describe, expect, test } from 'vitest'
 import { makeNote } from '../../participant/test/make-note.ts'

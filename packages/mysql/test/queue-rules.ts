@@ -1,5 +1,6 @@
 import type { CallTry, DeferredCallStore, OpenCall } from '@verdict/participant'
-import { type CallKey, callKey, encodePayload, type GroupId, groupOf, participantName } from '@verdict/protocol'
+import { type CallKey, encodePayload, type GroupId, groupOf, participantName } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import type { PoolConnection, RowDataPacket } from 'mysql2/promise'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { makeNote } from '../../participant/test/make-note.ts'

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { describeError, LogThrottle, reasonCodes, type TransactionId } from '@verdict/protocol'
-import { BoundedMap, timers } from '@verdict/runtime'
+import { timers } from '@verdict/runtime'
+import { BoundedMap } from '@verdict/runtime/internal'
 import type { Observer, ParticipantEvent } from './core/observer-event.ts'
 
 /** A logger whose methods take the fields first, such as pino or bunyan. */

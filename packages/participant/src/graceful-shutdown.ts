@@ -1,5 +1,6 @@
 import { syncBuiltinESMExports } from 'node:module'
-import { inRootContext, timers } from '@verdict/runtime'
+import { timers } from '@verdict/runtime'
+import { inRootContext } from '@verdict/runtime/internal'
 import { OpenRequests } from './open-requests.ts'
 import { stopInstances } from './served-instances.ts'
 import { flushTelemetry } from './telemetry/flush.ts'

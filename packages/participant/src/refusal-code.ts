@@ -1,4 +1,5 @@
-import { maxLabelLength, warnOnce } from '@verdict/protocol'
+import { maxLabelLength } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 
 /**
  * Class names that a build tool has probably changed. Minifiers leave up to three characters. Bundlers resolve a conflict of names with a prefix or a

@@ -1,4 +1,5 @@
-import { callKey, groupOf } from '@verdict/protocol'
+import { groupOf } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { describe, expect, test } from 'vitest'
 import { readPoll } from '../src/outbox/core/poll.ts'
 import { defaultAttempts, stateAfter } from '../src/outbox/core/retry.ts'

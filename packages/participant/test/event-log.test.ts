@@ -1,4 +1,5 @@
-import { callKey, ownerName } from '@verdict/protocol'
+import { ownerName } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { expect, test, vi } from 'vitest'
 import { logErrors, logEvents } from '../src/event-log.ts'
 import type { ParticipantEvent } from '../src/index.ts'

@@ -1,4 +1,5 @@
-import { type GroupId, groupOf, parseId, transactionOfCall } from '@verdict/protocol'
+import { type GroupId, groupOf, parseId } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
 import { describe, expect, test } from 'vitest'
 import type { ScheduleRow } from '../src/core/job-types.ts'
 import {

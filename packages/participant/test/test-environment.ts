@@ -1,6 +1,5 @@
 import { trace } from '@opentelemetry/api'
 import {
-  afterCommit,
   type BranchList,
   type Call,
   type CallResult,
@@ -23,6 +22,7 @@ import {
   type TraceContext,
   type TransactionId,
 } from '@verdict/protocol'
+import { afterCommit } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 import { type SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import {

@@ -1,6 +1,8 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { errorsWithin, kindOf, messageOf } from '@verdict/protocol'
-import { envText, looksSecret, whyUnread } from '@verdict/runtime'
+import { errorsWithin, kindOf } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
+import { envText } from '@verdict/runtime'
+import { looksSecret, whyUnread } from '@verdict/runtime/internal'
 import { isBrokenUrl, urlEncoding } from '@verdict/sql'
 import type pg from 'pg'
 

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { NoSessionError } from '@verdict/participant'
-import { messageOf } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { BranchMisuseError, isStoreError } from '@verdict/sql'
 import { type ClientMessage, ClientMessages, keepOptions, readMessage, say } from './backend-messages.ts'
 import { sqlStates } from './error-reason.ts'

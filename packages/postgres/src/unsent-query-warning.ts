@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { runningOperation } from '@verdict/participant/internal'
-import { warnOnce } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 
 /** An operation that took `db`, and the line of the service's code that did. */
 export interface Borrower {

@@ -1,5 +1,6 @@
 import type { OpenBranch, Resource } from '@verdict/participant'
-import { afterCommit, CommitCallbacks, operationScope } from '@verdict/protocol'
+import { operationScope } from '@verdict/protocol'
+import { afterCommit, CommitCallbacks } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type PostgresSession, postgres } from '../src/resource.ts'

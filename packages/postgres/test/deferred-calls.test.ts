@@ -1,5 +1,6 @@
 import type { BranchNote, CallTry, DeferredCallStore, NewCall, OpenCall, Resource } from '@verdict/participant'
-import { callKey, encodePayload, type GroupId, groupOf } from '@verdict/protocol'
+import { encodePayload, type GroupId, groupOf } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { PostgresSession } from '../src/resource.ts'
 import { makeNote, opened, TestDatabase } from './test-database.ts'

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type { DeferredCallStore } from '@verdict/participant'
-import { callKey, encodePayload, groupOf } from '@verdict/protocol'
+import { encodePayload, groupOf } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { Connection } from '../src/connection.ts'
 import { schemaSql } from '../src/index.ts'

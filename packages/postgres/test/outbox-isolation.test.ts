@@ -1,5 +1,6 @@
 import type { CallTry, DeferredCallStore, NewCall, OpenCall, Resource } from '@verdict/participant'
-import { callKey, encodePayload, groupOf, participantName } from '@verdict/protocol'
+import { encodePayload, groupOf, participantName } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { PostgresSession } from '../src/resource.ts'

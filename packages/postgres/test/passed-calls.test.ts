@@ -1,4 +1,5 @@
-import { callKey, encodePayload, groupOf, participantName } from '@verdict/protocol'
+import { encodePayload, groupOf, participantName } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { makeNote, opened, TestDatabase } from './test-database.ts'
 

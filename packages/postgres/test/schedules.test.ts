@@ -1,5 +1,6 @@
 import type { ScheduleChange, ScheduleStore } from '@verdict/participant'
-import { callKey, encodePayload, groupOf } from '@verdict/protocol'
+import { encodePayload, groupOf } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { makeNote, TestDatabase, until } from './test-database.ts'
 

@@ -1,4 +1,5 @@
-import { callKey, type Epoch, encodePayload, groupOf } from '@verdict/protocol'
+import { type Epoch, encodePayload, groupOf } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { schemaSql } from '../src/index.ts'
 import { makeNote, TestDatabase } from './test-database.ts'

@@ -1,5 +1,6 @@
 import type { Resource } from '@verdict/participant'
-import { callKey, encodePayload, groupOf } from '@verdict/protocol'
+import { encodePayload, groupOf } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import type { PostgresSession } from '../src/resource.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'

@@ -1,5 +1,6 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { callKey, type Epoch, encodePayload, groupOf, participantName } from '@verdict/protocol'
+import { type Epoch, encodePayload, groupOf, participantName } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Pooler } from './pooler.ts'

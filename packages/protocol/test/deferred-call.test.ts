@@ -1,20 +1,22 @@
 import { expect, test } from 'vitest'
 import {
-  callKey,
   type DeferredCall,
-  decodeDeferredCalls,
   deferOperation,
-  deferredCallKey,
-  encodeDeferredCalls,
   encodePayload,
   maxDeferredInputBytes,
   maxPayloadBytes,
   type Payload,
   participantName,
   type TransactionId,
+} from '../src/index.ts'
+import {
+  callKey,
+  decodeDeferredCalls,
+  deferredCallKey,
+  encodeDeferredCalls,
   transactionOfCall,
   undoKey,
-} from '../src/index.ts'
+} from '../src/internal.ts'
 
 const input = encodePayload({ order: 7 }, 'an input')
 const call = (n: number, more: Partial<DeferredCall> = {}): DeferredCall => ({

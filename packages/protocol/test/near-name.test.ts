@@ -1,4 +1,4 @@
-import { nearName } from '@verdict/protocol'
+import { nearName } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 
 const known = ['stock', 'payments', 'reserveItems', 'shop-a', 'orders-eu', 'pay', 'refund1']

@@ -9,8 +9,8 @@ import {
   noteAtWork,
   noteDraining,
   noteIdle,
-  type RequestCopies,
 } from '../src/index.ts'
+import type { RequestCopies } from '../src/internal.ts'
 
 const [one, other] = ['a'.repeat(20), 'b'.repeat(20)] as [InstanceId, InstanceId]
 

@@ -1,15 +1,12 @@
-export { backoffMs } from './backoff.ts'
-export { BoundedMap } from './bounded-map.ts'
 export {
   type Bus,
   type BusMessage,
-  matches as matchesSubject,
   PayloadTooLargeError,
   type PublishOptions,
   type SubscribeOptions,
   type Subscription,
 } from './bus.ts'
-export { describeDiskError, diskSpace, flushNames, freeBytes } from './disk.ts'
+export { describeDiskError, flushNames, freeBytes } from './disk.ts'
 export { envOf, envText } from './env-text.ts'
 export { FairQueue } from './fair-queue.ts'
 export { FairQuota } from './fair-quota.ts'
@@ -30,10 +27,8 @@ export { noopBus } from './noop-bus.ts'
 export * from './old-names.ts'
 export { OwnedElsewhereError, Ownership } from './ownership.ts'
 export { defaultsFor, type ProcessDefaults, placeVariables, setProcessDefaults } from './process-defaults.ts'
-export { inRootContext } from './root-context.ts'
-export { Schedule } from './schedule.ts'
-export { looksSecret, whyUnread } from './secret.ts'
 export { systemClock, systemProcess, systemRandom } from './system.ts'
 export { readText } from './text-file.ts'
+export { TimerQueue } from './timer-queue.ts'
 export * as timers from './timers.ts'
 export { type Clock, faultInWorld, type Random, type Timer, type World } from './world.ts'

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setTimeout } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { inRootContext } from '../src/index.ts'
+import { inRootContext } from '../src/internal.ts'
 
 test('in the root context no storage has a value, nor in anything started there', async () => {
   const [tenant, attempt] = [new AsyncLocalStorage<string>(), new AsyncLocalStorage<number>()]

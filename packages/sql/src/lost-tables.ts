@@ -1,5 +1,5 @@
-import { groupOf, parseGroupId, type StoreFinding, type TransactionId, warnOnce } from '@verdict/protocol'
-import { testGroupPrefix } from '@verdict/protocol/internal'
+import { groupOf, parseGroupId, type StoreFinding, type TransactionId } from '@verdict/protocol'
+import { testGroupPrefix, warnOnce } from '@verdict/protocol/internal'
 import type { Connector, PooledConnection } from './pool.ts'
 
 // A schema tool may drop Verdict's tables, because the service's schema does not mention them. An empty journal in their place would be taken for proof

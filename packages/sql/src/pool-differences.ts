@@ -1,6 +1,6 @@
 import { channel } from 'node:diagnostics_channel'
 import { surroundingWork } from '@verdict/participant/internal'
-import { warnOnce } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 
 /** Something that application code did, whose result may differ from the result on a pool. Verdict cannot find out whether it does. */
 export interface PoolDifference {

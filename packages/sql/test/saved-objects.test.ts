@@ -1,4 +1,4 @@
-import { inFunction, type TransactionScope } from '@verdict/protocol'
+import { inFunction, type TransactionScope } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { SavedObjects } from '../src/libraries/saved-objects.ts'
 

@@ -2,13 +2,13 @@ import { AsyncResource } from 'node:async_hooks'
 import {
   type Bus,
   type BusMessage,
-  matchesSubject,
   PayloadTooLargeError,
   type PublishOptions,
   type SubscribeOptions,
   type Subscription,
   timers,
 } from '@verdict/runtime'
+import { matchesSubject } from '@verdict/runtime/internal'
 
 /** The longest interval of Node's timers. */
 const maxIntervalMs = 2 ** 31 - 1

@@ -1,6 +1,6 @@
 import type { Resource } from '@verdict/participant'
-import { type GroupId, groupOf, localInstances, parseGroupId } from '@verdict/protocol'
-import { testGroupPrefix } from '@verdict/protocol/internal'
+import { type GroupId, groupOf, parseGroupId } from '@verdict/protocol'
+import { localInstances, testGroupPrefix } from '@verdict/protocol/internal'
 import { type Random, systemRandom, type World } from '@verdict/runtime'
 
 // A killed test leaves prepared branches with their locks in a real database, and the group that could end them is gone. So the id of a test's group

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { connect, isTransactionAborted, type TransactionAborted } from '@verdict/client'
 import { lmdb } from '@verdict/lmdb'
 import { defineParticipant, type Observer, refuse } from '@verdict/participant'
-import { commitCallbackSavepoint } from '@verdict/protocol'
+import { commitCallbackSavepoint } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type MemoryResource, memoryResource, startInProcess } from '../src/index.ts'
 

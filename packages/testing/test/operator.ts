@@ -13,8 +13,8 @@ import {
   participantName,
   type ShownCall,
   subjects,
-  transactionOfCall,
 } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 
 /** What an operator learns of a deferred call. */

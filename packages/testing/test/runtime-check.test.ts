@@ -1,6 +1,6 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
-import { inRootContext } from '@verdict/runtime'
+import { inRootContext } from '@verdict/runtime/internal'
 import { afterEach, expect, test, vi } from 'vitest'
 import { startInProcess } from '../src/in-process.ts'
 import { memoryResource } from '../src/index.ts'

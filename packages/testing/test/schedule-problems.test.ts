@@ -6,7 +6,6 @@ import {
 } from '@verdict/participant'
 import {
   type CallKey,
-  callKey,
   decodePacket,
   type Epoch,
   encodePacket,
@@ -22,6 +21,7 @@ import {
   participantName,
   subjects,
 } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { type SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import { expect, test } from 'vitest'
 import { SimulatedDatabase, simulatedResource } from '../src/index.ts'

@@ -5,7 +5,6 @@ import { lmdb } from '@verdict/lmdb'
 import { defineParticipant } from '@verdict/participant'
 import {
   type CallKey,
-  callKey,
   type Epoch,
   encodePayload,
   type GroupName,
@@ -14,8 +13,8 @@ import {
   makeIncarnation,
   type OperationContract,
   type OwnerName,
-  transactionOfCall,
 } from '@verdict/protocol'
+import { callKey, transactionOfCall } from '@verdict/protocol/internal'
 import { systemClock } from '@verdict/runtime'
 import { afterAll, expect, test, vi } from 'vitest'
 import { memoryResource, startInProcess } from '../src/index.ts'

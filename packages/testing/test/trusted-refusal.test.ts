@@ -8,9 +8,9 @@ import {
   encodePayload,
   maxDeferredInputBytes,
   type ParticipantContract,
-  passedInParts,
   receiveOperation,
 } from '@verdict/protocol'
+import { passedInParts } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { memoryResource, startInProcess } from '../src/index.ts'
 import { endCall } from './operator.ts'

@@ -8,14 +8,13 @@ import {
   callsOperation,
   deferOperation,
   encodePayload,
-  encodeRefusal,
   groupOf,
   maxDeferredInputBytes,
   type ParticipantContract,
   participantName,
   receiveOperation,
-  transactionOfCall,
 } from '@verdict/protocol'
+import { encodeRefusal, transactionOfCall } from '@verdict/protocol/internal'
 import type { ReplicaId } from '@verdict/raft'
 import { systemRandom } from '@verdict/runtime'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'

@@ -271,7 +271,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     fault: 'a transaction whose handling throws stops the leader',
     package: 'coordinator',
     code: `const pausedUntilMs = stuck.isolate(id, () => this.#wakeOne(id))
-      if (pausedUntilMs !== undefined) this.#schedule.set(id, pausedUntilMs)`,
+      if (pausedUntilMs !== undefined) this.#timers.set(id, pausedUntilMs)`,
     replacement: 'this.#wakeOne(id)',
     caughtBy: [test('coordinator/stuck-transactions', 'in a timer is tried again after the pause')],
   },

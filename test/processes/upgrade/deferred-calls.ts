@@ -4,15 +4,13 @@ import assert from 'node:assert/strict'
 import type { NewCall, ResourceFacts } from '@verdict/participant'
 import {
   type CallKey,
-  callKey,
   decodePayload,
-  decodeUndoNote,
   encodePayload,
-  encodeRefusal,
   type Operation,
   type ParticipantName,
   participantName,
 } from '@verdict/protocol'
+import { callKey, decodeUndoNote, encodeRefusal } from '@verdict/protocol/internal'
 import { group, id } from '../../../packages/coordinator/test/samples.ts'
 import { scheduledKey } from '../../../packages/participant/src/outbox/core/cron.ts'
 import { encodeUndo } from '../../../packages/protocol/src/outbox/undo.ts'

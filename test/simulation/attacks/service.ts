@@ -8,7 +8,6 @@ import {
   type Serving,
 } from '@verdict/participant'
 import {
-  afterCommit,
   groupOf,
   type InstanceId,
   type OperationContract,
@@ -16,6 +15,7 @@ import {
   participantName,
   type TransactionId,
 } from '@verdict/protocol'
+import { afterCommit } from '@verdict/protocol/internal'
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import { SimulatedDatabase, type SimulatedSession, simulatedResource } from '@verdict/testing'
 import { z } from 'zod'

@@ -6,8 +6,8 @@ import {
   decodePayload,
   participantName,
   type ShownCall,
-  transactionOfCall,
 } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'

@@ -1,5 +1,6 @@
 import { groupIdOf } from '@verdict/coordinator'
-import { groupName, messageOf } from '@verdict/protocol'
+import { groupName } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { systemClock, withoutLogins } from '@verdict/runtime'
 import type { Command } from 'commander'
 import type { CommandContext } from '../command-context.ts'

@@ -1,5 +1,5 @@
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
-import { messageOf } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { type Random, readText } from '@verdict/runtime'
 import { CommandError } from '../terminal/exit-codes.ts'
 

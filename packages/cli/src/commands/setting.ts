@@ -3,13 +3,13 @@ import {
   type GroupId,
   type Key,
   maxSettingBytes,
-  messageOf,
   minLeaseMs,
   type Payload,
   type Revision,
   type SessionOperation,
   type Viewed,
 } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'

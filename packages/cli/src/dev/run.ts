@@ -1,5 +1,6 @@
 import { groupIdOf } from '@verdict/coordinator'
-import { groupName, messageOf, namespace, ownerName } from '@verdict/protocol'
+import { groupName, namespace, ownerName } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { connectNats, natsAccess, systemClock, systemRandom, type World, withoutLogins } from '@verdict/runtime'
 import { createLog, type Log, startTelemetry } from '@verdict/telemetry'
 import type { CommandContext } from '../command-context.ts'

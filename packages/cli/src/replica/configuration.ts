@@ -1,4 +1,5 @@
-import { envText, natsVariables, placeVariables, readText, whyUnread } from '@verdict/runtime'
+import { envText, natsVariables, placeVariables, readText } from '@verdict/runtime'
+import { whyUnread } from '@verdict/runtime/internal'
 import { z } from 'zod'
 
 /** Configuration of a replica's process. Each key is one of the configuration file; `settings` has its other names. */

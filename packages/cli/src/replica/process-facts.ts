@@ -1,5 +1,6 @@
 import { cutText, type StatusReport } from '@verdict/protocol'
-import { diskSpace, type NatsBus } from '@verdict/runtime'
+import type { NatsBus } from '@verdict/runtime'
+import { diskSpace } from '@verdict/runtime/internal'
 
 /** Describes the process of a replica and its machine for status reports. */
 export function processFacts(

@@ -1,4 +1,5 @@
-import { messageOf, namespace, ownerName, permissionsOf } from '@verdict/protocol'
+import { namespace, ownerName, permissionsOf } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { connectNats, natsAccess, systemClock, systemRandom } from '@verdict/runtime'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { GroupClient, permissionError } from './group-client.ts'

@@ -1,5 +1,5 @@
 import { examineServer, faultInAddress, unreached } from '@verdict/postgres/internal'
-import { messageOf } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
 import type { ExaminedDatabase } from '../findings/check.ts'
 import { CommandError } from '../terminal/exit-codes.ts'

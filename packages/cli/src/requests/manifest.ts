@@ -1,5 +1,5 @@
 import { type Manifest, parseManifest } from '@verdict/coordinator'
-import { messageOf } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
 import { CommandError } from '../terminal/exit-codes.ts'
 

@@ -1,4 +1,5 @@
-import { type Key, messageOf, type Revision, type Viewed } from '@verdict/protocol'
+import type { Key, Revision, Viewed } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { anySignal, pause } from '../abort-signal.ts'
 import { readKey, requestKey } from './read-key.ts'
 import type { SessionManager } from './session-manager.ts'

@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { type Key, makeKey, maxPermits, messageOf, type Payload, type Viewed } from '@verdict/protocol'
+import { type Key, makeKey, maxPermits, type Payload, type Viewed } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import { pause } from '../abort-signal.ts'
 import { ClientError } from '../core/errors.ts'
 import { claim, namesOf } from './claim.ts'

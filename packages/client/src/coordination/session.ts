@@ -10,7 +10,8 @@ import {
   type SessionResult,
   type Stayed,
 } from '@verdict/protocol'
-import { inRootContext, type Timer } from '@verdict/runtime'
+import type { Timer } from '@verdict/runtime'
+import { inRootContext } from '@verdict/runtime/internal'
 import { pause } from '../abort-signal.ts'
 import type { ClientContext, Group } from '../requests/group.ts'
 import { GroupRefusal, requestFromLeader } from '../requests/leader-request.ts'

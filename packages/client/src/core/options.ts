@@ -5,13 +5,12 @@ import {
   makeKey,
   maxLabelLength,
   type OptionNames,
-  type PlannedOperation,
   type Reason,
   type Revision,
   reasonCodes,
   type TransactionId,
-  warnOnce,
 } from '@verdict/protocol'
+import { type PlannedOperation, warnOnce } from '@verdict/protocol/internal'
 import { ClientError } from './errors.ts'
 import type { LeaseRef } from './lease-ref.ts'
 

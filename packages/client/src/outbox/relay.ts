@@ -1,17 +1,19 @@
 import {
-  type CallPassing,
   encodePayload,
   makeToken,
   type Nonce,
   type ParticipantName,
-  type PassRequest,
-  type PassResult,
-  passedInParts,
   type Reason,
   reasonCodes,
   receiveOperation,
 } from '@verdict/protocol'
-import { relayOwnerOf } from '@verdict/protocol/internal'
+import {
+  type CallPassing,
+  type PassRequest,
+  type PassResult,
+  passedInParts,
+  relayOwnerOf,
+} from '@verdict/protocol/internal'
 import { type ConnectOptions, connectClient, type Verdict } from '../connect.ts'
 import { isCommittedWithHazards, isInDoubt, isTransactionAborted } from '../core/errors.ts'
 import type { ResendTiming } from '../core/resend.ts'

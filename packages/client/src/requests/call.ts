@@ -4,10 +4,7 @@ import {
   decodePayload,
   deferOperation,
   encodePayload,
-  type LocalBranch,
-  localInstances,
   type Nonce,
-  nearName,
   noteIdle,
   type Operation,
   type ParticipantName,
@@ -17,6 +14,7 @@ import {
   reasonCodes,
   type TransactionId,
 } from '@verdict/protocol'
+import { type LocalBranch, localInstances, nearName } from '@verdict/protocol/internal'
 import type { CallOutcome, LocalOutcome } from '../core/answer.ts'
 import type { CostCounter } from '../core/cost.ts'
 import type { BranchReport, OpenedBranch, Opening } from '../core/enlisted-branches.ts'

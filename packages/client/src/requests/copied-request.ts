@@ -7,10 +7,10 @@ import {
   noteAtWork,
   noteDraining,
   type ParticipantName,
-  type RequestCopies,
   reasonCodes,
   waitedForItself,
 } from '@verdict/protocol'
+import type { RequestCopies } from '@verdict/protocol/internal'
 import type { ClientContext } from './group.ts'
 import type { SendAttempt } from './request.ts'
 

@@ -1,11 +1,5 @@
-import {
-  type Finished,
-  type LocalBranch,
-  type ParticipantName,
-  type Reason,
-  reasonCodes,
-  type TransactionId,
-} from '@verdict/protocol'
+import { type Finished, type ParticipantName, type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
+import type { LocalBranch } from '@verdict/protocol/internal'
 import { methods } from '@verdict/protocol/telemetry'
 import { anySignal } from '../abort-signal.ts'
 import type { CostCounter } from '../core/cost.ts'

@@ -7,7 +7,6 @@ import {
   type GroupName,
   type IdKind,
   type InstanceId,
-  type LocalInstance,
   makeId,
   maxBudgetMs,
   type OwnerName,
@@ -21,6 +20,7 @@ import {
   transactionId,
   type Welcome,
 } from '@verdict/protocol'
+import type { LocalInstance } from '@verdict/protocol/internal'
 import type { Timer, World } from '@verdict/runtime'
 import { pause } from '../abort-signal.ts'
 import { ClientError } from '../core/errors.ts'

@@ -22,7 +22,6 @@ import {
   type ParticipantName,
   type Payload,
   type Reason,
-  type RequestCopies,
   reasonCodes,
   type Token,
   type TraceContext,
@@ -30,6 +29,7 @@ import {
   type Vote,
   waitedForItself,
 } from '@verdict/protocol'
+import type { RequestCopies } from '@verdict/protocol/internal'
 
 /** The progress of one branch. */
 export interface BranchProgress {

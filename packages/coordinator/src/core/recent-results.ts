@@ -1,5 +1,5 @@
 import type { Digest, Payload, TransactionId } from '@verdict/protocol'
-import { BoundedMap } from '@verdict/runtime'
+import { BoundedMap } from '@verdict/runtime/internal'
 import { bytesOf, type Results } from './waiter.ts'
 
 /** What one entry costs beside its values: id, maps and arrays. */

@@ -25,7 +25,7 @@ import {
   type VoteMessage,
   type WireError,
 } from '@verdict/protocol'
-import { FairQuota, Schedule } from '@verdict/runtime'
+import { FairQuota, TimerQueue } from '@verdict/runtime'
 import {
   advanceCommit,
   awaitedVotes,
@@ -63,7 +63,7 @@ export class Commits {
   /** A third of the retention at most: after a longer time the record could be deleted before the transaction is decided (rule R11). */
   readonly #maxBudgetMs: number
   readonly #pending = new Map<TransactionId, PendingCommit>()
-  readonly #schedule = new Schedule<TransactionId>()
+  readonly #timers = new TimerQueue<TransactionId>()
   readonly #timer: WakeTimer
   readonly #voteQuota: VoteQuota
   /** The transactions and bytes of each sender: of owners those that they requested, of participants those that their inquiries resumed. */
@@ -311,7 +311,7 @@ export class Commits {
     this.#shares.maxUnderway.giveBack(sender)
     this.#shares.maxUnderwayBytes.giveBack(sender, pending.bytes)
     this.#pending.delete(id)
-    this.#schedule.set(id, undefined)
+    this.#timers.set(id, undefined)
   }
 
   #advance(id: TransactionId, event: CommitEvent): void {
@@ -322,8 +322,8 @@ export class Commits {
     const effects = advanceCommit(commit, event, this.#context.clock.nowMs(), this.#context.settings)
     this.#context.instrumentation.commitStepped(commit, event, effects)
     this.#count(pending, speaker)
-    this.#schedule.set(id, wakeAtMs(commit))
-    this.#timer.setAt(this.#schedule.nextMs())
+    this.#timers.set(id, wakeAtMs(commit))
+    this.#timer.setAt(this.#timers.nextMs())
     for (const effect of effects) this.#perform(id, pending, effect)
   }
 
@@ -342,11 +342,11 @@ export class Commits {
 
   #wake(): void {
     const { clock, settings, stuck } = this.#context
-    for (const id of this.#schedule.takeDue(clock.nowMs(), settings.waveSize)) {
+    for (const id of this.#timers.takeDue(clock.nowMs(), settings.waveSize)) {
       const pausedUntilMs = stuck.isolate(id, () => this.#wakeOne(id))
-      if (pausedUntilMs !== undefined) this.#schedule.set(id, pausedUntilMs)
+      if (pausedUntilMs !== undefined) this.#timers.set(id, pausedUntilMs)
     }
-    this.#timer.setAt(this.#schedule.nextMs())
+    this.#timer.setAt(this.#timers.nextMs())
   }
 
   #wakeOne(id: TransactionId): void {

@@ -9,7 +9,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import type { LogIndex } from '@verdict/raft'
-import { Schedule } from '@verdict/runtime'
+import { TimerQueue } from '@verdict/runtime'
 import { Backlog, type Owed } from '../core/backlog.ts'
 import {
   advanceDelivery,
@@ -52,7 +52,7 @@ export class Deliveries {
   readonly #instances: InstanceRouter
   readonly #coordination: Coordination
   readonly #pending = new Map<TransactionId, PendingDelivery>()
-  readonly #schedule = new Schedule<TransactionId>()
+  readonly #timers = new TimerQueue<TransactionId>()
   readonly #backlog: Backlog
   readonly #settling: TransactionId[] = []
   /** Aborts of this wave that every participant which is known to have held a branch has acknowledged. */
@@ -224,7 +224,7 @@ export class Deliveries {
     if (pending === undefined || this.#context.isStopped) return
     const { delivery } = pending
     const effects = this.#step(delivery, event)
-    this.#schedule.set(id, deliveryWakeAtMs(delivery))
+    this.#timers.set(id, deliveryWakeAtMs(delivery))
     for (const effect of effects) this.#perform(pending, effect)
     const heard = effects.some(({ kind }) => kind === 'heard')
     // Nothing is on its way any more: the outcome waits for participants that were held back.
@@ -243,7 +243,7 @@ export class Deliveries {
     // The clients retry, which costs less than keeping them for hours.
     for (const waiter of waiters.splice(0)) this.#reply(delivery.record, waiter)
     this.#drop(id)
-    this.#schedule.set(id, undefined)
+    this.#timers.set(id, undefined)
     this.#backlog.add(owedOf(delivery.record, index), waitingFor)
     return true
   }
@@ -349,16 +349,16 @@ export class Deliveries {
   }
 
   #armWave(): void {
-    const nextMs = this.#mayLoad() ? Number.NEGATIVE_INFINITY : this.#schedule.nextMs()
+    const nextMs = this.#mayLoad() ? Number.NEGATIVE_INFINITY : this.#timers.nextMs()
     if (nextMs !== undefined) this.#waveTimer.setAt(Math.max(nextMs, this.#nextWaveMs))
   }
 
   #wave(): void {
     const { clock, settings, stuck } = this.#context
     this.#nextWaveMs = clock.nowMs() + settings.waveMs
-    for (const id of this.#schedule.takeDue(clock.nowMs(), settings.waveSize)) {
+    for (const id of this.#timers.takeDue(clock.nowMs(), settings.waveSize)) {
       const pausedUntilMs = stuck.isolate(id, () => this.#resend(id))
-      if (pausedUntilMs !== undefined) this.#schedule.set(id, pausedUntilMs)
+      if (pausedUntilMs !== undefined) this.#timers.set(id, pausedUntilMs)
     }
     // If the log has no room for this, the records are kept until they are settled.
     if (this.#heardAborts.length > 0)

@@ -7,7 +7,8 @@ import {
   type TransactionNote,
   type TransactionNotes,
 } from '@verdict/protocol'
-import { BoundedMap, type Clock } from '@verdict/runtime'
+import type { Clock } from '@verdict/runtime'
+import { BoundedMap } from '@verdict/runtime/internal'
 import type { CommitEffect, CommitEvent } from '../core/commit.ts'
 import type { StoredRecord } from '../core/machine/records.ts'
 

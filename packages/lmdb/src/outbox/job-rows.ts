@@ -11,16 +11,8 @@ import type {
   TakeOptions,
 } from '@verdict/participant'
 import { dueTimeOf } from '@verdict/participant/internal'
-import {
-  bytesOfCall,
-  type CallKey,
-  type GroupId,
-  type ParticipantName,
-  type PassedCall,
-  type Payload,
-  type Reason,
-  type TraceContext,
-} from '@verdict/protocol'
+import type { CallKey, GroupId, ParticipantName, PassedCall, Payload, Reason, TraceContext } from '@verdict/protocol'
+import { bytesOfCall } from '@verdict/protocol/internal'
 
 // Rows of deferred calls for stores that select them in memory.
 

@@ -1,4 +1,5 @@
-import { type StoreFinding, warnOnce } from '@verdict/protocol'
+import type { StoreFinding } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { type Connector, describeFault, type Fault } from '@verdict/sql'
 import type { Connection } from '../connection.ts'

@@ -1,6 +1,5 @@
 import { subscribe } from 'node:diagnostics_channel'
-import { warnOnce } from '@verdict/protocol'
-import { currentContext, sharedValue } from '@verdict/protocol/internal'
+import { currentContext, sharedValue, warnOnce } from '@verdict/protocol/internal'
 import { runningOperation } from './current-session.ts'
 
 /** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */

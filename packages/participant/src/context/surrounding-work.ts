@@ -1,5 +1,5 @@
-import { hasAmbientDatabase, type TransactionId, type TransactionScope } from '@verdict/protocol'
-import { currentContext } from '@verdict/protocol/internal'
+import type { TransactionId } from '@verdict/protocol'
+import { currentContext, hasAmbientDatabase, type TransactionScope } from '@verdict/protocol/internal'
 import { OperationRun } from './operation-run.ts'
 import { surviveRejectionsOf } from './unhandled-rejections.ts'
 

@@ -1,4 +1,5 @@
-import type { CallPassing, Namespace, ParticipantName } from '@verdict/protocol'
+import type { Namespace, ParticipantName } from '@verdict/protocol'
+import type { CallPassing } from '@verdict/protocol/internal'
 import type { NatsAccess, World } from '@verdict/runtime'
 
 /** How an instance connects a client by which it passes calls on. */

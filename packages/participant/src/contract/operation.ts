@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import type { After, CallRefusal, OperationContract, TransactionId } from '@verdict/protocol'
+import type { CallRefusal, OperationContract, TransactionId } from '@verdict/protocol'
+import type { After } from '@verdict/protocol/internal'
 
 /** The context that every operation receives, in addition to the session of its resource. */
 export interface OperationContext {

@@ -1,14 +1,5 @@
-import type {
-  CallKey,
-  CallRefusal,
-  CommitCallbacks,
-  GroupId,
-  LocalBranch,
-  Operation,
-  Payload,
-  Reason,
-  TransactionId,
-} from '@verdict/protocol'
+import type { CallKey, CallRefusal, GroupId, Operation, Payload, Reason, TransactionId } from '@verdict/protocol'
+import type { CommitCallbacks, LocalBranch } from '@verdict/protocol/internal'
 import type { NewCall } from './deferred-call-store.ts'
 
 /** One run of an operation in its branch. */

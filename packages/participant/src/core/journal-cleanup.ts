@@ -1,5 +1,5 @@
 import { type Epoch, type GroupId, groupOf, parseId, type SweepAnswer, type TransactionId } from '@verdict/protocol'
-import { backoffMs } from '@verdict/runtime'
+import { backoffMs } from '@verdict/runtime/internal'
 import type { BranchKey, Collected } from './row.ts'
 
 /** Limit on the groups whose floors are kept. A namespace has few. Rows of further groups are never deleted, since their age is unknown. */

@@ -9,7 +9,8 @@ import {
   type TraceContext,
   type TransactionId,
 } from '@verdict/protocol'
-import { backoffMs, Schedule } from '@verdict/runtime'
+import { TimerQueue } from '@verdict/runtime'
+import { backoffMs } from '@verdict/runtime/internal'
 
 /**
  * Limit on the list entries in one inquiry. An entry takes at most 130 bytes, so that the message stays below the usual 1 MiB of NATS with
@@ -42,7 +43,7 @@ interface Watched {
 export interface Recovery {
   readonly watched: Map<TransactionId, Watched>
   /** When to inquire about each of them. */
-  readonly schedule: Schedule<TransactionId>
+  readonly schedule: TimerQueue<TransactionId>
   /** The highest term in which a leader of each group announced itself. */
   readonly terms: Map<GroupId, number>
   /** When the next wave of inquiries may be sent. */
@@ -109,7 +110,7 @@ export function missing(
 }
 
 export function newRecovery(): Recovery {
-  return { watched: new Map(), schedule: new Schedule(), terms: new Map(), nextWaveMs: Number.NEGATIVE_INFINITY }
+  return { watched: new Map(), schedule: new TimerQueue(), terms: new Map(), nextWaveMs: Number.NEGATIVE_INFINITY }
 }
 
 /** When the next wave of inquiries is due. Undefined if no branch is in doubt. */

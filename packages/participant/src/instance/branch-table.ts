@@ -1,5 +1,5 @@
 import type { Payload, Token, TraceContext, TransactionId } from '@verdict/protocol'
-import { BoundedMap } from '@verdict/runtime'
+import { BoundedMap } from '@verdict/runtime/internal'
 import { mayBeDropped, rowOf } from '../core/branch.ts'
 import type { Row } from '../core/row.ts'
 import type { BranchRunner } from './branch-runner.ts'

@@ -2,7 +2,6 @@ import type { ReplyAddress } from '@verdict/protocol'
 import {
   type Alone,
   type Call,
-  type LocalBranch,
   makeToken,
   type Operation,
   type Outcome,
@@ -14,6 +13,7 @@ import {
   type Token,
   type TransactionId,
 } from '@verdict/protocol'
+import type { LocalBranch } from '@verdict/protocol/internal'
 import type { Timer } from '@verdict/runtime'
 import { areReadOnly } from '../contract/operation.ts'
 import {

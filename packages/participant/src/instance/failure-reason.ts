@@ -8,8 +8,8 @@ import {
   reasonCodes,
   refusingStatus,
   type TransactionId,
-  withSentence,
 } from '@verdict/protocol'
+import { withSentence } from '@verdict/protocol/internal'
 import { isRefusal } from '../contract/refusal.ts'
 import { type Resource, ResourceRefusal } from '../contract/resource.ts'
 

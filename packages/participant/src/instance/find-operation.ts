@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { decodePayload, nearName, type Operation, type Payload, ProtocolError, reasonCodes } from '@verdict/protocol'
+import { decodePayload, type Operation, type Payload, ProtocolError, reasonCodes } from '@verdict/protocol'
+import { nearName } from '@verdict/protocol/internal'
 import { localName } from '../context/local-code.ts'
 import type { AnyOperation } from '../contract/operation.ts'
 import { Refusal } from '../contract/refusal.ts'

@@ -1,5 +1,6 @@
 import type { ReportedHazard, TransactionId } from '@verdict/protocol'
-import { backoffMs, type Timer } from '@verdict/runtime'
+import type { Timer } from '@verdict/runtime'
+import { backoffMs } from '@verdict/runtime/internal'
 import type { InstanceContext } from './instance-context.ts'
 import type { JournalCleanup } from './journal-cleanup.ts'
 

@@ -1,6 +1,5 @@
 import {
   type HazardNoted,
-  messageOf,
   type Outcome,
   ownerOf,
   type Payload,
@@ -8,7 +7,9 @@ import {
   type Token,
   type TransactionId,
 } from '@verdict/protocol'
-import { backoffMs, FairQuota, type Timer } from '@verdict/runtime'
+import { messageOf } from '@verdict/protocol/internal'
+import { FairQuota, type Timer } from '@verdict/runtime'
+import { backoffMs } from '@verdict/runtime/internal'
 import {
   type Attempt,
   actionFor,

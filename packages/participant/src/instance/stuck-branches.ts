@@ -3,12 +3,12 @@ import {
   type GroupId,
   groupOf,
   maxIdsPerMessage,
-  messageOf,
   type TransactionId,
   type TroubleCode,
   type TroubleKind,
   type TroubleReport,
 } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import type { Timer, World } from '@verdict/runtime'
 import type { Observer } from '../core/observer-event.ts'
 import type { ParticipantSettings } from '../core/settings.ts'

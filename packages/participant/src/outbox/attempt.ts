@@ -1,15 +1,5 @@
-import {
-  CommitCallbacks,
-  decodeUndoNote,
-  type GroupId,
-  makeId,
-  parseId,
-  type Reason,
-  reasonCodes,
-  type TransactionId,
-  transactionOfCall,
-} from '@verdict/protocol'
-import { leftBehindMs } from '@verdict/protocol/internal'
+import { type GroupId, makeId, parseId, type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
+import { CommitCallbacks, decodeUndoNote, leftBehindMs, transactionOfCall } from '@verdict/protocol/internal'
 import type { CallTry, DeferredCallStore, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { ResourceRefusal } from '../contract/resource.ts'

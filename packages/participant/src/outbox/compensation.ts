@@ -1,16 +1,13 @@
 import {
   type CallEnd,
-  decodeUndoNote,
   type GroupId,
   type OwnerName,
   type ParticipantName,
   type Payload,
   type Reason,
   reasonCodes,
-  transactionOfCall,
-  undoKey,
 } from '@verdict/protocol'
-import { deferrerOf, encodeCallRefusal } from '@verdict/protocol/internal'
+import { decodeUndoNote, deferrerOf, encodeCallRefusal, transactionOfCall, undoKey } from '@verdict/protocol/internal'
 import type { CallTry, DeferredCallStore, FoundCall, NewCall } from '../contract/deferred-call-store.ts'
 import type { OpenOptions } from '../contract/open-options.ts'
 import { Refusal } from '../contract/refusal.ts'

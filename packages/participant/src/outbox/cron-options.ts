@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { describeValue, kindOf, nearName, type OptionNames } from '@verdict/protocol'
+import { describeValue, kindOf, type OptionNames } from '@verdict/protocol'
+import { nearName } from '@verdict/protocol/internal'
 import type { AnyOperation } from '../contract/operation.ts'
 import { ParticipantError } from '../core/errors.ts'
 import type { Schedule } from './core/cron.ts'

@@ -1,4 +1,5 @@
-import { encodePayload, type GroupId, transactionOfCall } from '@verdict/protocol'
+import { encodePayload, type GroupId } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
 import type { Timer } from '@verdict/runtime'
 import type { ScheduleChange, ScheduleStore, StoredSchedules } from '../contract/schedule-store.ts'
 import {

@@ -4,13 +4,12 @@ import {
   type CallKey,
   cutReason,
   encodePayload,
-  messageOf,
   type OwnerName,
   type ParticipantName,
   type Reason,
   reasonCodes,
-  transactionOfCall,
 } from '@verdict/protocol'
+import { messageOf, transactionOfCall } from '@verdict/protocol/internal'
 import { isRefusal, Refusal } from '../contract/refusal.ts'
 import type { Inbound } from '../core/inbound.ts'
 import { endCall } from './compensation.ts'

@@ -1,18 +1,9 @@
 import {
-  type After,
-  bytesOfCall,
   type CallKey,
-  type CommitCallbacks,
-  callKey,
-  callsTo,
-  checkOneArgument,
   type DeferredCall,
-  deferredInSavepoint,
   encodePayload,
-  faultInAfter,
   type GroupId,
   groupOf,
-  type KeptCall,
   maxDeferredBytesPerBranch,
   maxDeferredInputBytes,
   maxDeferredPerBranch,
@@ -22,8 +13,19 @@ import {
   participantName,
   type Reason,
   reasonCodes,
-  termsOf,
 } from '@verdict/protocol'
+import {
+  type After,
+  bytesOfCall,
+  type CommitCallbacks,
+  callKey,
+  callsTo,
+  checkOneArgument,
+  deferredInSavepoint,
+  faultInAfter,
+  type KeptCall,
+  termsOf,
+} from '@verdict/protocol/internal'
 import { localName } from '../context/local-code.ts'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import { isRefusal, Refusal } from '../contract/refusal.ts'

@@ -1,4 +1,5 @@
-import { describeValue, faultInOptions, nearName, type OptionNames, warnOnce } from '@verdict/protocol'
+import { describeValue, faultInOptions, type OptionNames } from '@verdict/protocol'
+import { nearName, warnOnce } from '@verdict/protocol/internal'
 import { ParticipantError } from '../core/errors.ts'
 import { defaultAttempts } from './core/retry.ts'
 import { sharedSlots, type WorkerLimits } from './core/worker.ts'

@@ -1,7 +1,6 @@
 import {
   type CallReport,
   type CallsRequest,
-  decodeUndoNote,
   encodePayload,
   type GroupId,
   type MatchingCall,
@@ -11,6 +10,7 @@ import {
   type ShownCall,
 } from '@verdict/protocol'
 import type { CallPage, CallSearch } from '@verdict/protocol/internal'
+import { decodeUndoNote } from '@verdict/protocol/internal'
 import type { BulkCallStore, FoundCall } from '../contract/deferred-call-store.ts'
 import { Refusal } from '../contract/refusal.ts'
 import { describeUndo } from './compensation.ts'

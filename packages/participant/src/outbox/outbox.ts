@@ -1,4 +1,5 @@
-import type { CommitCallbacks, GroupId, KeptCall, Payload, Reason, TransactionId } from '@verdict/protocol'
+import type { GroupId, Payload, Reason, TransactionId } from '@verdict/protocol'
+import type { CommitCallbacks, KeptCall } from '@verdict/protocol/internal'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Run } from '../contract/run.ts'
 import type { Inbound } from '../core/inbound.ts'

@@ -1,6 +1,4 @@
 import {
-  bytesOfCall,
-  type CallPassing,
   cutReason,
   describeError,
   encodePayload,
@@ -15,8 +13,8 @@ import {
   type Reason,
   reasonCodes,
 } from '@verdict/protocol'
-import { currentContext, withKeeperName } from '@verdict/protocol/internal'
-import { inRootContext } from '@verdict/runtime'
+import { bytesOfCall, type CallPassing, currentContext, withKeeperName } from '@verdict/protocol/internal'
+import { inRootContext } from '@verdict/runtime/internal'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Destination } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'

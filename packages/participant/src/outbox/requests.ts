@@ -1,20 +1,22 @@
 import {
-  callKey,
   callsOperation,
-  decodeCallsRequest,
-  decodeDeferredCalls,
-  decodePassedCalls,
-  decodeUndoNote,
   deferOperation,
   groupOf,
   ownerOf,
   type Payload,
   ProtocolError,
-  passedKey,
   receiveOperation,
   type TransactionId,
 } from '@verdict/protocol'
-import { receivedNote } from '@verdict/protocol/internal'
+import {
+  callKey,
+  decodeCallsRequest,
+  decodeDeferredCalls,
+  decodePassedCalls,
+  decodeUndoNote,
+  passedKey,
+  receivedNote,
+} from '@verdict/protocol/internal'
 import type { NewCall } from '../contract/deferred-call-store.ts'
 import { callStore, leaseOf, newCalls } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'

@@ -1,4 +1,5 @@
-import { type CallKey, type GroupId, transactionOfCall } from '@verdict/protocol'
+import type { CallKey, GroupId } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
 import type { DeferredCallStore } from '../contract/deferred-call-store.ts'
 import type { CallBacklog, DueCalls } from '../core/job-types.ts'
 import { isRunnable, type Runnable } from './core/poll.ts'

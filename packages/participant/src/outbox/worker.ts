@@ -1,5 +1,5 @@
 import { type CallKey, type GroupId, groupOf, type TransactionId } from '@verdict/protocol'
-import { inRootContext } from '@verdict/runtime'
+import { inRootContext } from '@verdict/runtime/internal'
 import type { CallTry, DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { DueCalls, OutboxBacklog } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'

@@ -1,4 +1,4 @@
-import { warnOnce } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import type { Connection } from '../connection.ts'
 import { isServerError } from '../server-error.ts'

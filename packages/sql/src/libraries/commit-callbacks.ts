@@ -1,4 +1,4 @@
-import { afterCommit } from '@verdict/protocol'
+import { afterCommit } from '@verdict/protocol/internal'
 import { isBranchClient } from './branch-clients.ts'
 
 /**

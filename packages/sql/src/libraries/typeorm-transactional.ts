@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events'
 import { type SurroundingWork, surroundingWork } from '@verdict/participant/internal'
-import { afterCommit, outside } from '@verdict/protocol'
+import { afterCommit, outside } from '@verdict/protocol/internal'
 import { BranchMisuseError } from '../branch-misuse.ts'
 import { loadedModules } from '../loaded-modules.ts'
 import { checkDifference, type PoolDifference } from '../pool-differences.ts'

@@ -3,13 +3,13 @@ import type { BulkCallStore, DeferredCallStore, NewCall, Resource } from '@verdi
 import {
   type CallFilter,
   type CallKey,
-  callKey,
   encodePayload,
   type GroupId,
   groupOf,
   maxReportedCalls,
   participantName,
 } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { first, opened, rule } from './deferred-call-rules.ts'
 import type { Rule } from './rule.ts'
 import type { StoreFixture } from './store-fixture.ts'

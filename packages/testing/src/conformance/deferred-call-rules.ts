@@ -8,7 +8,8 @@ import type {
   OpenCall,
   Resource,
 } from '@verdict/participant'
-import { type CallKey, callKey, deferredCallKey, encodePayload, groupOf } from '@verdict/protocol'
+import { type CallKey, encodePayload, groupOf } from '@verdict/protocol'
+import { callKey, deferredCallKey } from '@verdict/protocol/internal'
 import type { Rule } from './rule.ts'
 import type { StoreFixture } from './store-fixture.ts'
 

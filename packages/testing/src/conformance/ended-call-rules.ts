@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type { NewCall } from '@verdict/participant'
-import { encodePayload, groupOf, undoKey } from '@verdict/protocol'
+import { encodePayload, groupOf } from '@verdict/protocol'
+import { undoKey } from '@verdict/protocol/internal'
 import { assertDue, deferred, due, first, opened, rule } from './deferred-call-rules.ts'
 import type { Rule } from './rule.ts'
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type { BranchNote, DeferredCallStore, NewCall, OpenBranch, Resource } from '@verdict/participant'
-import { type CallKey, callKey, encodePayload, type GroupId, groupOf, participantName } from '@verdict/protocol'
+import { type CallKey, encodePayload, type GroupId, groupOf, participantName } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { rule } from './deferred-call-rules.ts'
 import type { Rule } from './rule.ts'
 import type { StoreFixture } from './store-fixture.ts'

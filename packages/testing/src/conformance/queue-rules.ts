@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type { CallTry, DeferredCallStore, DueOptions, NewCall, OpenCall, Resource } from '@verdict/participant'
-import { type CallKey, callKey, encodePayload, type GroupId } from '@verdict/protocol'
+import { type CallKey, encodePayload, type GroupId } from '@verdict/protocol'
+import { callKey } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { first, opened, rule } from './deferred-call-rules.ts'
 import type { Rule } from './rule.ts'

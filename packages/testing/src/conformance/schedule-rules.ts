@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type { DeferredCallStore, NewCall, ScheduleStore } from '@verdict/participant'
-import { type CallKey, callKey, encodePayload, type GroupId, groupOf, transactionOfCall } from '@verdict/protocol'
+import { type CallKey, encodePayload, type GroupId, groupOf } from '@verdict/protocol'
+import { callKey, transactionOfCall } from '@verdict/protocol/internal'
 import type { Rule } from './rule.ts'
 import type { StoreFixture } from './store-fixture.ts'
 

@@ -1,9 +1,7 @@
 import {
   type CallRefusal,
-  callKey,
   decodePacket,
   type Epoch,
-  encodeDeferredCalls,
   encodePacket,
   encodePayload,
   type GroupId,
@@ -22,7 +20,7 @@ import {
   receiveOperation,
   subjects,
 } from '@verdict/protocol'
-import { encodeCallRefusal, relayOwnerOf } from '@verdict/protocol/internal'
+import { callKey, encodeCallRefusal, encodeDeferredCalls, relayOwnerOf } from '@verdict/protocol/internal'
 import { type Bus, systemRandom } from '@verdict/runtime'
 import { Mailbox } from './mailbox.ts'
 import { type ScriptContext, ScriptedTransaction, type ScriptNames } from './scripted-transaction.ts'

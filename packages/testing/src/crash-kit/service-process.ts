@@ -1,5 +1,6 @@
 import type { ParticipantSettings, Serving } from '@verdict/participant'
-import { type InstanceId, localInstances, maxDelayMs } from '@verdict/protocol'
+import { type InstanceId, maxDelayMs } from '@verdict/protocol'
+import { localInstances } from '@verdict/protocol/internal'
 import { type Bus, systemClock, systemRandom } from '@verdict/runtime'
 import type { TestedParticipant } from './example.ts'
 import { type Plan, Probe } from './probe.ts'

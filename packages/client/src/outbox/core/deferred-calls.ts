@@ -1,18 +1,20 @@
 import {
-  type AfterOptions,
-  bytesOfCall,
   type DeferredTo,
-  encodeDeferredCalls,
-  faultInAfter,
-  type KeptCall,
   maxDeferredBytes,
   maxDeferredCalls,
   maxDeferredInputBytes,
   type Operation,
   type ParticipantName,
   ProtocolError,
-  termsOf,
 } from '@verdict/protocol'
+import {
+  type AfterOptions,
+  bytesOfCall,
+  encodeDeferredCalls,
+  faultInAfter,
+  type KeptCall,
+  termsOf,
+} from '@verdict/protocol/internal'
 import { ClientError } from '../../core/errors.ts'
 
 /**

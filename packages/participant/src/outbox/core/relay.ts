@@ -1,5 +1,5 @@
 import { maxPassedCalls, type Reason, reasonCodes } from '@verdict/protocol'
-import { backoffMs } from '@verdict/runtime'
+import { backoffMs } from '@verdict/runtime/internal'
 import type { Destination } from '../../core/job-types.ts'
 
 // Deferred calls that this store keeps for other participants (rule R31): when an instance passes some of them on, and how many.

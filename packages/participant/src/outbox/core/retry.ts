@@ -1,4 +1,4 @@
-import { backoffMs } from '@verdict/runtime'
+import { backoffMs } from '@verdict/runtime/internal'
 import type { CallState, TryResult } from '../../core/job-types.ts'
 
 /** The default number of attempts of a job. With the pauses between them they take 13 hours, so an operator is back after a night. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Schedule } from '../src/schedule.ts'
+import { TimerQueue } from '../src/timer-queue.ts'
 
 /** A simple reference implementation: a map that is searched. */
 class Searched {
@@ -48,21 +48,21 @@ const steps = fc.array(
 test('returns the same keys at the same times as a map that is searched', () => {
   fc.assert(
     fc.property(steps, (sequence) => {
-      const schedule = new Schedule<string>()
+      const queue = new TimerQueue<string>()
       const searched = new Searched()
       for (const step of sequence) {
         if (step.kind === 'set') {
-          schedule.set(step.key, step.atMs)
+          queue.set(step.key, step.atMs)
           searched.set(step.key, step.atMs)
         } else {
           const expected = Math.min(step.limit, searched.dueCount(step.nowMs))
-          const due = schedule.takeDue(step.nowMs, step.limit)
+          const due = queue.takeDue(step.nowMs, step.limit)
           const times = searched.takeDue(step.nowMs, due)
           expect(due.length).toBe(expected)
           expect(new Set(due).size).toBe(due.length)
           expect(times).toEqual(times.toSorted((a, b) => Number(a) - Number(b)))
         }
-        expect(schedule.nextMs()).toBe(searched.nextMs())
+        expect(queue.nextMs()).toBe(searched.nextMs())
       }
     }),
     { numRuns: 500 },
@@ -70,9 +70,9 @@ test('returns the same keys at the same times as a map that is searched', () => 
 })
 
 test('a key that is moved repeatedly leaves nothing behind once its old times have passed', () => {
-  const schedule = new Schedule<string>()
-  for (let atMs = 1; atMs <= 1000; atMs += 1) schedule.set('a', atMs)
-  expect(schedule.takeDue(999, 10)).toEqual([])
-  expect(schedule.takeDue(1000, 10)).toEqual(['a'])
-  expect(schedule.nextMs()).toBeUndefined()
+  const queue = new TimerQueue<string>()
+  for (let atMs = 1; atMs <= 1000; atMs += 1) queue.set('a', atMs)
+  expect(queue.takeDue(999, 10)).toEqual([])
+  expect(queue.takeDue(1000, 10)).toEqual(['a'])
+  expect(queue.nextMs()).toBeUndefined()
 })

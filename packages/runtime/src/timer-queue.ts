@@ -8,7 +8,7 @@ interface Entry<Key> {
 }
 
 /** The next time of each of many keys: a binary heap, in which outdated entries are skipped when they reach the top. */
-export class Schedule<Key> {
+export class TimerQueue<Key> {
   private readonly heap = new TimeHeap<Entry<Key>>()
   private sequence = 0
   private readonly wanted = new Map<Key, number>()

@@ -1,0 +1,6 @@
+export { backoffMs } from './backoff.ts'
+export { BoundedMap } from './bounded-map.ts'
+export { matches as matchesSubject } from './bus.ts'
+export { diskSpace } from './disk.ts'
+export { inRootContext } from './root-context.ts'
+export { looksSecret, whyUnread } from './secret.ts'
