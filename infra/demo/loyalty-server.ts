@@ -1,4 +1,4 @@
-import { faultInVersion } from '../../packages/mysql/src/server-kind.ts'
+import { faultInVersion } from '../../packages/mysql/src/server/server-kind.ts'
 import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, versionOf } from '../servers/mysql.ts'
 
 /** The server for the points of the shop's customers: MariaDB, else MySQL. Undefined where there is none that Verdict takes, neither installed nor to be fetched. */

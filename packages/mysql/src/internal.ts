@@ -1,2 +1,2 @@
 // For the command line, which has no driver of MySQL.
-export { schemaSql } from './schema.ts'
+export { schemaSql } from './journal/schema.ts'

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { Wire } from '../../postgres/test/wire.ts'
-import { hasTriedToWrite } from '../src/hidden-writes.ts'
+import { hasTriedToWrite } from '../src/branch/hidden-writes.ts'
+import type { BranchSession } from '../src/branch/session.ts'
 import { type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
-import type { BranchSession } from '../src/session.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
 import { describeQueues } from './queue-rules.ts'
 

@@ -4,7 +4,7 @@ import { callKey } from '@verdict/protocol/internal'
 import type { Pool } from 'mysql2/promise'
 import { describe, expect, test } from 'vitest'
 import { makeNote } from '../../participant/test/make-note.ts'
-import type { MysqlBranch, MysqlSession } from '../src/branch.ts'
+import type { MysqlBranch, MysqlSession } from '../src/branch/branch.ts'
 
 /** A started resource on a database of its own, with a table `entry` of names and values. */
 export interface TestDatabase extends AsyncDisposable {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { errorNumber, type ServerError, withoutInput } from '../src/server-error.ts'
+import { errorNumber, type ServerError, withoutInput } from '../src/connection/server-error.ts'
 
 function serverError(errno: number, message: string): ServerError {
   return Object.assign(new Error(message), { errno, sqlState: '23000' }) as unknown as ServerError

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { faultInVersion } from '../src/server-kind.ts'
-import { obstacleIn, weaknessesIn } from '../src/server-settings.ts'
+import { faultInVersion } from '../src/server/server-kind.ts'
+import { obstacleIn, weaknessesIn } from '../src/server/server-settings.ts'
 
 const sound = {
   ...{ binlog_format: 'ROW', innodb_doublewrite: 'ON', innodb_flush_log_at_trx_commit: '1', log_bin: 'ON' },

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isPlainRead, labelOf, takesNamedLock } from '../src/statement.ts'
+import { isPlainRead, labelOf, takesNamedLock } from '../src/branch/statement.ts'
 
 test.each([
   'select 1',

@@ -1,8 +1,10 @@
 export { BranchMisuseError } from '@verdict/sql'
-export type { Statement } from './connection.ts'
-export { follow } from './follow.ts'
+export type { Sql, SqlResult } from './branch/session.ts'
+export type { Statement } from './connection/connection.ts'
+export { type SchemaOptions, schemaSql } from './journal/schema.ts'
+export { follow } from './libraries/follow.ts'
+export { postgresJs } from './libraries/postgres-js/postgres-js.ts'
 export type { ServiceDatabase } from './libraries/service-database.ts'
-export { postgresJs } from './postgres-js.ts'
 export {
   type JoinOptions,
   type PostgresLibrary,
@@ -10,5 +12,3 @@ export {
   type PostgresSession,
   postgres,
 } from './resource.ts'
-export { type SchemaOptions, schemaSql } from './schema.ts'
-export type { Sql, SqlResult } from './session.ts'

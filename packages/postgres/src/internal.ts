@@ -1,4 +1,4 @@
 // For the command line, which has no driver of PostgreSQL.
-export { faultInAddress, unreached } from './address.ts'
-export { schemaSql } from './schema.ts'
-export { examineServer } from './server-condition.ts'
+export { faultInAddress, unreached } from './connection/address.ts'
+export { schemaSql } from './journal/schema.ts'
+export { examineServer } from './server/server-condition.ts'

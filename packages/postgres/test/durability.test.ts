@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
-import { capacityOf, durabilityOf, type ServerSettings, unfit } from '../src/durability.ts'
+import { capacityOf, durabilityOf, type ServerSettings, unfit } from '../src/server/durability.ts'
 
 const sound: ServerSettings = {
   version: 180_004,

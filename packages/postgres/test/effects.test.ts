@@ -1,7 +1,7 @@
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Connection } from '../src/connection.ts'
-import { terminable, terminate } from '../src/terminate.ts'
+import type { Connection } from '../src/connection/connection.ts'
+import { terminable, terminate } from '../src/connection/terminate.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
 
 let testDb: TestDatabase

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { makeGid } from '../src/gid.ts'
-import { serverTimeline } from '../src/timeline.ts'
+import { makeGid } from '../src/branch/gid.ts'
+import { serverTimeline } from '../src/server/timeline.ts'
 import { makeNote, opened, payments, TestDatabase, until } from './test-database.ts'
 
 let testDb: TestDatabase

@@ -1,7 +1,7 @@
 import { type Epoch, groupName, makeId, makeIncarnation, ownerName, participantName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { makeGid, readGid } from '../src/gid.ts'
-import { serverTimeline } from '../src/timeline.ts'
+import { makeGid, readGid } from '../src/branch/gid.ts'
+import { serverTimeline } from '../src/server/timeline.ts'
 import { makeNote } from './test-database.ts'
 
 const payments = participantName('payments')

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { rowTimeoutMs } from '../src/branch.ts'
+import { rowTimeoutMs } from '../src/branch/branch.ts'
 import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
 import { Wire } from './wire.ts'
 

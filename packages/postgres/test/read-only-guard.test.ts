@@ -1,6 +1,12 @@
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { copiesFromClient, functionsIn, hasSeveralStatements, labelOf, transactionCommand } from '../src/statement.ts'
+import {
+  copiesFromClient,
+  functionsIn,
+  hasSeveralStatements,
+  labelOf,
+  transactionCommand,
+} from '../src/branch/statement.ts'
 import { TestDatabase } from './test-database.ts'
 
 test.each([

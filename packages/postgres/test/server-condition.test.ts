@@ -1,9 +1,9 @@
 import { groupOf } from '@verdict/protocol'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { ServerSettings } from '../src/durability.ts'
-import { makeGid } from '../src/gid.ts'
-import { conditionOf, type ServerState } from '../src/server-condition.ts'
-import { serverTimeline } from '../src/timeline.ts'
+import { makeGid } from '../src/branch/gid.ts'
+import type { ServerSettings } from '../src/server/durability.ts'
+import { conditionOf, type ServerState } from '../src/server/server-condition.ts'
+import { serverTimeline } from '../src/server/timeline.ts'
 import { makeNote, payments, TestDatabase, until } from './test-database.ts'
 
 const sound: ServerSettings = {

@@ -7,11 +7,11 @@ import {
   pgBouncerProgram,
   startPgBouncer,
 } from '../../../infra/servers/pgbouncer.ts'
-import { ClientFactory } from '../src/client-factory.ts'
-import { Connection, connectorOf } from '../src/connection.ts'
-import { isPassing, reasonOf } from '../src/error-reason.ts'
+import { ClientFactory } from '../src/connection/client-factory.ts'
+import { Connection, connectorOf } from '../src/connection/connection.ts'
+import { isPassing, reasonOf } from '../src/connection/error-reason.ts'
+import { terminable, terminate } from '../src/connection/terminate.ts'
 import { type PostgresOptions, postgres } from '../src/resource.ts'
-import { terminable, terminate } from '../src/terminate.ts'
 import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
 import { Wire } from './wire.ts'
 

@@ -1,8 +1,8 @@
 import type { Epoch } from '@verdict/protocol'
 import { groupOf } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { makeGid } from '../src/gid.ts'
-import { serverTimeline } from '../src/timeline.ts'
+import { makeGid } from '../src/branch/gid.ts'
+import { serverTimeline } from '../src/server/timeline.ts'
 import { makeNote, payments, TestDatabase } from './test-database.ts'
 
 /** The tables as the first version created them, with a committed row, a tombstone, and a prepared branch. */

@@ -10,8 +10,8 @@ import {
   type KnexConfig,
 } from '@verdict/sql'
 import type { Connection, PoolOptions } from 'mysql2'
-import type { CallerBranch } from '../caller-branch.ts'
-import { isPool, type PoolSource, standInPool } from '../client-factory.ts'
+import type { CallerBranch } from '../branch/caller-branch.ts'
+import { isPool, type PoolSource, standInPool } from '../connection/client-factory.ts'
 import { joinServicePool } from './mysql-pool.ts'
 
 interface Knex {

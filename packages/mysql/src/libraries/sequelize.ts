@@ -9,8 +9,8 @@ import {
   writeConfigOf,
 } from '@verdict/sql'
 import type { Connection, PoolOptions } from 'mysql2'
-import type { CallerBranch } from '../caller-branch.ts'
-import { type PoolSource, type ServicePool, standInPool } from '../client-factory.ts'
+import type { CallerBranch } from '../branch/caller-branch.ts'
+import { type PoolSource, type ServicePool, standInPool } from '../connection/client-factory.ts'
 
 interface MysqlSequelize extends Sequelize {
   getDialect(): string

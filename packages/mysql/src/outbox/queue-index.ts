@@ -2,9 +2,9 @@ import type { StoreFinding } from '@verdict/protocol'
 import { warnOnce } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { type Connector, describeFault, type Fault } from '@verdict/sql'
-import type { Connection } from '../connection.ts'
-import { addQueueIndex, createQueueIndex, queueIndex } from '../schema.ts'
-import { errorNumber, errorNumbers, isServerError, withoutInput } from '../server-error.ts'
+import type { Connection } from '../connection/connection.ts'
+import { errorNumber, errorNumbers, isServerError, withoutInput } from '../connection/server-error.ts'
+import { addQueueIndex, createQueueIndex, queueIndex } from '../journal/schema.ts'
 
 // An online index build needs an exclusive lock on the table for a moment, at its start and at its end. It does not get that lock while any transaction has changed
 // the table, even a prepared one whose session has ended, so it cannot miss the rows of a branch. However, other statements queue behind a build that is waiting

@@ -1,9 +1,9 @@
 import type { FoundDestination, TakeOptions } from '@verdict/participant'
 import type { CallKey, GroupId, ParticipantName, PassedCall } from '@verdict/protocol'
 import { passedCall, type TakenRow } from '@verdict/sql'
-import type { Connection } from '../connection.ts'
-import type { SqlPart } from '../rows-by-key.ts'
-import { msOf, now } from '../time.ts'
+import type { Connection } from '../connection/connection.ts'
+import type { SqlPart } from '../journal/rows-by-key.ts'
+import { msOf, now } from '../journal/time.ts'
 import { deleteCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts'
 import { listFirstCalls } from './poll.ts'
 

@@ -1,7 +1,7 @@
 import { isBranchClient } from '@verdict/sql'
-import { readCall } from '../client-call.ts'
-import { sqlStates } from '../error-reason.ts'
-import { sqlState } from '../server-error.ts'
+import { readCall } from '../branch/client-call.ts'
+import { sqlStates } from '../connection/error-reason.ts'
+import { sqlState } from '../connection/server-error.ts'
 
 /** The query interface of Sequelize. */
 export interface QueryInterface {

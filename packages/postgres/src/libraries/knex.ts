@@ -10,8 +10,8 @@ import {
   type KnexConfig,
 } from '@verdict/sql'
 import type pg from 'pg'
-import { type ClientSource, isPool } from '../address.ts'
-import type { CallerBranch } from '../caller-branch.ts'
+import type { CallerBranch } from '../branch/caller-branch.ts'
+import { type ClientSource, isPool } from '../connection/address.ts'
 import { withConnected } from './connected-client.ts'
 
 export interface Knex {

@@ -10,8 +10,8 @@ import {
   writeConfigOf,
 } from '@verdict/sql'
 import type pg from 'pg'
-import type { ClientSource } from '../address.ts'
-import type { CallerBranch } from '../caller-branch.ts'
+import type { CallerBranch } from '../branch/caller-branch.ts'
+import type { ClientSource } from '../connection/address.ts'
 import { withClient, withConnected } from './connected-client.ts'
 import { joinFindOrCreate, type QueryInterface } from './find-or-create.ts'
 

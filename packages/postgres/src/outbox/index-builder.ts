@@ -1,8 +1,8 @@
 import { warnOnce } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
-import type { Connection } from '../connection.ts'
-import { isServerError } from '../server-error.ts'
-import { queryOf } from '../server-settings.ts'
+import type { Connection } from '../connection/connection.ts'
+import { isServerError } from '../connection/server-error.ts'
+import { queryOf } from '../server/server-settings.ts'
 import { addQueueIndex, createQueueIndexConcurrently, missingQueueIndex, readQueueIndex } from './queue-index.ts'
 
 const buildLock = 7_236_182_005 // an arbitrary number; the instance that holds this advisory lock builds the index

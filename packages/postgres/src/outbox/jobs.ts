@@ -1,9 +1,9 @@
 import type { CallState, CallTry, NewCall } from '@verdict/participant'
 import type { CallKey, GroupId, ParticipantName, TraceContext } from '@verdict/protocol'
 import { type CallOrigin, type DeletedCall, shownTry, storableReason } from '@verdict/sql'
-import type { Connection, Statement } from '../connection.ts'
-import { sqlStates } from '../error-reason.ts'
-import { sqlState } from '../server-error.ts'
+import type { Connection, Statement } from '../connection/connection.ts'
+import { sqlStates } from '../connection/error-reason.ts'
+import { sqlState } from '../connection/server-error.ts'
 import { unindexed, withIndexScans } from './planner.ts'
 
 // The table `verdict.call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local

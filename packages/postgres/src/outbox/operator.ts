@@ -14,7 +14,7 @@ import {
 } from '@verdict/protocol'
 import { shareReport, statesOf } from '@verdict/protocol/internal'
 import { type CallRow, foundCall, storableReason } from '@verdict/sql'
-import type { Connection } from '../connection.ts'
+import type { Connection } from '../connection/connection.ts'
 
 // The queries with which an operator lists, finds, retries, stops and discards jobs.
 

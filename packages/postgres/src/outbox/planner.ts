@@ -1,4 +1,4 @@
-import type { Connection } from '../connection.ts'
+import type { Connection } from '../connection/connection.ts'
 
 /**
  * The planner settings for statements on `verdict.call`. A queue changes its size faster than its statistics and cached plans do, so a plan that was right

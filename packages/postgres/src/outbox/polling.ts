@@ -1,6 +1,6 @@
 import type { CallBacklog, CallQueue, CallTry, ClaimOptions, DueCalls, DueOptions } from '@verdict/participant'
 import type { CallKey, GroupId, ParticipantName } from '@verdict/protocol'
-import type { Connection } from '../connection.ts'
+import type { Connection } from '../connection/connection.ts'
 
 // Finds and claims due jobs, with or without the index `call_queue`. In every statement, $1 is the participant, $2 lists the groups, and $3 the operations.
 // The statements run with `indexScansOnly`, so each ORDER BY selects an index.

@@ -1,5 +1,5 @@
 import type { StoreFinding } from '@verdict/protocol'
-import type { Query } from '../server-settings.ts'
+import type { Query } from '../server/server-settings.ts'
 
 // The index `call_queue` orders jobs by operation. Tables that 0.3.0 created do not have it, and the outbox also works without it.
 

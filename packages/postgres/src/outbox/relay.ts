@@ -1,7 +1,7 @@
 import type { FoundDestination, TakeOptions } from '@verdict/participant'
 import type { GroupId, ParticipantName, PassedCall } from '@verdict/protocol'
 import { passedCall, type TakenRow } from '@verdict/sql'
-import type { Connection } from '../connection.ts'
+import type { Connection } from '../connection/connection.ts'
 import { withIndexScans } from './planner.ts'
 
 // Rows of `verdict.call` that this participant keeps for others. A branch deletes them, and the called participant writes them in the same transaction.

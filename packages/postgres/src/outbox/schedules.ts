@@ -1,8 +1,8 @@
 import type { ScheduleChange, ScheduleRow, ScheduleStore } from '@verdict/participant'
 import type { GroupId, ParticipantName } from '@verdict/protocol'
-import type { Connection } from '../connection.ts'
-import { sqlStates } from '../error-reason.ts'
-import { sqlState } from '../server-error.ts'
+import type { Connection } from '../connection/connection.ts'
+import { sqlStates } from '../connection/error-reason.ts'
+import { sqlState } from '../connection/server-error.ts'
 
 // The table `verdict.schedule` has the last time of each schedule. One statement moves it and writes the call that is due.
 

@@ -1,0 +1,457 @@
+import type {
+  BranchKey,
+  BranchNote,
+  CallTry,
+  CommitNote,
+  CommitResult,
+  Mode,
+  NewCall,
+  OpenBranch,
+  PrepareResult,
+  ReadOnlyResult,
+} from '@verdict/participant'
+import {
+  type CallKey,
+  groupOf,
+  type ParticipantName,
+  type PassedCall,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+} from '@verdict/protocol'
+import {
+  attempt,
+  BranchEnd,
+  type CallBranch,
+  type CallOrigin,
+  checkDifference,
+  type DeletedCall,
+  endTimeoutMs,
+  type LockInspector,
+  LockMonitor,
+  type PoolDifference,
+  reason,
+  within,
+} from '@verdict/sql'
+import type { Pool } from 'mysql2'
+import type { Connection } from '../connection/connection.ts'
+import { reasonOf } from '../connection/error-reason.ts'
+import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import { isExpired } from '../journal/floor.ts'
+import { branchPrefix, callPrefix, insertRow, newBranchName } from '../journal/journal.ts'
+import { deleteGapGuard, type GapGuard, gapGuardOf } from '../outbox/gap-guard.ts'
+import { deleteCall, insertCalls } from '../outbox/jobs.ts'
+import { takeCalls } from '../outbox/relay.ts'
+import { operations } from '../tracing.ts'
+import { poolOf } from './branch-pool.ts'
+import { findHiddenCommand, hasTriedToWrite, trackTransaction } from './hidden-writes.ts'
+import { BranchSession, type Sql } from './session.ts'
+
+/** The session that operations of a MySQL or MariaDB participant receive. */
+export interface MysqlSession {
+  readonly sql: Sql
+}
+
+/** What a branch needs from the resource that opened it. */
+export interface BranchContext {
+  readonly participant: ParticipantName
+  /** The transaction, if it is known. */
+  readonly id: TransactionId | undefined
+  /** How long a statement waits for a lock, in whole seconds, as the server takes it. */
+  readonly lockTimeoutS: number
+  /** The same before it was rounded. */
+  readonly lockTimeoutMs: number
+  /** The time that the branch has, if it is limited. */
+  readonly budgetMs: number | undefined
+  /** Finds out which sessions block this one. */
+  readonly locks: LockInspector
+  /** How long the server keeps the transaction without a message of its client. Undefined: as it is set. */
+  readonly silenceS: number | undefined
+  readonly readOnly: boolean
+  /** Whether a deferred call is made in it. */
+  readonly isCall: boolean
+  /** Creates the `db` of the session. */
+  readonly library: ((pool: Pool) => unknown) | undefined
+  /** Whether work is refused if its result may differ from that on a pool. */
+  readonly isStrict: boolean
+  /** Whether a branch of this id is prepared, or has ended. */
+  exists(id: TransactionId): Promise<boolean>
+  /**
+   * Whether the id is at or below the floor, read outside the branch's own snapshot.
+   * @throws what the database throws
+   */
+  isExpired(id: TransactionId): Promise<boolean>
+  /** Ends the session of an XA transaction at the server, also while a statement runs in it. Resolves once its locks are gone. Never rejects. */
+  terminate(connection: Connection, xa: string): Promise<void>
+  /** Notes the name of the XA transaction of a prepared branch. */
+  noteName(key: BranchKey, xa: string): void
+  /**
+   * Takes the connection back. Called once.
+   * @param xa the prepared transaction that is tied to it
+   */
+  release(connection: Connection, xa: string | undefined): void
+}
+
+interface Refused {
+  readonly kind: 'refused'
+  readonly reason: Reason
+}
+
+/** How a branch may end: as requested (`K`), or otherwise. */
+type Ended<K extends string> = { readonly kind: K | 'read-only' | 'exists' | 'busy' | 'expired' } | Refused
+
+/** How a transaction ends in which all is written that has to be. */
+type Completed<K extends string> = { readonly kind: K | 'busy' } | Refused
+
+const tiedSilenceS = 28_800 // the server's default
+
+const rowTimeoutS = 1 // the server's shortest; some flushes take a hundredth
+
+/**
+ * A local transaction with running operations, and its end. It is always an XA transaction: inside of one the server refuses what would end it, as COMMIT and
+ * changes of tables do. After BEGIN each of these would leave one half committed.
+ */
+export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
+  readonly session: MysqlSession
+  readonly #sql: BranchSession
+  readonly #connection: Connection
+  readonly #context: BranchContext
+  readonly #end: BranchEnd
+  readonly #begun: Promise<void>
+  /** The name of its XA transaction. */
+  readonly #xa: string
+  /** Whether it is prepared, and its session belongs to it until it has ended. */
+  #isTied = false
+  /** Whether it may be prepared for a one-phase commit, and is then committed whatever happens. */
+  #isDecided = false
+  /** Whether the server has confirmed, after the last statement, that the branch has only read. */
+  #isConfirmedReader = false
+  /** The guard row that the attempt of a deferred call has inserted. */
+  #gapGuard: GapGuard | undefined
+
+  constructor(connection: Connection, context: BranchContext) {
+    this.#connection = connection
+    this.#context = context
+    this.#xa = newBranchName((context.isCall ? callPrefix : branchPrefix)(context.participant))
+    this.#begun = this.#begin()
+    this.#begun.catch(() => undefined) // the end looks at it
+    const { id, locks, isStrict, lockTimeoutS, lockTimeoutMs, budgetMs } = context
+    this.#sql = new BranchSession(connection, {
+      id,
+      lockMonitor: new LockMonitor(locks, lockTimeoutS * 1_000),
+      sharing: { isStrict, lockTimeoutMs, budgetMs, listenersOf: connection.listenersOf },
+      restart: [`xa end '${this.#xa}'`, `xa rollback '${this.#xa}'`, ...this.#startCommands],
+    })
+    this.session = context.library === undefined ? { sql: this.#sql } : withLibrary(this.#sql, context.library)
+    this.#end = new BranchEnd({
+      close: () => this.#sql.end(),
+      destroy: () => connection.destroy(),
+      release: () => context.release(connection, this.#isTied ? this.#xa : undefined),
+    })
+  }
+
+  get hasWritten(): boolean {
+    return this.#sql.wrote
+  }
+
+  async endReadOnly(): Promise<ReadOnlyResult> {
+    return this.#end.ask(async () => {
+      this.#sql.end() // nothing may be written after the question
+      if (this.#sql.left === undefined && (await this.#findEffects())) return { kind: 'written' }
+      return this.#end.by(async () => (await this.#findRefusal()) ?? this.#endRead())
+    })
+  }
+
+  async prepare(note: BranchNote): Promise<PrepareResult> {
+    const isKept = note.serializable === true || note.calls !== undefined
+    if (
+      note.othersMayLock &&
+      this.#sql.sharesLocks &&
+      this.#connection.kind === 'MariaDB' &&
+      !this.#connection.locksReads
+    )
+      return this.#end.by(async () => (await this.#findRefusal()) ?? this.#refuseWith(sharedLocks))
+    const prepared = await this.#endBy(note, { mode: 'logged', isKept, last: 'prepare' }, 'prepared')
+    if (prepared.kind !== 'prepared') return prepared
+    this.#context.noteName(note, this.#xa)
+    return this.#sql.wrote || note.calls !== undefined ? prepared : { ...prepared, locksOnly: true }
+  }
+
+  async commit(note: CommitNote): Promise<CommitResult> {
+    const isKept = note.rowAlways || note.calls !== undefined
+    return this.#endBy(note, { mode: 'lone', isKept, last: 'commit' }, 'committed')
+  }
+
+  async takeCall(of: CallTry, withinMs: number = endTimeoutMs): Promise<DeletedCall | undefined> {
+    const connection = this.#connection
+    this.#gapGuard = gapGuardOf(connection, this.#xa, of.key)
+    const found = await attempt(
+      within(withinMs, connection, () => deleteCall(connection, this.#context.participant, of, this.#gapGuard)),
+    )
+    if (found === undefined || found instanceof Error) await this.rollback()
+    if (found instanceof Error) throw found
+    return found
+  }
+
+  async commitCall(origin: CallOrigin, deferred: readonly NewCall[] = []): Promise<Completed<'committed'>> {
+    return this.#end.by(async () => {
+      const refused = (await this.#findRefusal()) ?? (await this.#writeCalls(deferred, origin))
+      if (refused !== undefined) return refused
+      const deleted = this.#gapGuard && (await attempt(deleteGapGuard(this.#connection, this.#gapGuard)))
+      return deleted instanceof Error ? this.#refuse(deleted) : this.#complete('commit', 'committed')
+    })
+  }
+
+  /**
+   * Deletes calls that are kept here for another participant, and returns them. For that the transaction begins again, at READ COMMITTED: otherwise the gaps of calls
+   * that another branch has deleted meanwhile would be locked until the outcome, and nobody could write any there.
+   * @throws what the database throws
+   */
+  async takeCalls(keys: readonly CallKey[]): Promise<readonly PassedCall[]> {
+    if (this.#sql.hasRead) throw new Error('broken invariant: a branch takes calls along before it does anything else')
+    const name = `'${this.#xa}'`
+    const isolation = 'set transaction isolation level read committed'
+    await this.#connection.begin([`xa end ${name}`, `xa rollback ${name}`, isolation, `xa start ${name}`])
+    const taken = await takeCalls(this.#connection, this.#context.participant, keys)
+    if (taken.length > 0) this.#sql.noteWritten()
+    return taken
+  }
+
+  async rollback(): Promise<void> {
+    await this.#end.rollback(() => this.#undo())
+  }
+
+  /** Whether the branch may have written, or has locks that must last. One that is declared read-only can have no row. */
+  async #findEffects(): Promise<boolean> {
+    if (this.#context.readOnly) return false
+    if (this.#sql.keepsLocks || !this.#sql.hasRead) return this.#sql.keepsLocks
+    const found = await attempt(hasTriedToWrite(this.#connection))
+    this.#isConfirmedReader = found === false
+    return found !== false // if the server does not tell, the branch is prepared
+  }
+
+  /** Without `autocommit`, what follows a failed XA START is in a transaction that is never committed. */
+  #begin(): Promise<void> {
+    const { lockTimeoutS, silenceS } = this.#context
+    const silence = silenceS === undefined ? '' : `, wait_timeout = ${silenceS}`
+    const waits = `innodb_lock_wait_timeout = ${lockTimeoutS}, lock_wait_timeout = ${lockTimeoutS}`
+    const mark = `@verdict_lock = get_lock('${this.#xa}', 0)` // other sessions find this one by the lock, see `ownerOf`
+    return this.#connection.begin([
+      `set autocommit = 0, ${waits}${silence}, ${trackTransaction}, ${mark}`,
+      ...this.#startCommands,
+    ])
+  }
+
+  get #startCommands(): readonly string[] {
+    return [...(this.#context.readOnly ? ['set transaction read only'] : []), `xa start '${this.#xa}'`]
+  }
+
+  #endBy<K extends string>(
+    note: BranchNote,
+    { mode, isKept, last }: { readonly mode: Mode; readonly isKept: boolean; readonly last: 'prepare' | 'commit' },
+    success: K,
+  ): Promise<Ended<K>> {
+    return this.#end.by(async (): Promise<Ended<K>> => {
+      const refused = await this.#findRefusal()
+      if (refused !== undefined) return refused
+      if (!isKept && !(await this.#findEffects())) return this.#endRead()
+      return (await this.#writeRow(note, mode)) ?? (await this.#complete(last, success))
+    })
+  }
+
+  /** Prepares or commits the transaction, once all is written. */
+  async #complete<K extends string>(last: 'prepare' | 'commit', success: K): Promise<Completed<K>> {
+    const idle = await attempt(this.#connection.query(`xa end '${this.#xa}'`))
+    if (idle instanceof Error) return this.#refuse(idle) // nothing is prepared before the next command
+    const ended = await attempt(this.#endXa(last))
+    if (!(ended instanceof Error)) {
+      if (!this.#isTied) this.#connection.reset()
+      return { kind: success }
+    }
+    // Whether it has succeeded is only certain if the branch can still be rolled back. Not so once MariaDB may have prepared a one-phase commit: a crash could undo
+    // the rollback, and the branch would be committed by the instance that meets it.
+    const undone =
+      this.#connection.lost || this.#isDecided
+        ? ended
+        : await attempt(this.#connection.query(`xa rollback '${this.#xa}'`))
+    if (undone instanceof Error) {
+      this.#connection.destroy()
+      return { kind: 'busy' }
+    }
+    this.#connection.reset()
+    return { kind: 'refused', reason: reasonOf(ended) }
+  }
+
+  /** After a crash MariaDB has only prepared what it had committed in one phase. So it gets both phases. */
+  async #endXa(last: 'prepare' | 'commit'): Promise<void> {
+    const connection = this.#connection
+    const [name, isMariaDb] = [`'${this.#xa}'`, connection.kind === 'MariaDB']
+    if (last === 'commit' && !isMariaDb) {
+      await connection.query(`xa commit ${name} one phase`, [], operations.commit)
+      return
+    }
+    if (last === 'commit') this.#isDecided = true
+    await connection.query(`xa prepare ${name}`, [], operations.prepare)
+    if (last === 'commit') {
+      await connection.query(`xa commit ${name}`, [], operations.commit)
+    } else if (isMariaDb) {
+      this.#isTied = true
+      void attempt(connection.query(`set wait_timeout = ${tiedSilenceS}`)) // else the server ends the session with the time of the branch
+    }
+  }
+
+  /** Rolls the branch back if it cannot be committed, whatever it has done. */
+  async #findRefusal(): Promise<Refused | undefined> {
+    const begun = await attempt(this.#begun) // outside of a transaction the row would be committed by itself
+    if (this.#context.library !== undefined) await this.#sql.allAsked()
+    const failed = begun instanceof Error ? reasonOf(begun) : this.#connection.lost ? lostBefore : undefined
+    const why = this.#sql.left ?? failed ?? (await this.#findHiddenCommand())
+    if (why === undefined) {
+      this.#sql.shared.beforeCommit()
+      return undefined
+    }
+    await this.#undo()
+    return { kind: 'refused', reason: why }
+  }
+
+  /** Why the branch is refused, if a procedure has hidden that its own transaction commands failed. */
+  async #findHiddenCommand(): Promise<Reason | undefined> {
+    const { isStrict, participant } = this.#context
+    const found = await attempt(findHiddenCommand(this.#connection))
+    if (found === undefined) return undefined
+    if (found instanceof Error) return reasonOf(found)
+    const message = found === 'rollback' ? hiddenRollback : checkDifference(hiddenCommit, isStrict, participant)
+    return message === undefined ? undefined : reason(reasonCodes.operationFailed, message, false)
+  }
+
+  /** Ends a transaction in which nothing has to become final. */
+  async #endRead(): Promise<{ readonly kind: 'read-only' } | Refused> {
+    if (this.#isConfirmedReader) {
+      this.#connection.reset() // which rolls back; the server's reply has already shown that the session lasted until the end
+      return { kind: 'read-only' }
+    }
+    return (await this.#rollBack()) ? { kind: 'read-only' } : { kind: 'refused', reason: lostBefore }
+  }
+
+  /**
+   * Writes the row, and rolls the branch back if it must not end well. The floor is read after the row was written, in a newer snapshot: it may have allowed an
+   * earlier row of the id to be deleted (rule R12). A failed statement does not keep the transaction from being prepared, so each reply is awaited.
+   */
+  async #writeRow(note: BranchNote, mode: Mode): Promise<Ended<never> | undefined> {
+    const { participant, lockTimeoutS } = this.#context
+    const connection = this.#connection
+    if (lockTimeoutS > rowTimeoutS) void attempt(connection.query(`set innodb_lock_wait_timeout = ${rowTimeoutS}`)) // without it the row only waits longer
+    const written = await attempt(insertRow(connection, participant, note, { xa: this.#xa, mode }))
+    if (written instanceof Error) return this.#afterRow(written, note.id)
+    if (written !== 1) {
+      await this.#rollBack()
+      return { kind: 'refused', reason: flushesNoMore }
+    }
+    const unkept = await this.#writeCalls(note.calls, { group: groupOf(note.id), trace: note.trace })
+    if (unkept !== undefined) return unkept
+    const isPresent = connection.isolation === 'READ-COMMITTED' || connection.isolation === 'READ-UNCOMMITTED'
+    const expired = await attempt(
+      isPresent ? isExpired(connection, participant, note.id) : this.#context.isExpired(note.id),
+    )
+    if (expired === false) return undefined
+    if (expired instanceof Error) return this.#refuse(expired)
+    await this.#rollBack()
+    return { kind: 'expired' }
+  }
+
+  /** Writes deferred calls, and rolls back if that fails. The row of the branch comes first: it keeps other branches of the id out, which have calls of the same keys. */
+  async #writeCalls(calls: readonly NewCall[] = [], origin: CallOrigin): Promise<Refused | undefined> {
+    const written = await attempt(insertCalls(this.#connection, this.#context.participant, calls, origin))
+    return written instanceof Error ? this.#refuse(written) : undefined
+  }
+
+  /** Rolls back, and converts a failure of the row. */
+  async #afterRow(error: Error, id: TransactionId): Promise<Ended<never>> {
+    switch (errorNumber(error)) {
+      case errorNumbers.duplicateKey:
+        await this.#rollBack()
+        return { kind: 'exists' }
+      case errorNumbers.lockTimeout:
+      case errorNumbers.changedSince:
+      case errorNumbers.deadlock: // with another opening of the id, which goes on
+        await this.#rollBack()
+        return { kind: (await this.#context.exists(id)) ? 'exists' : 'busy' }
+      default:
+        // After a lock time-out the server may have rolled back the whole transaction, and the operation gone on.
+        return this.#refuse((errorNumber(error) === errorNumbers.wrongState && this.#sql.lastError) || error)
+    }
+  }
+
+  #refuse(error: Error): Promise<Refused> {
+    return this.#refuseWith(reasonOf(error))
+  }
+
+  async #refuseWith(why: Reason): Promise<Refused> {
+    await this.#rollBack()
+    return { kind: 'refused', reason: why }
+  }
+
+  async #undo(): Promise<void> {
+    if (this.#sql.running > 0) await this.#terminate()
+    else await this.#rollBack()
+  }
+
+  /** Rolls back, and resets the session. If the server refuses that, the session is ended, and this returns false. */
+  async #rollBack(): Promise<boolean> {
+    const connection = this.#connection
+    await attempt(connection.query(`xa end '${this.#xa}'`)) // fails after a deadlock, and may have been sent before
+    const undone = connection.lost
+      ? undefined
+      : await attempt(connection.query(`xa rollback '${this.#xa}'`, [], operations.rollback))
+    if (undone === undefined || undone instanceof Error) {
+      await this.#terminate()
+      return false
+    }
+    connection.reset()
+    return true
+  }
+
+  async #terminate(): Promise<void> {
+    await this.#context.terminate(this.#connection, this.#xa)
+    this.#connection.destroy()
+  }
+}
+
+/** Creates the library's object when an operation first uses it, since that may cost more than a statement. */
+function withLibrary(sql: BranchSession, make: (pool: Pool) => unknown): { readonly sql: Sql; readonly db: unknown } {
+  let made: { readonly db: unknown } | undefined
+  return {
+    sql,
+    get db() {
+      made ??= { db: make(poolOf(sql)) }
+      return made.db
+    },
+  }
+}
+
+const lostBefore = reason(
+  reasonCodes.resourceRefused,
+  'The connection to the database was lost before the branch was prepared.',
+  true,
+)
+
+const hiddenRollback =
+  'A stored procedure ran ROLLBACK, which fails inside a distributed transaction, and a handler of the procedure hid the error. The transaction was aborted so that the changes do not stay. In the procedure, use SAVEPOINT and ROLLBACK TO SAVEPOINT instead of START TRANSACTION and ROLLBACK, or raise an error with SIGNAL.'
+
+const hiddenCommit: PoolDifference = {
+  problem:
+    'A stored procedure ran START TRANSACTION or COMMIT, which fail inside a distributed transaction, and a handler of the procedure hid the error. The procedure may have skipped work that it does on the pool.',
+  remedy: 'Remove these statements from the procedure, or call it outside of transactions.',
+}
+
+const sharedLocks = reason(
+  reasonCodes.resourceRefused,
+  'MariaDB does not hold the locks of LOCK IN SHARE MODE until the outcome. Use FOR UPDATE instead.',
+  false,
+)
+
+const flushesNoMore = reason(
+  reasonCodes.resourceRefused,
+  'The server no longer flushes each commit (innodb_flush_log_at_trx_commit or sync_binlog is not 1), so the branch would not survive a power cut. Set both to 1.',
+  true,
+)

@@ -1,0 +1,97 @@
+import { type LockHolder, maxLockHolders } from '@verdict/protocol'
+import { type LockInspector, nameSession, type SessionOwners } from '@verdict/sql'
+import type { Connection } from '../connection/connection.ts'
+import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import type { ServerKind } from '../server/server-kind.ts'
+
+// The server tells of locks only to users with more rights than a service needs: PROCESS, and in MySQL SELECT on `data_locks` and `data_lock_waits` of
+// performance_schema. Without them, and while that is off, an error names no holder.
+
+// The session is taken from the transaction, where it is 0 for a prepared one. MySQL's list of locks has the session that took the lock, which may work for
+// another branch by now.
+const selectHolders: Readonly<Record<ServerKind, string>> = {
+  MySQL: `
+    select concat(held.object_schema, '.', held.object_name) as what, held.lock_mode as mode, holder.trx_mysql_thread_id as session, process.user, process.host
+    from information_schema.innodb_trx waiter
+    join performance_schema.data_lock_waits wait on wait.requesting_engine_transaction_id = waiter.trx_id
+    join performance_schema.data_locks held on held.engine_lock_id = wait.blocking_engine_lock_id
+    join information_schema.innodb_trx holder on holder.trx_id = wait.blocking_engine_transaction_id
+    left join information_schema.processlist process on process.id = holder.trx_mysql_thread_id
+    where waiter.trx_mysql_thread_id = ? limit ?`,
+  MariaDB: `
+    select replace(held.lock_table, '\`', '') as what, held.lock_mode as mode, holder.trx_mysql_thread_id as session, process.user, process.host
+    from information_schema.innodb_trx waiter
+    join information_schema.innodb_lock_waits wait on wait.requesting_trx_id = waiter.trx_id
+    join information_schema.innodb_locks held on held.lock_id = wait.blocking_lock_id
+    join information_schema.innodb_trx holder on holder.trx_id = wait.blocking_trx_id
+    left join information_schema.processlist process on process.id = holder.trx_mysql_thread_id
+    where waiter.trx_mysql_thread_id = ? limit ?`,
+}
+
+interface FoundSession {
+  readonly session: number
+  /** Null for one that has ended. */
+  readonly user: string | null
+  readonly host: string | null
+}
+
+interface FoundHolder extends FoundSession {
+  readonly what: string
+  readonly mode: string
+}
+
+/** Asks the server on another session. Empty if it does not reply soon, or does not say it to this user. */
+export type AskForHolders = <T>(look: (looker: Connection) => Promise<readonly T[]>) => Promise<readonly T[]>
+
+/** What the server tells of the locks that the session of a branch waits for. */
+export function lockInspector({ id }: Connection, owners: SessionOwners, ask: AskForHolders): LockInspector {
+  return {
+    holdersNow: () =>
+      ask(async (looker) => {
+        const found = await looker.query<FoundHolder>(selectHolders[looker.kind], [id, maxLockHolders])
+        return found.map(({ what, mode, ...holder }) => describe(what, mode, holder, owners))
+      }),
+    async holdersBehind(error, last) {
+      const number = errorNumber(error)
+      if (number === errorNumbers.lockTimeout) return last
+      return number === errorNumbers.deadlock ? ask((looker) => holdersInDeadlock(looker, id, owners)) : []
+    },
+  }
+}
+
+function describe(what: string, mode: string, holder: FoundSession, owners: SessionOwners): LockHolder {
+  const lock = { what: `a row of ${what}`, mode: mode.replace(/,.*/, '') }
+  const { session, user, host } = holder
+  if (session === 0) return { ...lock, other: 'a prepared transaction' }
+  const application = user === null ? null : `${user}@${host}`
+  return {
+    ...lock,
+    ...nameSession(session, { application, marked: null, role: null, address: null }, owners, undefined),
+  }
+}
+
+/** The session that blocked the victim of the last deadlock. InnoDB describes two transactions of it, with their sessions and the locks that they wait for. */
+async function holdersInDeadlock(
+  looker: Connection,
+  victim: number,
+  owners: SessionOwners,
+): Promise<readonly LockHolder[]> {
+  const [status] = await looker.query<{ Status: string }>('show engine innodb status')
+  const [, report = ''] = /^LATEST DETECTED DEADLOCK$([\s\S]*?)^TRANSACTIONS$/m.exec(status?.Status ?? '') ?? []
+  const parts = report.split(/^\*\*\* \(\d+\) TRANSACTION:$/m).slice(1)
+  const transactions = parts.map((text) => ({
+    session: Number(/^\w+ thread id (\d+)/m.exec(text)?.[1]),
+    waitsFor: /^\*\*\*.* WAITING FOR THIS LOCK.*\n.* of table (\S+) .*lock_?mode (\w+)/im.exec(text),
+  }))
+  const [, table = '', mode = ''] = transactions.find(({ session }) => session === victim)?.waitsFor ?? []
+  const others = table === '' ? [] : transactions.filter(({ session }) => session !== victim)
+  if (others.length === 0) return []
+  const sessions = await looker.query<FoundSession>(
+    'select id as session, user, host from information_schema.processlist where id in (?)',
+    [others.map(({ session }) => String(session))],
+  )
+  return others.map(({ session }) => {
+    const found = sessions.find((one) => one.session === session) ?? { session, user: null, host: null }
+    return describe(table.replaceAll('`', ''), mode, found, owners)
+  })
+}

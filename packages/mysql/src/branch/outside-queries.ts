@@ -1,0 +1,81 @@
+import {
+  bindDriverCallbacks,
+  checkOutsideQuery,
+  type GuardedDatabase,
+  guardDatabase,
+  isProduction,
+  loadedModules,
+  type OutsideRemedies,
+} from '@verdict/sql'
+import mysql2, { Connection } from 'mysql2'
+import { endpointsOfClient, isSession } from '../connection/connection.ts'
+import { BranchCommand } from './branch-command.ts'
+import { type ClientMethod, readCall } from './client-call.ts'
+import { firstWord, isPlainRead, labelOf, transactionCommand } from './statement.ts'
+
+const methods: readonly ClientMethod[] = ['query', 'execute']
+
+type Method = (this: Connection, ...given: readonly unknown[]) => unknown
+
+const patched = new WeakSet<object>()
+
+/**
+ * Watches the statements that transactions send through other connections than their branch's. Such a statement commits by itself, whatever the outcome of the
+ * transaction.
+ *
+ * @param database is guarded until the returned function is called, in production only with `others`. Without that, each such statement is reported once by a
+ * warning.
+ */
+export function checkOutsideQueries(database: GuardedDatabase): () => void {
+  if (database.others === undefined && isProduction()) return () => undefined
+  const Pool = Reflect.get(mysql2, 'Pool') as { readonly prototype: object } // the types of mysql2 do not declare the class
+  bindDriverCallbacks({ 'mysql2/lib/connection.js': Connection, 'mysql2/lib/pool.js': Pool })
+  for (const prototype of connectionPrototypes()) for (const method of methods) patch(prototype, method)
+  return guardDatabase(database)
+}
+
+/** The prototypes that have the methods, of all loaded copies of `mysql2`. The service or its library may have another copy than this package. */
+function connectionPrototypes(): ReadonlySet<object> {
+  const copies = loadedModules<{ readonly prototype?: object }>('mysql2/lib/connection.js')
+  return new Set([Connection, ...copies].flatMap(({ prototype }) => ownerOf(prototype) ?? []))
+}
+
+/** The prototype that has the method itself: versions of `mysql2` differ in that. */
+function ownerOf(prototype: object | null | undefined): object | undefined {
+  if (!prototype) return undefined
+  return Object.hasOwn(prototype, 'query') ? prototype : ownerOf(Object.getPrototypeOf(prototype) as object | null)
+}
+
+/** Replaces a method, since `mysql2` has no hook that can refuse a statement. Its OpenTelemetry instrumentation does the same. */
+function patch(prototype: object, name: ClientMethod): void {
+  const method = Reflect.get(prototype, name) as Method
+  if (patched.has(method)) return
+  const checked: Method = function (...given) {
+    if (isSession(this)) return Reflect.apply(method, this, given)
+    const { options, callback } = readCall(name, given)
+    const text = String(options.sql)
+    const error = checkOutsideQuery(() => ({
+      endpoints: endpointsOfClient(this),
+      label: labelOf(text),
+      isRead: isPlainRead(text),
+      command: commandOf(text),
+      remedies,
+    }))
+    return error ? new BranchCommand(Promise.reject(error), callback) : Reflect.apply(method, this, given)
+  }
+  patched.add(checked)
+  Reflect.set(prototype, name, checked)
+}
+
+function commandOf(text: string): string | undefined {
+  const command = transactionCommand(text)
+  return command && (command.kind === 'roll back' ? 'ROLLBACK' : firstWord(text).toUpperCase())
+}
+
+const remedies: OutsideRemedies = {
+  refused:
+    'If a transaction of the library surrounds verdict.transaction, remove it. If you use a second pool, use the one that was given to mysql(…). Use outside(() => …) for a statement that should commit separately.',
+  operation: 'Use the sql or db that the operation receives, or currentSession(resource) in nested code.',
+  function:
+    'To include the statement in the transaction, pass the pool that sends it to mysql(…). If the statement should commit separately, wrap it in outside(() => …).',
+}

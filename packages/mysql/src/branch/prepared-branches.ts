@@ -1,0 +1,126 @@
+import type { BranchKey } from '@verdict/participant'
+import type { ParticipantName } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
+import { BoundedMap } from '@verdict/runtime/internal'
+import { endTimeoutMs, within } from '@verdict/sql'
+import type { Connection } from '../connection/connection.ts'
+import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import { operations } from '../tracing.ts'
+
+// MariaDB ties a prepared transaction to the session that prepared it. Another session gets XAER_NOTA while that one lives. If the session is reset, or the
+// transaction is ended in the moment in which the session closes, the server says that all is well, and keeps the rows locked until it restarts. So the session
+// is neither reset nor reused before the outcome, and it holds a lock under the name of the transaction: who gets no owner of that lock knows that it has gone.
+
+const killPauseMs = 50
+const partingMs = 250 // how long after its session a transaction can be ended by others; one in a thousand needs a moment
+
+const maxNames = 10_000 // the server is asked for those of older branches
+
+interface Tied {
+  readonly connection: Connection
+  isEnding: boolean
+}
+
+/** The prepared branches of a participant, and the sessions of this instance to which MariaDB ties them. */
+export class PreparedBranches {
+  readonly participant: ParticipantName
+  readonly #release: (connection: Connection) => void
+  readonly #tied = new Map<string, Tied>()
+  /** The names of branches that this instance has prepared, which spares a search when they end. */
+  readonly #names = new BoundedMap<string, string>(maxNames)
+
+  /** @param release takes the session of a branch back */
+  constructor(participant: ParticipantName, release: (connection: Connection) => void) {
+    this.participant = participant
+    this.#release = release
+  }
+
+  noteName(key: BranchKey, xa: string): void {
+    this.#names.set(textOf(key), xa)
+  }
+
+  /** The name of a branch that this instance has prepared. It is told once: if the branch does not end by it, the server knows why. */
+  takeName(key: BranchKey): string | undefined {
+    const name = this.#names.get(textOf(key))
+    this.#names.delete(textOf(key))
+    return name
+  }
+
+  /** Keeps the session of a prepared branch until that has ended, or the session has. */
+  tie(xa: string, connection: Connection): void {
+    this.#tied.set(xa, { connection, isEnding: false })
+    connection.onClose(() => this.#free(xa, connection))
+  }
+
+  /**
+   * Ends a prepared transaction. Returns `false` if that is being done already, and `unproven` if MariaDB may only have said so.
+   * @throws what the database throws, XAER_NOTA among it
+   */
+  async end(connection: Connection, xa: string, end: 'commit' | 'rollback'): Promise<boolean | 'unproven'> {
+    const tied = this.#tied.get(xa)
+    if (tied?.isEnding) return false
+    const command = `xa ${end} '${xa}'`
+    if (tied !== undefined && !tied.connection.lost) {
+      await this.#endTied(xa, tied, command, operations[end])
+      return true
+    }
+    if (connection.kind === 'MariaDB') await untie(connection, xa)
+    await connection.query(command, [], operations[end])
+    return connection.kind === 'MySQL' || 'unproven'
+  }
+
+  async #endTied(
+    xa: string,
+    tied: Tied,
+    command: string,
+    operation: (typeof operations)['commit' | 'rollback'],
+  ): Promise<void> {
+    const { connection } = tied
+    tied.isEnding = true
+    try {
+      await within(endTimeoutMs, connection, () => connection.query(command, [], operation))
+    } catch (error) {
+      tied.isEnding = false
+      // By hand somebody has ended it. After any other error it is still tied to its session.
+      if (errorNumber(error) !== errorNumbers.unknownBranch) throw error
+      connection.destroy()
+      throw error
+    }
+    connection.reset()
+    this.#free(xa, connection)
+  }
+
+  #free(xa: string, connection: Connection): void {
+    if (this.#tied.get(xa)?.connection !== connection) return
+    this.#tied.delete(xa)
+    this.#release(connection)
+  }
+}
+
+function textOf({ id, digest, token }: BranchKey): string {
+  return `${id} ${digest} ${token}`
+}
+
+/** Ends the session to which a transaction is tied, which may be that of another instance, and waits until the transaction can be ended by others. */
+async function untie(connection: Connection, xa: string): Promise<void> {
+  for (;;) {
+    const owner = await ownerOf(connection, xa)
+    if (owner !== null) await connection.query(`kill connection ${owner}`).catch(unlessGone)
+    await pause(owner === null ? partingMs : killPauseMs)
+    if (owner === null) return
+  }
+}
+
+/** The id of the session that runs an XA transaction, or to which MariaDB ties it. That session holds a lock with the name of the transaction. */
+export async function ownerOf(connection: Connection, xa: string): Promise<number | null> {
+  const [found] = await connection.query<{ owner: number | null }>('select is_used_lock(?) as owner', [xa])
+  return found?.owner ?? null
+}
+
+function unlessGone(error: unknown): void {
+  if (errorNumber(error) !== errorNumbers.unknownSession) throw error
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => timers.setTimeout(resolve, ms))
+}

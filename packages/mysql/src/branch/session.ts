@@ -1,0 +1,421 @@
+import { SessionWork } from '@verdict/participant'
+import type { Reason, TransactionId } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
+import {
+  attachContext,
+  BranchMisuseError,
+  copyValues,
+  differences,
+  isStoreError,
+  type LockMonitor,
+  type PoolDifference,
+  SharedSession,
+  type SharingOptions,
+  transactionLeftOpen,
+  unseen,
+} from '@verdict/sql'
+import type { FieldPacket, QueryOptions, QueryResult } from 'mysql2'
+import type { Connection } from '../connection/connection.ts'
+import { reasonOf } from '../connection/error-reason.ts'
+import { filledText } from '../connection/filled-text.ts'
+import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import { type ClientSession, clientOf } from './branch-client.ts'
+import type { Answer, ClientCall } from './client-call.ts'
+import { hasTriedToWrite } from './hidden-writes.ts'
+import { LastInsertIds } from './last-insert-id.ts'
+import { oldSnapshot, Snapshot } from './snapshot.ts'
+import {
+  changesOnlyRows,
+  enablesAutocommit,
+  firstWord,
+  isPlainRead,
+  isSetting,
+  labelOf,
+  leavesValue,
+  takesNamedLock,
+  takesRowLock,
+  takesSharedLock,
+  transactionCommand,
+} from './statement.ts'
+import { Subtransactions } from './subtransactions.ts'
+
+/**
+ * Runs SQL inside the local transaction of the branch, with the same interface as `mysql2/promise`:
+ * `const [rows] = await sql.query('select …', [id])`.
+ *
+ * Session state (`SET`, variables, temporary tables) is reset when the branch ends, whatever its outcome.
+ */
+export interface Sql {
+  /**
+   * Runs one statement. Await each statement before the operation returns, or the branch is refused.
+   * @throws the error of `mysql2`, with its number as `errno`. The branch may continue after a failed statement, but
+   * not after a deadlock.
+   * @throws BranchMisuseError if the statement would end the transaction, or if the branch has already ended
+   */
+  query<T extends QueryResult>(
+    statement: string | QueryOptions,
+    values?: QueryOptions['values'],
+  ): Promise<[result: T, fields: FieldPacket[]]>
+  /** Like `query`, but uses a prepared statement. */
+  execute<T extends QueryResult>(
+    statement: string | QueryOptions,
+    values?: unknown,
+  ): Promise<[result: T, fields: FieldPacket[]]>
+}
+
+/** After these the server has rolled the transaction back, or would have ended it. */
+const fatalErrors: ReadonlySet<number | undefined> = new Set([
+  errorNumbers.deadlock,
+  errorNumbers.changedSince,
+  errorNumbers.rolledBackByDeadlock,
+  errorNumbers.rolledBackByTimeout,
+  errorNumbers.wrongState,
+])
+
+/** What MySQL and MariaDB reply to each statement after they have rolled the transaction back. */
+const repeatedErrors: ReadonlySet<number | undefined> = new Set([
+  errorNumbers.rolledBackByDeadlock,
+  errorNumbers.wrongState,
+])
+
+/** The result of a command that needed none of the server's. */
+const done: Answer = [
+  { fieldCount: 0, affectedRows: 0, insertId: 0, info: '', serverStatus: 0, warningStatus: 0 },
+  undefined,
+]
+
+const sharedSettings: PoolDifference = {
+  problem:
+    'Code used the pool while another client had changed its session with SET or USE, or had assigned a variable, or the code changed the session itself. In a Verdict transaction both use one connection, so each sees the variables and the database that the other has chosen.',
+  remedy:
+    'Pass the open transaction or connection to the query, or run the query after that connection has been released.',
+}
+
+const unsupportedCommand =
+  'prepare, changeUser and reset are not supported in a Verdict transaction, whose connection all clients share. Use execute for a prepared statement.'
+
+const skippedCommand: PoolDifference = {
+  problem:
+    'A listener of the pool called changeUser, reset or prepare. These cannot run inside a Verdict transaction, so the connection keeps its user, its database and its variables.',
+  remedy: 'Choose the database with USE, and the tenant with SET.',
+}
+
+/** What a session needs from its branch. */
+export interface SessionOptions {
+  readonly id: TransactionId | undefined
+  readonly lockMonitor: LockMonitor
+  readonly sharing: SharingOptions
+  /** The commands that roll the transaction of the branch back, and begin it again. */
+  readonly restart: readonly string[]
+}
+
+/** The session of one branch. It forwards statements, and records what `prepare` has to know about them. */
+export class BranchSession implements Sql, ClientSession {
+  readonly #connection: Connection
+  readonly #work: SessionWork
+  readonly #lockMonitor: LockMonitor
+  readonly #inner: Subtransactions
+  readonly #shared: SharedSession
+  readonly #lastInsertIds: LastInsertIds
+  /** Undefined at other isolations than REPEATABLE READ. */
+  readonly #snapshot: Snapshot | undefined
+  readonly #restart: readonly string[]
+  /** No statement is sent while the snapshot is renewed, because the restart would undo it. */
+  #renewing: Promise<void> | undefined
+  #ended = false
+  #running = 0
+  #wrote = false
+  #keepsLocks = false
+  #hasRead = false
+  /** Whether all statements were plain reads or settings, as far as their text tells. */
+  #hasOnlyRead = true
+  #sharesLocks = false
+  #failure: Error | undefined
+  #lastError: Error | undefined
+
+  constructor(connection: Connection, { id, lockMonitor, sharing, restart }: SessionOptions) {
+    this.#connection = connection
+    this.#lockMonitor = lockMonitor
+    this.#restart = restart
+    this.#work = new SessionWork(id)
+    this.#shared = new SharedSession(sharing, (client) => this.#inner.isOf(client))
+    this.#inner = new Subtransactions(connection.isolation, this.#shared)
+    this.#lastInsertIds = new LastInsertIds((client) => this.#shared.isReleased(client))
+    this.#snapshot = connection.isolation === 'REPEATABLE-READ' ? new Snapshot() : undefined
+  }
+
+  get shared(): SharedSession {
+    return this.#shared
+  }
+
+  /** Whether a statement certainly changed rows. */
+  get wrote(): boolean {
+    return this.#wrote
+  }
+
+  /** Verdict has changed rows in the branch. */
+  noteWritten(): void {
+    this.#wrote = true
+    this.#keepsLocks = true
+  }
+
+  /** Whether a statement may have written, or taken a lock that has to last until the outcome. */
+  get keepsLocks(): boolean {
+    return this.#keepsLocks
+  }
+
+  /** Whether a statement may have taken a shared lock. */
+  get sharesLocks(): boolean {
+    return this.#sharesLocks
+  }
+
+  /** Whether any statement was sent. */
+  get hasRead(): boolean {
+    return this.#hasRead
+  }
+
+  /** Statements of the operation without a result. */
+  get running(): number {
+    return this.#running
+  }
+
+  /** The last error of the database, even if the operation has gone on. */
+  get lastError(): Error | undefined {
+    return this.#lastError
+  }
+
+  /** The connection, for what a library reads there. */
+  get connection(): Connection {
+    return this.#connection
+  }
+
+  /** Why the branch must be refused. */
+  get left(): Reason | undefined {
+    const left = this.#shared.refusal ?? this.#work.left ?? (this.#failure && reasonOf(this.#failure))
+    return left ?? (this.#inner.isOpen ? transactionLeftOpen : undefined)
+  }
+
+  /** Resolves once a library has sent the statements that its operation started without waiting, which takes some promises. */
+  async allAsked(): Promise<void> {
+    await new Promise(timers.setImmediate)
+  }
+
+  /** Accepts no more statements, since the connection goes to another branch. */
+  end(): void {
+    this.#ended = true
+    this.#shared.end()
+    this.#lockMonitor.end()
+  }
+
+  query<T extends QueryResult>(
+    statement: string | QueryOptions,
+    values?: QueryOptions['values'],
+  ): Promise<[result: T, fields: FieldPacket[]]> {
+    return this.#ask('query', statement, values)
+  }
+
+  execute<T extends QueryResult>(
+    statement: string | QueryOptions,
+    values?: unknown,
+  ): Promise<[result: T, fields: FieldPacket[]]> {
+    return this.#ask('execute', statement, values)
+  }
+
+  #ask<T>(
+    method: ClientCall['method'],
+    statement: string | QueryOptions,
+    values: unknown,
+  ): Promise<[T, FieldPacket[]]> {
+    const options = typeof statement === 'string' ? { sql: statement } : statement
+    return this.ask({ method, options, ...(values !== undefined && { values }) }) as Promise<unknown> as Promise<
+      [T, FieldPacket[]]
+    >
+  }
+
+  /** @param client a client of the branch's pool, on which a library may begin a transaction */
+  ask(given: ClientCall, client?: object): Promise<Answer> {
+    const call = withCopiedValues(given)
+    const run = (sender: object | undefined): Promise<Answer> =>
+      this.#shared.run(sender, (turnOf) => this.#run(call, client, turnOf))
+    if (this.#shared.isListener(client)) return run(client)
+    const isDirect = client !== undefined || !this.#shared.hasListeners
+    return this.#work.ask(`«${labelOf(call.options.sql)}»`, () =>
+      isDirect ? run(client) : this.#shared.withClient(clientOf(this), run),
+    )
+  }
+
+  /** Runs a statement of `pool.query`. It has a client of its own, which needs a turn only if the pool has listeners. */
+  askOnce(given: ClientCall): Promise<Answer> {
+    const call = withCopiedValues(given)
+    const run = (sender?: object): Promise<Answer> => this.#shared.run(sender, (turnOf) => this.#run(call, {}, turnOf))
+    return this.#work.ask(`«${labelOf(call.options.sql)}»`, () =>
+      this.#shared.hasListeners ? this.#shared.withClient(clientOf(this), run) : run(),
+    )
+  }
+
+  /** A client is about to be used. */
+  async acquire(client: object): Promise<void> {
+    if (!this.#ended) await this.#shared.acquire(client) // afterwards its statement is refused, which tells more
+  }
+
+  release(client: object): void {
+    void this.#shared.release(client)
+  }
+
+  skipCommand(client: object): void {
+    if (!this.#shared.isListener(client)) throw new BranchMisuseError(unsupportedCommand)
+    this.#shared.report(skippedCommand)
+  }
+
+  noteUnhandled(error: unknown): void {
+    const what = isStoreError(error) ? `: ${reasonOf(error).message}` : '.'
+    this.#shared.refuse(
+      new BranchMisuseError(
+        `A statement that has no callback has failed${what} Pass a callback that handles the error.`,
+      ),
+    )
+  }
+
+  /**
+   * Sends a statement at once, unless it has another meaning in a branch, or is not allowed.
+   * @param turnOf the client in whose turn the statement is sent
+   */
+  async #run(call: ClientCall, client: object | undefined, turnOf: object | undefined): Promise<Answer> {
+    while (this.#renewing) await this.#renewing
+    const text = filledText(this.#connection.client, call)
+    const isRead = isPlainRead(text)
+    try {
+      this.#refuseIfUnfit(text)
+      const command = transactionCommand(text)
+      const commands = command && this.#inner.translate(command, client)
+      if (command && client) this.#snapshot?.noteCommand(client, command)
+      if (commands !== undefined) return await this.#sendAll(commands, command?.kind === 'roll back')
+      if (client && this.#shared.isAfterRollback(client)) {
+        throw new BranchMisuseError(
+          `This statement was not run, because the transaction that it was sent through was rolled back: ${labelOf(text)}. Await every query inside that transaction.`,
+        )
+      }
+      // A connection of a pool has `autocommit` on already, and the server would refuse the change.
+      if (client && enablesAutocommit(text) && !this.#inner.isOf(client)) return done
+      this.#checkSharing(turnOf, text, call, isRead)
+      const snapshot = this.#snapshot?.noteStatement(client, text)
+      if (snapshot === 'stale') this.#shared.check(oldSnapshot)
+      if (snapshot === 'renew' && client && this.#hasOnlyRead) {
+        this.#renewing = this.#renewSnapshot(client)
+        await this.#renewing
+        this.#renewing = undefined
+        this.#refuseIfUnfit(text)
+      }
+    } catch (error) {
+      // Whether the operation sees what a library does with the error is unknown.
+      if (client && error instanceof BranchMisuseError) this.#shared.refuse(error)
+      throw error
+    }
+    this.#inner.use(client)
+    this.#hasRead = true
+    if (takesSharedLock(text)) this.#sharesLocks = true
+    if (this.#connection.locksReads || !isRead) this.#keepsLocks = true
+    const mayWrite = !isRead && !isSetting(text)
+    if (mayWrite || takesRowLock(text)) this.#hasOnlyRead = false
+    const switching = this.#lastInsertIds.switchTo(turnOf, mayWrite)
+    if (switching.length > 0) this.#connection.begin(switching).catch(() => undefined) // a failure closes the session
+    return await this.#send(call)
+  }
+
+  /**
+   * Looks for the ways in which a statement may behave differently because all clients use one session.
+   * @throws BranchMisuseError in strict mode, if there is one
+   */
+  #checkSharing(client: object | undefined, text: string, { options, values }: ClientCall, isRead: boolean): void {
+    if (client === undefined && !this.#shared.isHeld) return
+    const isLasting = isSetting(text) || leavesValue(text)
+    // Outside of transactions, a procedure may be a hook that chooses the tenant.
+    const maySet = isLasting || (firstWord(text) === 'call' && !this.#inner.isOf(client))
+    const statement = { text: options.sql, values: values ?? options.values, setters: maySet ? ['set'] : [], isLasting }
+    const overlap = this.#shared.note(client, statement)
+    if (overlap.isInsideTransaction && !isRead && !isSetting(text)) this.#shared.check(differences.guestWrite)
+    if (overlap.sharedSetters.length > 0) this.#shared.check(sharedSettings)
+  }
+
+  /** Begins the transaction of the branch again, so that its next read gets a new snapshot. The server must confirm that nothing was written. Never rejects. */
+  async #renewSnapshot(client: object): Promise<void> {
+    this.#running += 1
+    try {
+      if ((await hasTriedToWrite(this.#connection)) || this.#ended) return
+      await this.#connection.begin([...this.#restart, ...this.#inner.ids.map((id) => `savepoint ${id}`)])
+      this.#snapshot?.renewed(client)
+    } catch {
+      // A failed restart has closed the session, which the next statement reports. After a failed question the snapshot stays.
+    } finally {
+      this.#running -= 1
+    }
+  }
+
+  /** Sends commands at once, so that no other statement comes in between. */
+  async #sendAll(commands: readonly string[], isRollback: boolean): Promise<Answer> {
+    const answers = Promise.all(commands.map((sql) => unseen(() => this.#send({ method: 'query', options: { sql } }))))
+    try {
+      return (await answers).at(-1) ?? done
+    } catch (error) {
+      // Libraries do not expect a ROLLBACK to fail. After a deadlock there is nothing left to roll back, and the branch is refused.
+      if (isRollback && this.#failure !== undefined) return done
+      throw error
+    }
+  }
+
+  async #send(call: ClientCall): Promise<Answer> {
+    const sentAtMs = timers.nowMs()
+    this.#running += 1
+    this.#lockMonitor.begin()
+    try {
+      const answer = await this.#connection.send(call)
+      if (changesRows(answer[0])) this.#wrote = true
+      return answer
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      this.#failure ??= this.#causeOf(error, call.options.sql)
+      if (this.#failure !== undefined && repeatedErrors.has(errorNumber(error))) throw this.#failure
+      const afterMs = Math.round(timers.nowMs() - sentAtMs)
+      const statement = labelOf(call.options.sql)
+      const holders = await this.#lockMonitor.holdersBehind(error)
+      attachContext(error, { message: error.message, statement, afterMs, holders, cause: undefined })
+      this.#lastError = error
+      if (fatalErrors.has(errorNumber(error))) this.#failure ??= error
+      throw error
+    } finally {
+      this.#running -= 1
+      if (this.#running === 0) this.#lockMonitor.end()
+    }
+  }
+
+  /** The earlier error with which MariaDB has rolled the transaction back, if this is why it refuses a statement that only reads or writes rows. */
+  #causeOf(error: Error, text: string): Error | undefined {
+    return errorNumber(error) === errorNumbers.wrongState && changesOnlyRows(text) ? this.#lastError : undefined
+  }
+
+  #refuseIfUnfit(text: string): void {
+    if (this.#ended)
+      throw new BranchMisuseError(
+        `The branch has ended, so this statement was not run: ${labelOf(text)}. The transaction timed out, or the operation had already returned. Remember to await every query inside the operation.`,
+      )
+    if (takesNamedLock(text))
+      throw new BranchMisuseError(
+        'GET_LOCK belongs to the session, and would be gone before the transaction has its outcome. Lock a row: SELECT … FOR UPDATE.',
+      )
+  }
+}
+
+function withCopiedValues(call: ClientCall): ClientCall {
+  const { options, values } = call
+  return {
+    ...call,
+    options: { ...options, sql: options.sql, values: copyValues(options.values) },
+    values: copyValues(values),
+  }
+}
+
+/** Whether a result, or one of several, tells of changed rows. */
+function changesRows(result: unknown): boolean {
+  if (Array.isArray(result)) return changesRows(result.at(-1)) // that of a procedure comes last
+  return Number(Object(result).affectedRows) > 0
+}

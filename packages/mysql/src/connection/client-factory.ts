@@ -1,0 +1,175 @@
+import { ResourceUnfitError } from '@verdict/participant'
+import { messageOf } from '@verdict/protocol/internal'
+import { timers } from '@verdict/runtime'
+import { endpointsOf, type ListenersOf } from '@verdict/sql'
+import {
+  type Connection as Client,
+  type ConnectionOptions,
+  createConnection,
+  createPool,
+  type Pool,
+  type PoolOptions,
+} from 'mysql2'
+import type { Pool as PromisePool } from 'mysql2/promise'
+import { BranchCommand } from '../branch/branch-command.ts'
+import { type ClientCall, type ClientMethod, readCall, sendCall } from '../branch/client-call.ts'
+import { firstWord } from '../branch/statement.ts'
+import { type Address, addressOf, isAddressed } from './address.ts'
+import { isServerError, withoutInput } from './server-error.ts'
+
+/** A `mysql2` pool, with either the callback or the promise interface. */
+export type ServicePool = Pool | PromisePool
+
+/** Returns a pool that makes connections as the service does at this moment: a password may have expired since the last one. */
+export type PoolSource = () => Promise<ServicePool | undefined>
+
+type Listener = (...given: readonly unknown[]) => unknown
+
+/** The pool behind one with promises. Any other one as it is. */
+export function corePoolOf(pool: ServicePool): Pool {
+  return 'pool' in pool ? pool.pool : pool
+}
+
+/** Whether this is a pool of `mysql2`. The service may have another copy of `mysql2`. */
+export function isPool(value: unknown): value is ServicePool {
+  const { pool = value }: { readonly pool?: unknown } = Object(value)
+  const { getConnection, promise, config }: Readonly<Record<string, unknown>> = Object(pool)
+  return (
+    typeof getConnection === 'function' &&
+    typeof promise === 'function' && // which a pool of the older package mysql has not
+    Object(Object(config).connectionConfig) === Object(config).connectionConfig
+  )
+}
+
+/**
+ * A pool that never connects. It stands for a library that makes its connections without one.
+ * @param setUp what the library does with a new connection
+ */
+export function standInPool(options: PoolOptions, setUp?: (client: Client) => unknown): Pool {
+  const pool = createPool(options)
+  return setUp ? pool.on('connection', setUp) : pool
+}
+
+/** Options that the service cannot change: what a branch relies on, and what would let a value become a part of a statement. */
+const fixedOptions: ConnectionOptions = {
+  connectTimeout: 5_000, // a slower server counts as down, and the caller can retry
+  enableKeepAlive: true,
+  keepAliveInitialDelay: 10_000, // detects a peer that vanished while the connection was idle
+  multipleStatements: false,
+}
+
+const foundRows = 2 // the client's flag by which an UPDATE counts the rows that it has found, CLIENT_FOUND_ROWS
+
+/** What a pool has computed from its options, and does not take as one, or what is not for another connection. */
+const computed: ReadonlySet<string> = new Set(['clientFlags', 'isServer', 'maxPacketSize', 'pipelining', 'pool'])
+
+/** Creates connections as the service's pool does: with its options and listeners. */
+export class ClientFactory {
+  readonly #pool: Pool | undefined
+  readonly #address: Address
+
+  /** @param address replaces that of the pool */
+  constructor(pool: ServicePool | undefined, address: Address) {
+    this.#pool = pool && corePoolOf(pool)
+    this.#address = addressOf(address)
+  }
+
+  /** Host and port, as far as they were given by themselves. */
+  get address(): string | undefined {
+    const { host, port = 3306 } = this.#options
+    return host === undefined ? undefined : `${host}:${port}`
+  }
+
+  /** The names by which the pool knows its server and database. */
+  get endpointsOfPool(): readonly string[] {
+    const { host, port, database } = this.#optionsOfPool()
+    return this.#pool ? endpointsOf({ host, port, database, stream: undefined }) : []
+  }
+
+  /** The pool's listeners of each checkout. */
+  readonly listenersOf: ListenersOf = (event) =>
+    (this.#pool?.rawListeners(event) ?? []).map((listener) => (client) => Reflect.apply(listener, this.#pool, [client]))
+
+  /** Begins to connect. */
+  make(): Client {
+    const options = this.#options
+    const flags = [options.flags ?? [], '-LOCAL_FILES'].flat()
+    return createConnection({ ...options, ...fixedOptions, flags })
+  }
+
+  get #options(): ConnectionOptions {
+    return { ...this.#optionsOfPool(), ...(isAddressed(this.#address) && this.#ownAddress()) }
+  }
+
+  #optionsOfPool(): ConnectionOptions {
+    const config: unknown = this.#pool && Reflect.get(this.#pool.config, 'connectionConfig')
+    if (config === undefined) return {}
+    const given = Object.entries(config as object).filter(([name, value]) => value !== undefined && !computed.has(name))
+    const countsFound = (Number(Reflect.get(config as object, 'clientFlags')) & foundRows) !== 0
+    return { ...Object.fromEntries(given), ...(!countsFound && { flags: ['-FOUND_ROWS'] }) }
+  }
+
+  /** The whole address, without what a pool has besides: that would lead to the pool's own server. */
+  #ownAddress(): ConnectionOptions {
+    return { ...this.#address, socketPath: undefined, stream: undefined } as object
+  }
+
+  /**
+   * Runs the pool's listeners of `connection` on a new connection. Returns the statements with which they changed the session, to repeat them after each
+   * reset.
+   * @throws ResourceUnfitError if a statement failed, and its listener did not take the error
+   */
+  async runConnectionListeners(client: Client): Promise<readonly ClientCall[]> {
+    const listeners = (this.#pool?.listeners('connection') ?? []) as Listener[]
+    if (listeners.length === 0) return []
+    const record = new StatementRecord(client)
+    try {
+      await Promise.all(listeners.map((listener) => Reflect.apply(listener, this.#pool, [client])))
+      return await record.end()
+    } catch (cause) {
+      throw new ResourceUnfitError(
+        `A connect hook of the service's pool failed on one of Verdict's connections: ${isServerError(cause) ? withoutInput(cause) : messageOf(cause)}.`,
+        { cause },
+      )
+    }
+  }
+}
+
+/** The effects of these outlast a reset. */
+const lastingCommands: ReadonlySet<string> = new Set(['insert', 'update', 'delete', 'replace'])
+
+/** Records the statements of a client until `end`. */
+class StatementRecord {
+  readonly #client: Client
+  readonly #sent: { readonly call: ClientCall; readonly answer: Promise<unknown>; readonly isHandled: boolean }[] = []
+
+  constructor(client: Client) {
+    this.#client = client
+    const own = { query: client.query.bind(client), execute: client.execute.bind(client) } as unknown as Client
+    const record =
+      (method: ClientMethod) =>
+      (...given: readonly unknown[]): BranchCommand => {
+        const { callback, ...call } = readCall(method, given)
+        const answer = sendCall(own, call)
+        answer.catch(() => undefined) // looked at in the end
+        this.#sent.push({ call, answer, isHandled: callback !== undefined })
+        return new BranchCommand(answer, callback)
+      }
+    Object.assign(client, { query: record('query'), execute: record('execute') })
+  }
+
+  /** Returns the statements that changed the session, in order, once all have their results. */
+  async end(): Promise<readonly ClientCall[]> {
+    const settings: ClientCall[] = []
+    for (const { call, answer, isHandled } of this.#sent) {
+      const isDone = await answer.then(
+        () => true,
+        (error: unknown) => (isHandled ? false : Promise.reject(error)),
+      )
+      if (isDone && !lastingCommands.has(firstWord(call.options.sql))) settings.push(call)
+      await new Promise(timers.setImmediate) // a callback may have sent more
+    }
+    for (const method of ['query', 'execute']) Reflect.deleteProperty(this.#client, method)
+    return settings
+  }
+}

@@ -1,0 +1,421 @@
+import { createHash } from 'node:crypto'
+import type { Duplex } from 'node:stream'
+import { promisify } from 'node:util'
+import { ResourceUnfitError } from '@verdict/participant'
+import { sharedValue } from '@verdict/protocol/internal'
+import { conventions, tracerOf } from '@verdict/protocol/telemetry'
+import { timers } from '@verdict/runtime'
+import {
+  type Connector,
+  describeFault,
+  endpointsOf,
+  type ListenersOf,
+  missingTable,
+  type PooledConnection,
+  StatementTracing,
+  type TracedStatement,
+  throwStoreError,
+  unseen,
+  warnOfLoss,
+  within,
+} from '@verdict/sql'
+import { type Connection as Client, format, type SqlValue } from 'mysql2'
+import { type Answer, type ClientCall, sendCall } from '../branch/client-call.ts'
+import { isCommand } from '../branch/statement.ts'
+import { type FlushSettings, flushSettings, unfit, unflushed } from '../server/flush-settings.ts'
+import { faultInVersion, kindOfServer, type ServerKind } from '../server/server-kind.ts'
+import { version } from '../version.ts'
+import type { ClientFactory } from './client-factory.ts'
+import { checkReserve, exceededLimit, isOutOfConnections } from './reserved-connections.ts'
+import { resetConnection } from './reset-connection.ts'
+import { errorNumber, isServerError, missingTableOf } from './server-error.ts'
+import { type InitialState, readInitialState } from './session-state.ts'
+
+export interface ConnectionSettings {
+  readonly clients: ClientFactory
+  /** The statements that set up each new session, and one that was reset. A session for the service is set up like a new connection of its pool instead. */
+  readonly sessionSettings: readonly string[]
+  /** Whether the session is set up as the service's pool does it. */
+  readonly isForService: boolean
+  /** Whether commits have to be durable (rule R13). Opening then fails on a server that does not flush. */
+  readonly isDurable: boolean
+}
+
+const connectTimeoutMs = 5_000 // as that of the driver, which ends with the handshake
+const goodbyeTimeoutMs = 1_000 // an idle server answers at once
+
+interface Greeting extends FlushSettings {
+  readonly id: number
+  readonly server: string | number
+  readonly isolation: string
+  readonly user: string
+  readonly database: string | null
+}
+
+function greeting(kind: ServerKind): string {
+  // MariaDB has `server_uid`, too, which changes with the network card.
+  const own =
+    kind === 'MySQL' ? '@@server_uuid as server, @@transaction_isolation' : '@@server_id as server, @@tx_isolation'
+  return `select connection_id() as id, ${own} as isolation, current_user() as user, database() as \`database\`, ${flushSettings}`
+}
+
+/** What is sent after each reset. */
+interface Setup {
+  /** Undefined for a session of phase two, which is never reset. */
+  readonly initial: InitialState | undefined
+  /** The statements of the pool's listeners. */
+  readonly ofListeners: readonly ClientCall[]
+}
+
+/** Verdict's own statements rely on these settings, whatever the defaults of the server are. */
+export const commitSettings = 'autocommit = 1, completion_type = 0'
+
+const historyLength = 10
+
+/** Each copy of Verdict in a process checks the driver's statements, so each must know the sessions of the others. */
+const sessions = sharedValue('mysql sessions', () => new WeakSet<object>())
+
+/** Whether a connection of `mysql2` is one of Verdict's own. */
+export function isSession(client: object): boolean {
+  return sessions.has(client)
+}
+
+/** One session of the server. The driver sends a statement when the one before has its result. */
+export class Connection implements PooledConnection {
+  /** Its id at the server. */
+  readonly id: number
+  readonly kind: ServerKind
+  /** Identifies the server that prepares branches of this session (rule R13). A replica that takes over has another one. */
+  readonly history: string
+  /** The default isolation of transactions, in the form of the server: `REPEATABLE-READ`. */
+  readonly isolation: string
+  /** Whether the server locks each row that is read. */
+  readonly locksReads: boolean
+  readonly user: string
+  /** The database of the service, quoted for SQL. An operation may have chosen another one for its statements. */
+  readonly database: string
+  /** Whether commits of this session have to be durable. */
+  readonly isDurable: boolean
+  /** The listeners of each checkout, of the pool that the session was made like. */
+  readonly listenersOf: ListenersOf
+  readonly #client: Client
+  readonly #setup: Setup
+  readonly #tracing: StatementTracing
+  #setupCounts: ReadonlyMap<string, number> = new Map()
+  #hasSentCommands = false
+  #lost = false
+  #closed: (() => void) | undefined
+  #running = 0
+
+  private constructor(client: Client, kind: ServerKind, greeted: Greeting, setup: Setup, settings: ConnectionSettings) {
+    const { id, server, isolation, user, database } = greeted
+    this.#client = client
+    this.id = id
+    this.kind = kind
+    this.history = createHash('sha256').update(String(server)).digest('hex').slice(0, historyLength)
+    this.isolation = isolation
+    this.locksReads = isolation === 'SERIALIZABLE'
+    this.user = user
+    this.database = `\`${database?.replaceAll('`', '``')}\``
+    this.isDurable = settings.isDurable
+    this.listenersOf = settings.clients.listenersOf
+    this.#setup = setup
+    const { host = '', port = 0 } = client.config
+    this.#tracing = new StatementTracing({
+      tracer: tracerOf('@verdict/mysql', version),
+      server: {
+        [conventions.dbSystem]: kind.toLowerCase(),
+        [conventions.serverAddress]: host,
+        [conventions.serverPort]: port,
+        ...(database === null ? {} : { [conventions.dbNamespace]: database }),
+      },
+      statusOf: (error) => errorNumber(error)?.toString(),
+    })
+    client.on('error', () => {
+      this.#lost = true
+    })
+    streamOf(client).once('close', () => {
+      this.#lost = true
+      this.#closed?.()
+    })
+  }
+
+  /** Connects and sets the session up. */
+  static open(settings: ConnectionSettings, isSpare = false): Promise<Connection> {
+    return unseen(() => Connection.#connect(settings, isSpare))
+  }
+
+  static async #connect(settings: ConnectionSettings, isSpare: boolean): Promise<Connection> {
+    let client: Client | undefined
+    try {
+      const made = settings.clients.make()
+      client = made
+      sessions.add(made)
+      made.on('error', () => undefined) // without a listener the end of the server would end this process
+      const silent = new Error(`no answer within ${connectTimeoutMs} ms (a fixed time limit)`)
+      return await within(connectTimeoutMs, { destroy: () => streamOf(made).destroy(silent) }, () =>
+        Connection.#greet(made, settings, isSpare),
+      )
+    } catch (error) {
+      if (client) streamOf(client).destroy()
+      return throwStoreError(error)
+    }
+  }
+
+  static async #greet(client: Client, settings: ConnectionSettings, isSpare: boolean): Promise<Connection> {
+    const { clients, sessionSettings, isForService, isDurable } = settings
+    await new Promise<void>((resolve, reject) => client.connect((error) => (error ? reject(error) : resolve())))
+    const ask = async <Row>(text: string): Promise<Row | undefined> =>
+      ((await sendCall(client, ownCall(text)))[0] as Row[])[0]
+    const about = await ask<{ version: string }>('select version() as version')
+    const version = about?.version ?? ''
+    const kind = kindOfServer(version)
+    const fault = faultInVersion(version)
+    if (fault !== undefined) throw unfit(kind, fault)
+    const query = (text: string): Promise<Answer> => sendCall(client, ownCall(text))
+    const reset = promisify(resetConnection.bind(undefined, client))
+    const initial = isForService ? await readInitialState({ kind, query, reset }) : undefined
+    for (const text of initial ? [setVariables(initial)] : sessionSettings) await query(text)
+    const setup = { initial, ofListeners: isForService ? await clients.runConnectionListeners(client) : [] }
+    const greeted = await ask<Greeting>(greeting(kind))
+    if (greeted === undefined) throw new Error('broken invariant: a greeting has one row')
+    if (greeted.id !== client.threadId) throw unfit(kind, behindProxy)
+    if (greeted.database === null)
+      throw unfit(kind, "The connection has no default database. Add the service's database to the address.")
+    const weakness = isDurable ? unflushed(kind, greeted) : []
+    if (weakness.length > 0)
+      throw new ResourceUnfitError(
+        `${kind} is no longer configured for durable two-phase commit. ${weakness.map(describeFault).join(' ')}`,
+      )
+    const connection = new Connection(client, kind, greeted, setup, settings)
+    if (isSpare) await checkReserve(connection)
+    if (isForService) connection.reset() // each branch begins alike
+    if (setup.ofListeners.length > 0) connection.#setupCounts = await connection.countCommands()
+    return connection
+  }
+
+  /** Host and port of the server. */
+  get address(): string {
+    const { host, port } = this.#client.config
+    return `${host}:${port}`
+  }
+
+  /** All names of the server and its database. */
+  get endpoints(): readonly string[] {
+    return endpointsOfClient(this.#client)
+  }
+
+  /** The driver's connection, for what a library reads there. Statements go through `send`. */
+  get client(): Client {
+    return this.#client
+  }
+
+  /** Whether this is a session for branches on a server that has the variable `innodb_snapshot_isolation`. */
+  get knowsSnapshotIsolation(): boolean {
+    return this.#setup.initial?.knowsSnapshotIsolation === true
+  }
+
+  /** Whether the session has ended. */
+  get lost(): boolean {
+    return this.#lost
+  }
+
+  /** Calls back once the session has ended, whoever has ended it. A later call replaces the callback. */
+  onClose(callback: () => void): void {
+    this.#closed = callback
+    if (streamOf(this.#client).destroyed) callback()
+  }
+
+  /** Whether the session can be reused. Only valid while nothing runs. */
+  get idle(): boolean {
+    return !this.#lost && this.#running === 0
+  }
+
+  /** Statements without a result. */
+  get running(): number {
+    return this.#running
+  }
+
+  /** Whether the application has sent a statement since the last reset that may have called a procedure or changed the session. */
+  get hasSentCommands(): boolean {
+    return this.#hasSentCommands
+  }
+
+  /** What `countCommands` returns before the first statement of a branch, because the listeners of the pool have run. */
+  get setupCounts(): ReadonlyMap<string, number> {
+    return this.#setupCounts
+  }
+
+  /** Returns how often the session has attempted each command since the last reset, also in functions and procedures. The default is all commands. */
+  async countCommands(commands?: readonly string[]): Promise<ReadonlyMap<string, number>> {
+    const prefix = 'Com_'
+    const filter = commands
+      ? format('where variable_name in (?)', [commands.map((one) => prefix + one)])
+      : `like '${prefix}%'`
+    const rows = await this.query<{ Variable_name: string; Value: string }>(`show session status ${filter}`)
+    return new Map(rows.map(({ Variable_name: name, Value }) => [String(name).slice(prefix.length), Number(Value)]))
+  }
+
+  /** Sends a statement of Verdict's own that returns no rows, and returns the bytes of the reply. They are empty if the driver does not show them. */
+  async okPacketOf(text: string): Promise<Buffer> {
+    let packet: Buffer = Buffer.alloc(0)
+    const onPacket = (bytes: Buffer): void => {
+      packet = bytes
+    }
+    await this.send({ ...ownCall(text), onPacket })
+    return packet
+  }
+
+  /** Sends a statement of Verdict's own, and returns its rows. With an `operation` it gets a span. */
+  async query<Row extends object>(
+    text: string,
+    values?: readonly OwnValue[],
+    operation?: TracedStatement,
+  ): Promise<Row[]> {
+    return (await this.#sendOwn(text, values, operation))[0] as Row[]
+  }
+
+  /** Sends a statement of Verdict's own, and returns the number of rows that it has changed. */
+  async change(text: string, values?: readonly OwnValue[], operation?: TracedStatement): Promise<number> {
+    return ((await this.#sendOwn(text, values, operation))[0] as { readonly affectedRows: number }).affectedRows
+  }
+
+  async #sendOwn(text: string, values?: readonly OwnValue[], operation?: TracedStatement): Promise<Answer> {
+    const send = (): Promise<Answer> => this.send(ownCall(text, values))
+    try {
+      return await (operation === undefined ? send() : this.#tracing.traced(operation, send))
+    } catch (error) {
+      // The driver adds the statement with its values, which may be the arguments of deferred calls. These errors are logged.
+      if (error instanceof Error) Reflect.deleteProperty(error, 'sql')
+      const table = missingTableOf(error)
+      if (table !== undefined) warnOfLoss(missingTable(table))
+      throw error
+    }
+  }
+
+  /** Sends a statement. Errors of the database and of the connection are marked as such. */
+  async send(call: ClientCall): Promise<Answer> {
+    this.#running += 1
+    this.#hasSentCommands ||= !call.isFormatted && isCommand(call.options.sql)
+    try {
+      return await sendCall(this.#client, call)
+    } catch (error) {
+      if (isOfConnection(error)) this.destroy()
+      else if (!isServerError(error)) throw error // a value that the driver cannot send: nothing has left
+      return throwStoreError(error)
+    } finally {
+      this.#running -= 1
+    }
+  }
+
+  /** Runs statements of Verdict's own in a transaction. It is rolled back if one fails. */
+  async transaction<T>(work: () => Promise<T>): Promise<T> {
+    await this.query('begin')
+    try {
+      const result = await work()
+      await this.query('commit')
+      return result
+    } catch (error) {
+      if (!this.#lost) await this.query('rollback').catch(() => this.destroy())
+      throw error
+    }
+  }
+
+  /** Sends statements without which no later one may run: if one fails, the session is closed before the next is sent. */
+  async begin(texts: readonly string[]): Promise<void> {
+    const answers = texts.map((text) => sendCall(this.#client, ownCall(text), () => this.destroy()))
+    await Promise.all(answers).catch(throwStoreError)
+  }
+
+  /**
+   * Restores the session to its state before the branch. It does not wait for the result, since the next branch's statements are queued behind it. A prepared
+   * transaction is no part of the session any more.
+   */
+  reset(): void {
+    resetConnection(this.#client, (error) => {
+      if (error) this.destroy()
+    })
+    for (const call of this.#setupCalls())
+      unseen(() => sendCall(this.#client, call, () => this.destroy())).catch(() => undefined)
+    this.#hasSentCommands = false
+  }
+
+  #setupCalls(): readonly ClientCall[] {
+    const { initial, ofListeners } = this.#setup
+    if (initial === undefined) throw new Error('broken invariant: only sessions of branches are reset')
+    // A function can change the role too, so a user with roles always gets SET ROLE. Any other user may have been granted a role since the session began.
+    const role = initial.hasRoles || this.#hasSentCommands ? [initial.setRole] : []
+    return [...[setVariables(initial), ...role, `use ${this.database}`].map((text) => ownCall(text)), ...ofListeners]
+  }
+
+  async isLast(): Promise<boolean> {
+    const met = await exceededLimit(this, 1).catch(() => undefined)
+    return met !== undefined
+  }
+
+  /** Closes the session at once. Running statements fail, but the server may still complete what it has received. */
+  destroy(): void {
+    this.#lost = true
+    streamOf(this.#client).destroy()
+  }
+
+  async end(): Promise<void> {
+    if (this.#lost || this.#running > 0) return this.destroy()
+    this.#lost = true
+    const timer = timers.setTimeout(() => this.destroy(), goodbyeTimeoutMs)
+    await new Promise((resolve) => this.#client.end(resolve))
+    timers.clearTimeout(timer)
+  }
+}
+
+function setVariables({ assignments }: InitialState): string {
+  return `set ${[...assignments, commitSettings].join(', ')}`
+}
+
+/** Opens sessions with these settings for a pool. */
+export function connectorOf(settings: ConnectionSettings): Connector<Connection> {
+  return { open: (isSpare) => Connection.open(settings, isSpare), isOutOfConnections }
+}
+
+const behindProxy =
+  'A proxy, such as ProxySQL, answers at its address: it assigns a server session for only one transaction at a time. Connect to the database server directly.'
+
+/** The names of the server and database that a connection of `mysql2` goes to. */
+export function endpointsOfClient(client: Client): readonly string[] {
+  const { host, port, database } = client.config
+  return endpointsOf({ host, port, database, stream: streamOf(client) })
+}
+
+/** The socket of a client. To destroy it is the only way by which all waiting statements fail. */
+function streamOf(client: Client): Duplex {
+  return Reflect.get(client, 'stream') as Duplex
+}
+
+function isOfConnection(error: unknown): boolean {
+  return error instanceof Error && 'fatal' in error && error.fatal === true
+}
+
+/** A value of Verdict's own statements. A text has no character that any `sql_mode` would have escaped: other texts are given as bytes. */
+export type OwnValue = string | number | boolean | null | Buffer | readonly (string | Buffer)[]
+
+interface Field {
+  readonly type: string
+  string(): string | null
+}
+
+/** How rows of Verdict's own statements are read, whatever the service has set: a number that came as a text would be taken for another one. */
+const ownTypes = {
+  typeCast(field: Field, next: () => unknown): unknown {
+    if (field.type !== 'LONGLONG') return next()
+    const digits = field.string()
+    return digits === null ? null : Number(digits)
+  },
+  rowsAsArray: false,
+  nestTables: false,
+  namedPlaceholders: false,
+}
+
+/** A statement of Verdict's own. Its values are put in here, since the service may have its own rules for that. */
+function ownCall(text: string, values: readonly OwnValue[] = []): ClientCall {
+  return { method: 'query', isFormatted: true, options: { ...ownTypes, sql: format(text, values as SqlValue[]) } }
+}

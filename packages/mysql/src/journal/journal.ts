@@ -1,0 +1,71 @@
+import { randomBytes } from 'node:crypto'
+import type { BranchNote, Mode } from '@verdict/participant'
+import type { Digest, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
+import type { Connection } from '../connection/connection.ts'
+import { isFlushing } from '../server/flush-settings.ts'
+import { operations } from '../tracing.ts'
+
+const branchNameBytes = 10 // so many random ones never meet
+
+/** The prefix of the names that a participant's prepared transactions have. No other one begins with it. */
+export function branchPrefix(participant: ParticipantName): string {
+  return `verdict_${participant}_`
+}
+
+/**
+ * A new name for a branch's XA transaction (rule R14). XA START takes it before digest and token are known. The row of a prepared branch has them, and can be
+ * read here. The name is safe inside SQL quotes.
+ */
+export function newBranchName(prefix: string): string {
+  return `${prefix}${randomBytes(branchNameBytes).toString('hex')}`
+}
+
+/** The prefix of the names of transactions in which deferred calls are made. They have no row in the journal. */
+export function callPrefix(participant: ParticipantName): string {
+  return `verdict-call_${participant}_`
+}
+
+/** A row of the journal. */
+export interface JournalRow {
+  readonly id: TransactionId
+  readonly state: 'committed' | 'aborted'
+  readonly mode: Mode
+  readonly digest: Digest
+  readonly token: Token | null
+  readonly xa: string | null
+  readonly history: string | null
+  readonly results: string | null
+  /** JSON. */
+  readonly trace: string | null
+  readonly ageMs: number
+}
+
+/**
+ * Writes the row of a branch in its own transaction. Returns how many were written: none on a server that was told to flush no more.
+ */
+export function insertRow(
+  connection: Connection,
+  participant: ParticipantName,
+  { id, digest, token, results, trace }: BranchNote,
+  { xa, mode }: { readonly xa: string; readonly mode: Mode },
+): Promise<number> {
+  const encoded = results?.map((value) => Buffer.from(value).toString('base64'))
+  const values = [id, participant, mode, digest, token, xa, connection.history, json(encoded), json(trace)]
+  return connection.change(
+    `insert into ${connection.database}.verdict_branch (id, participant, state, mode, digest, token, xa, history, results, trace)
+      select ?, ?, 'committed', ?, ?, ?, ?, ?, ?, ? from dual where not ? or ${isFlushing}`,
+    [...values, connection.isDurable],
+    operations.insertRow,
+  )
+}
+
+function json(value: unknown): Buffer | null {
+  return value === undefined ? null : Buffer.from(JSON.stringify(value))
+}
+
+/** The results of a one-shot, as its row has them. */
+export function readResults({ results }: JournalRow): { readonly results?: readonly Payload[] } {
+  if (results === null) return {}
+  const texts = JSON.parse(results) as readonly string[]
+  return { results: texts.map((text) => new Uint8Array(Buffer.from(text, 'base64')) as Payload) }
+}

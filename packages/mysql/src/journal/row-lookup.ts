@@ -1,0 +1,130 @@
+import type { HeldRow, History, Mode, Row } from '@verdict/participant'
+import type { Digest, Token, TraceContext, TransactionId } from '@verdict/protocol'
+import { ownerOf, type PreparedBranches } from '../branch/prepared-branches.ts'
+import type { Connection } from '../connection/connection.ts'
+import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import { operations } from '../tracing.ts'
+import { branchPrefix, callPrefix, type JournalRow, readResults } from './journal.ts'
+
+/** What the database has of an id: a row that is committed, one of a prepared branch, or one that is being written. */
+export type FoundRow =
+  | { readonly kind: 'nothing' | 'underway' }
+  | { readonly kind: 'final' | 'prepared'; readonly row: JournalRow }
+
+const selectRow = `select id, state, mode, digest, token, xa, history, results, trace,
+  timestampdiff(microsecond, written_at, now(6)) div 1000 as ageMs from verdict_branch where id = ? and participant = ?`
+
+/** The next statement sees rows that are not committed. A session of phase two is otherwise at READ COMMITTED. */
+export const seeUncommitted = 'set transaction isolation level read uncommitted'
+
+const rounds = 3 // a branch that ends meanwhile is found in the next round
+
+/** How long a one-phase commit takes on MariaDB from its row to its end. After that it was interrupted. */
+const maxLoneMs = 1_000
+
+/**
+ * Finds the row of an id. A prepared transaction is shown with its row until it has ended, and its committed row is visible from then on. So an id without any
+ * row has no branch.
+ */
+export async function findRow(
+  connection: Connection,
+  branches: PreparedBranches,
+  id: TransactionId,
+): Promise<FoundRow> {
+  const values = [id, branches.participant]
+  for (let round = 0; round < rounds; round += 1) {
+    const [final] = await connection.query<JournalRow>(selectRow, values, operations.selectRow)
+    if (final !== undefined) return { kind: 'final', row: final }
+    await connection.query(seeUncommitted)
+    const [row] = await connection.query<JournalRow>(selectRow, values, operations.selectRow)
+    if (row === undefined) return { kind: 'nothing' }
+    if (row.xa === null || !(await listPrepared(connection)).includes(row.xa)) continue
+    if (row.mode === 'logged') return { kind: 'prepared', row }
+    if (row.ageMs < maxLoneMs) return { kind: 'underway' }
+    await endLone(connection, branches, row.xa)
+  }
+  return { kind: 'underway' }
+}
+
+/**
+ * Completes a one-phase commit, which takes two steps on MariaDB, and was interrupted between them. It had passed every check, and nothing else decides it.
+ */
+async function endLone(connection: Connection, branches: PreparedBranches, xa: string): Promise<void> {
+  try {
+    await branches.end(connection, xa, 'commit')
+  } catch (error) {
+    if (errorNumber(error) !== errorNumbers.unknownBranch) throw error // another instance has done it
+  }
+}
+
+/** The names of all prepared transactions of the server. */
+async function listPrepared(connection: Connection): Promise<readonly string[]> {
+  const rows = await connection.query<{ data: string | Buffer }>('xa recover', [], operations.selectPrepared)
+  return rows.map(({ data }) => String(data))
+}
+
+/** The row of an id in the form of the contract. What it says is durable. */
+export async function lookUp(connection: Connection, branches: PreparedBranches, id: TransactionId): Promise<Row> {
+  const found = await findRow(connection, branches, id)
+  if (!('row' in found)) return { state: found.kind }
+  const { row } = found
+  await flush(connection)
+  if (row.state === 'aborted') return { state: 'aborted' }
+  const { digest, token, mode } = row
+  if (token === null) throw new Error('broken invariant: the row of a branch has a token')
+  if (found.kind === 'final') return { state: 'committed', mode, digest, token, ...readResults(row) }
+  return { state: 'prepared', digest, token, history: historyOf(connection, row), ...readResults(row) }
+}
+
+/** InnoDB shows a commit to others before it has flushed it. A commit of one's own is later in the log, and flushes all before it. */
+export async function flush(connection: Connection): Promise<void> {
+  await connection.query('update verdict_store set flushes = flushes + 1')
+}
+
+/** Whether the server that answers now has prepared this branch. */
+export function historyOf(connection: Connection, { history }: Pick<JournalRow, 'history'>): History {
+  return history === connection.history ? 'same' : 'changed'
+}
+
+interface HeldJournalRow {
+  readonly mode: Mode
+  readonly xa: string
+  readonly id: TransactionId
+  readonly digest: Digest
+  readonly token: Token
+  readonly history: string
+  readonly trace: string | null
+}
+
+/**
+ * The prepared branches of at least this age by the server's clock, the oldest first. Those from the future count as old: the clock was set back, and they must
+ * not wait until it has caught up.
+ *
+ * Completes what was interrupted between the two steps of a commit on MariaDB. A deferred call has no row there. It was interrupted if its session has ended,
+ * and would be passed by for ever otherwise.
+ */
+export async function listInDoubt(
+  connection: Connection,
+  branches: PreparedBranches,
+  { minAgeMs, limit }: { readonly minAgeMs: number; readonly limit: number },
+): Promise<readonly HeldRow[]> {
+  const { participant } = branches
+  const prepared = await listPrepared(connection)
+  for (const xa of prepared)
+    if (xa.startsWith(callPrefix(participant)) && (await ownerOf(connection, xa)) === null)
+      await endLone(connection, branches, xa)
+  const names = prepared.filter((xa) => xa.startsWith(branchPrefix(participant)))
+  if (names.length === 0) return []
+  await connection.query(seeUncommitted)
+  const rows = await connection.query<HeldJournalRow>(
+    `select id, mode, xa, digest, token, history, trace from verdict_branch where participant = ? and xa in (?)
+      and written_at not between now(6) - interval if(mode = 'lone', ?, ?) microsecond and now(6) order by written_at limit ?`,
+    [participant, names, maxLoneMs * 1_000, Math.round(minAgeMs * 1_000), limit],
+  )
+  for (const { mode, xa } of rows) if (mode === 'lone') await endLone(connection, branches, xa)
+  return rows.flatMap(({ id, mode, digest, token, history, trace }) => {
+    if (mode === 'lone') return []
+    const key = { id, digest, token, history: historyOf(connection, { history }) }
+    return [{ ...key, ...(trace !== null && { trace: JSON.parse(trace) as TraceContext }) }]
+  })
+}

@@ -1,0 +1,56 @@
+import type { StoreCondition, StoreFinding, TransactionId } from '@verdict/protocol'
+import {
+  type AllowedDurability,
+  countByGroup,
+  type Fault,
+  findingsOfLoss,
+  findScarceConnections,
+  type OldBranch,
+} from '@verdict/sql'
+import type { Connection } from '../connection/connection.ts'
+import { readLimit } from '../connection/reserved-connections.ts'
+import { findMissing } from '../journal/migrate.ts'
+import { seeUncommitted } from '../journal/row-lookup.ts'
+import { findMissingIndex } from '../outbox/queue-index.ts'
+import { obstacleIn, readVariables, weaknessesIn } from './server-settings.ts'
+
+const maxOld = 1_000
+
+/**
+ * Looks for what an operator should change about a server. Only reads, in a few milliseconds.
+ * @param durability what the participant allows: a server that may lose votes is then only a warning
+ */
+export async function examineServer(
+  connection: Connection,
+  durability: AllowedDurability = 'full',
+): Promise<StoreCondition> {
+  const { kind } = connection
+  const variables = await readVariables(connection)
+  const limit = await readLimit(connection)
+  const missing = await findMissing(connection)
+  const old = missing.includes('verdict_branch') ? [] : countByGroup(await listOld(connection))
+  const obstacle = obstacleIn(kind, variables)
+  const as = (severity: StoreFinding['severity']) => (fault: Fault) => ({ severity, ...fault })
+  return {
+    findings: [
+      ...findingsOfLoss(missing),
+      ...(obstacle ? [as('error')(obstacle)] : []),
+      ...weaknessesIn(kind, variables, durability).map(as(durability === 'weak' ? 'warning' : 'error')),
+      ...findScarceConnections([limit]),
+      ...(missing.includes('verdict_call') ? [] : await findMissingIndex(connection)),
+    ],
+    connectionsLeft: Math.max(0, limit.most - limit.taken),
+    ...(old.length > 0 && { old }),
+  }
+}
+
+/** Branches of all participants that have been prepared in this database for a minute, the oldest first. */
+async function listOld(connection: Connection): Promise<readonly OldBranch[]> {
+  const prepared = await connection.query<{ data: string | Buffer }>('xa recover')
+  const names = prepared.map(({ data }) => String(data)).filter((xa) => xa.startsWith('verdict_'))
+  if (names.length === 0) return []
+  await connection.query(seeUncommitted)
+  const text = `select id, xa as name, timestampdiff(second, written_at, now(6)) * 1000 as ageMs from verdict_branch
+    where xa in (?) and written_at < now(6) - interval 1 minute order by written_at limit ${maxOld}`
+  return await connection.query<{ id: TransactionId; name: string; ageMs: number }>(text, [names])
+}

@@ -1,0 +1,64 @@
+import { BranchMisuseError } from '@verdict/sql'
+import pg from 'pg'
+import type { Statement } from '../connection/connection.ts'
+import { type BranchClient, clientOf } from './branch-client.ts'
+import { readCall } from './client-call.ts'
+import type { BranchSession } from './session.ts'
+
+/**
+ * A `pg` pool with one connection, that of the branch. Its clients take turns on it, and a transaction that one begins is a savepoint. Nothing
+ * that the library does ends the branch or its connection.
+ */
+export function poolOf(session: BranchSession): pg.Pool {
+  session.lend()
+  const pool = new pg.Pool({ Client: NoConnection })
+  const connect = (callback?: ConnectCallback): unknown => connectTo(session, callback)
+  const query = (...call: unknown[]): unknown => queryIn(session, call)
+  const end = (callback?: () => void): unknown => (callback ? callback() : Promise.resolve())
+  sessions.set(pool, session)
+  return Object.assign(pool, { connect, query, end }) as pg.Pool
+}
+
+/** A branch, which may still be opening. */
+export type OpeningSession = BranchSession | Promise<BranchSession>
+
+export type ConnectCallback = (error?: unknown, client?: BranchClient, done?: (error?: unknown) => void) => void
+
+/** What `pool.connect` does, with a client of the branch. */
+export function connectTo(session: OpeningSession, callback?: ConnectCallback): Promise<BranchClient> | undefined {
+  const taking = takeClient(session)
+  if (callback === undefined) return taking
+  void taking.then((client) => callback(undefined, client, (error) => client.release(error as Error)), callback)
+  return undefined
+}
+
+/** Takes a client of the branch. */
+export async function takeClient(session: OpeningSession): Promise<BranchClient> {
+  const opened = await session
+  const client = clientOf(opened)
+  await opened.acquire(client)
+  return client
+}
+
+/** What `pool.query` does, in the branch. */
+export function queryIn(session: OpeningSession, call: readonly unknown[]): unknown {
+  const { statement, values, reply } = readCall<Statement>(call)
+  const ask = (opened: BranchSession): Promise<unknown> => opened.ask(statement, values, {})
+  return reply(session instanceof Promise ? session.then(ask) : ask(session)) // at once, or the operation would not await it
+}
+
+const sessions = new WeakMap<pg.Pool, BranchSession>()
+
+/** The branch behind a pool. Undefined for any other pool. */
+export function sessionBehind(pool: pg.Pool): BranchSession | undefined {
+  return sessions.get(pool)
+}
+
+/** Replaces the pool's client class, so that a library cannot open a connection outside of the branch. */
+const NoConnection = class {
+  constructor() {
+    throw new BranchMisuseError(
+      'A library tried to open a separate connection, but a branch has only one. The library may not have recognized the pool because it uses another copy of pg. Check with npm ls pg that only one version is installed.',
+    )
+  }
+} as unknown as new () => pg.ClientBase

@@ -1,0 +1,477 @@
+import type {
+  BranchNote,
+  CallTry,
+  CommitNote,
+  CommitResult,
+  NewCall,
+  OpenBranch,
+  OpenCall,
+  PrepareResult,
+  ReadOnlyResult,
+  TakeOptions,
+} from '@verdict/participant'
+import {
+  type CallKey,
+  type ParticipantName,
+  type PassedCall,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+} from '@verdict/protocol'
+import {
+  attempt,
+  BranchEnd,
+  type CallBranch,
+  type CallOrigin,
+  type DeletedCall,
+  endTimeoutMs,
+  type LockInspector,
+  LockMonitor,
+  reason,
+  SessionTag,
+  type SharingOptions,
+  type TracedStatement,
+  within,
+} from '@verdict/sql'
+import type pg from 'pg'
+import type { Connection } from '../connection/connection.ts'
+import { reasonOf, sqlStates } from '../connection/error-reason.ts'
+import { isServerError, lossBehind, sqlState } from '../connection/server-error.ts'
+import { type BranchStart, beginBranch, type RowKind, rowOf } from '../journal/journal.ts'
+import { deleteCall, insertCalls } from '../outbox/jobs.ts'
+import { takeCalls } from '../outbox/relay.ts'
+import { needsTwoPhases } from '../server/unprepared.ts'
+import { operations } from '../tracing.ts'
+import { poolOf } from './branch-pool.ts'
+import { makeGid } from './gid.ts'
+import { tagSession } from './lock-holders.ts'
+import { BranchSession, type Sql } from './session.ts'
+
+/**
+ * How long the row of a branch waits for another one of the same id: some flushes. If the other one takes longer, its branch is prepared.
+ */
+export const rowTimeoutMs = 100
+
+/** What a branch needs from the resource that opened it. */
+export interface BranchContext extends BranchStart {
+  readonly participant: ParticipantName
+  /** The transaction, if it is known. */
+  readonly id: TransactionId | undefined
+  readonly sharing: SharingOptions
+  /** Creates the `db` of the session. */
+  readonly library: ((pool: pg.Pool) => unknown) | undefined
+  /** Whether code finds the branch by itself, through the database object of the service. */
+  readonly isAmbient: boolean
+  /** False with the option `preparedTransactions: false`. */
+  readonly mayPrepare: boolean
+  readonly locks: LockInspector
+  /** Whether a branch of this id is in the list of prepared transactions. */
+  isPrepared(id: TransactionId): Promise<boolean>
+  /**
+   * Whether the id is at or below the floor, read outside the branch's own snapshot.
+   * @throws what the database throws
+   */
+  isExpired(id: TransactionId): Promise<boolean>
+  /**
+   * The address of a job's row, read outside the branch's transaction.
+   * @throws what the database throws
+   */
+  readonly locateCall: (key: CallKey) => Promise<string | undefined>
+  /** Terminates a session at the server while a statement runs in it. */
+  terminate(connection: Connection): Promise<void>
+  /** Takes the connection back. Called once. */
+  release(connection: Connection): void
+}
+
+interface Refused {
+  readonly kind: 'refused'
+  readonly reason: Reason
+}
+
+/** How a branch ends in which nothing has to become final. */
+type ReadOnly = { readonly kind: 'read-only' } | Refused
+
+/** How a branch may end: as requested (`K`), or otherwise. */
+type Ended<K extends string> = { readonly kind: K | 'read-only' | 'exists' | 'busy' | 'expired' } | Refused
+
+/** A local transaction with running operations, and its end. */
+export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBranch {
+  readonly session: { readonly sql: Sql }
+  readonly #sql: BranchSession
+  readonly #connection: Connection
+  readonly #context: BranchContext
+  readonly #end: BranchEnd
+  /** What has to become final, if the server was asked before. */
+  #found: 'written' | 'effects' | undefined
+
+  /** Sends BEGIN together with the first statement. If BEGIN fails, that statement cannot write (see `Connection`). */
+  constructor(connection: Connection, context: BranchContext) {
+    this.#connection = connection
+    this.#context = context
+    connection.begin(beginBranch(connection, context))
+    const { participant, id, lockTimeoutMs } = context
+    const tag = id && new SessionTag(() => tagSession(connection, participant, id), lockTimeoutMs)
+    const lockMonitor = new LockMonitor(context.locks, lockTimeoutMs)
+    this.#sql = new BranchSession(connection, context.sharing, lockMonitor, tag, id)
+    this.#end = new BranchEnd({
+      close: () => this.#sql.end(),
+      destroy: () => connection.destroy(),
+      release: () => context.release(connection),
+    })
+    this.session = context.library === undefined ? { sql: this.#sql } : withLibrary(this.#sql, context.library)
+  }
+
+  get hasWritten(): boolean {
+    return this.#sql.wrote || this.#sql.hasEffects
+  }
+
+  async endReadOnly(): Promise<ReadOnlyResult> {
+    return this.#end.ask(() => this.#endIfReadOnly())
+  }
+
+  async #endIfReadOnly(): Promise<ReadOnlyResult> {
+    if (this.#sql.wrote) return { kind: 'written' }
+    this.#sql.end() // nothing may be written after the question
+    const refusal = await this.#findRefusal()
+    if (refusal !== undefined) return this.#end.by(() => this.#refuse(refusal))
+    const asked = await this.#ask()
+    this.#found = this.#findEffects(asked)
+    return this.#found === undefined ? this.#end.by(() => this.#endRead(asked, 'prepare')) : { kind: 'written' }
+  }
+
+  async prepare(note: BranchNote): Promise<PrepareResult> {
+    const { connection, context } = { connection: this.#connection, context: this.#context }
+    return this.#endOnce(async () => {
+      const gid = makeGid(context.participant, { ...note, history: connection.history })
+      const prepare = (): Promise<string> => this.#endTransaction(`prepare transaction '${gid}'`, operations.prepare)
+      const { wrote } = this.#sql
+      const hasCalls = note.calls !== undefined
+      const isKept = note.serializable || hasCalls
+      const found = wrote || isKept ? 'written' : await this.#endUnlessWritten('prepare')
+      if (typeof found === 'object') return found
+      if (!context.mayPrepare) return this.#refuse(needsTwoPhases(context.participant))
+      // The row may be the only write if the branch has to keep its locks.
+      const kind: RowKind = { mode: 'logged', writes: wrote || (found === 'written' && !isKept) }
+      const prepared = await this.#write(note, kind, prepare, 'prepared')
+      // Rows that only a function has written cannot be told from locks. Such a branch is committed a moment later, which does no harm.
+      return prepared.kind === 'prepared' && !wrote && !hasCalls ? { ...prepared, locksOnly: true } : prepared
+    })
+  }
+
+  async commit(note: CommitNote): Promise<CommitResult> {
+    return this.#endOnce(async () => {
+      const commit = (): Promise<string> => this.#endTransaction('commit', operations.commit)
+      const found = this.#sql.wrote || note.rowAlways || note.calls ? 'written' : await this.#endUnlessWritten('commit')
+      // The row may be the only write here: changes to foreign tables and notifications become final with this COMMIT, too.
+      const kind: RowKind = { mode: 'lone', writes: false }
+      return typeof found === 'object' ? found : this.#write(note, kind, commit, 'committed')
+    })
+  }
+
+  async takeCall(of: CallTry, withinMs: number = endTimeoutMs): Promise<DeletedCall | undefined> {
+    const { participant, locateCall } = this.#context
+    const remove = (): Promise<DeletedCall | undefined> => deleteCall(this.#connection, participant, of, locateCall)
+    const call = await attempt(within(withinMs, this.#connection, remove))
+    if (call === undefined || call instanceof Error) await this.rollback()
+    if (call instanceof Error) throw call
+    return call
+  }
+
+  /**
+   * Deletes calls that are kept here for another participant, and returns them. The relay's branch runs no operation, so it uses READ COMMITTED. At a
+   * higher isolation level, it would conflict with other relays and with the transactions that defer calls.
+   * @throws what the database throws
+   */
+  async takeCalls(of: TakeOptions): Promise<readonly PassedCall[]> {
+    if (this.#connection.keepsSnapshot && !this.#sql.hasSnapshot)
+      await this.#connection.command('set transaction isolation level read committed')
+    const taken = await takeCalls(this.#connection, this.#context.participant, of)
+    if (taken.length > 0) this.#sql.noteWritten()
+    return taken
+  }
+
+  async commitCall(origin: CallOrigin, deferred?: readonly NewCall[]): ReturnType<OpenCall['commit']> {
+    return this.#endOnce<'committed'>(async () => {
+      const asked = await attempt(this.#connection.query<Asked>({ name: 'verdict_asked', text: asking, values: [[]] }))
+      const failure = this.#sql.failure ?? (asked instanceof Error ? asked : undefined)
+      if (failure !== undefined || asked instanceof Error || !asked.rows[0]?.intact) {
+        await this.#run('rollback')
+        return refused(failure === undefined ? endedBehindOurBack : this.#reasonOfFailure(failure))
+      }
+      const unwritten = await this.#insertCalls(deferred, origin)
+      if (unwritten !== undefined) return refused(unwritten)
+      const end = await attempt(this.#endTransaction('commit', operations.commit))
+      if (end === 'COMMIT') return { kind: 'committed' }
+      if (end instanceof Error && !(await this.#connection.settled())) return { kind: 'busy' }
+      return refused(end instanceof Error ? reasonOf(end) : endedBehindOurBack)
+    }) as ReturnType<OpenCall['commit']>
+  }
+
+  async rollback(): Promise<void> {
+    await this.#end.rollback(() => this.#undo())
+  }
+
+  async #undo(): Promise<void> {
+    if (this.#sql.running > 0) await this.#context.terminate(this.#connection)
+    else await this.#run('rollback')
+  }
+
+  #endOnce<K extends string>(work: () => Promise<Ended<K>>): Promise<Ended<K>> {
+    return this.#end.by(async () => {
+      const refusal = await this.#findRefusal()
+      return refusal === undefined ? work() : this.#refuse(refusal)
+    })
+  }
+
+  /** Why the branch cannot be committed, whatever it has done. Called once its session accepts no more statements. */
+  async #findRefusal(): Promise<Reason | undefined> {
+    if (this.#connection.lost) return lostBefore
+    if (this.#sql.isLent || this.#context.isAmbient) await this.#sql.allAsked()
+    return this.#sql.left ?? (await this.#sql.conclude())
+  }
+
+  async #refuse(why: Reason): Promise<Refused> {
+    if (why !== lostBefore) await this.#undo()
+    return refused(why)
+  }
+
+  /**
+   * Ends the transaction if nothing in it has to become final. Otherwise returns what has to: rows (`written`), or `effects` without rows
+   * here, such as a notification.
+   */
+  async #endUnlessWritten(way: 'prepare' | 'commit'): Promise<ReadOnly | 'written' | 'effects'> {
+    if (this.#found !== undefined) return this.#found
+    const asked = await this.#ask()
+    return this.#findEffects(asked) ?? this.#endRead(asked, way)
+  }
+
+  /** Asks the server what the transaction has done. */
+  async #ask(): Promise<Asked | Error> {
+    const question = { name: 'verdict_asked', text: asking, values: [this.#sql.called] }
+    const asked = await attempt(this.#connection.query<Asked>(question, operations.ask))
+    if (asked instanceof Error) return asked
+    const [found] = asked.rows
+    if (!found) throw new Error('broken invariant: the question whether anything was written has one row')
+    return found
+  }
+
+  #findEffects(asked: Asked | Error): 'written' | 'effects' | undefined {
+    if (asked instanceof Error || !asked.intact) return undefined
+    if (asked.written) return 'written'
+    const hasEffects = asked.effects || this.#sql.hasEffects
+    return hasEffects && !this.#context.readOnly ? 'effects' : undefined // a branch that is declared read-only can have no row
+  }
+
+  /** Ends a transaction in which nothing has to become final. */
+  async #endRead(asked: Asked | Error, way: 'prepare' | 'commit'): Promise<ReadOnly> {
+    if (asked instanceof Error || !asked.intact) {
+      await this.#run('rollback')
+      return refused(asked instanceof Error ? this.#reasonOfFailure(asked) : endedBehindOurBack)
+    }
+    // What a serializable transaction has read is valid only after its commit. In a one-phase commit the effects may be hidden, as a
+    // notification in a view.
+    const end = await this.#run(way === 'commit' || asked.isolation === 'serializable' ? 'commit' : 'rollback')
+    return end instanceof Error ? refused(reasonOf(end)) : { kind: 'read-only' }
+  }
+
+  /**
+   * Writes the row and ends the transaction by `end`, in one round trip. After a failed row PREPARE and COMMIT only roll back, and report
+   * that.
+   */
+  async #write<K extends string>(
+    note: BranchNote,
+    kind: RowKind,
+    end: () => Promise<string>,
+    success: K,
+  ): Promise<Ended<K>> {
+    const { participant, lockTimeoutMs } = this.#context
+    const written = rowOf(participant, note, this.#connection, { kind, rowTimeoutMs, lockTimeoutMs })
+    const inserting = attempt(this.#connection.run(written, operations.insertRow))
+    const expired = this.#connection.keepsSnapshot ? await this.#endIfExpired(inserting, note.id) : undefined
+    if (expired !== undefined) return expired
+    const [row, ended] = await Promise.all([inserting, attempt(end())])
+    if (ended === 'PREPARE' || ended === 'COMMIT') {
+      return { kind: row instanceof Error || this.#connection.unconfirmed ? 'busy' : success }
+    }
+    // After an error that ends the session (FATAL, PANIC) it is unknown whether earlier commands succeeded. After any other error the
+    // transaction is rolled back.
+    if (ended instanceof Error && !(await this.#connection.settled())) return { kind: 'busy' }
+    if (row instanceof Error) return this.#afterRow(row, note.id)
+    if (!(ended instanceof Error)) return refused(endedBehindOurBack)
+    return refused(sqlState(ended) === sqlStates.notSupported ? notPreparable(ended) : reasonOf(ended))
+  }
+
+  /**
+   * Writes what a deferred call has deferred, and rolls the transaction back if a call is missing. The end of the transaction is sent only after this reply:
+   * a statement that was never sent would not make it fail (rule R30).
+   */
+  async #insertCalls(calls: readonly NewCall[] | undefined, origin: CallOrigin): Promise<Reason | undefined> {
+    if (calls === undefined || calls.length === 0) return undefined
+    const inserted = await attempt(this.#connection.query(insertCalls(this.#context.participant, calls, origin)))
+    if (!(inserted instanceof Error) && inserted.rowCount === calls.length) return undefined
+    await this.#run('rollback')
+    return inserted instanceof Error ? reasonOf(inserted) : callsUnwritten
+  }
+
+  /**
+   * Ends the transaction if the id is at or below the floor. The branch's own snapshot may be older than the floor that allowed an earlier
+   * row to be deleted. So another session reads the floor, after the row was written (rule R12).
+   */
+  async #endIfExpired(inserting: Promise<unknown>, id: TransactionId): Promise<Ended<never> | undefined> {
+    if ((await inserting) instanceof Error) return undefined
+    const expired = await attempt(this.#context.isExpired(id))
+    if (expired === false) return undefined
+    await this.#run('rollback')
+    return expired === true ? { kind: 'expired' } : refused(reasonOf(expired))
+  }
+
+  /** Converts a failure of the row. The transaction was rolled back. */
+  async #afterRow(error: Error, id: TransactionId): Promise<Ended<never>> {
+    if (isServerError(error) && error.table === 'call') return refused(reasonOf(error)) // what a constraint of that table forbids
+    switch (sqlState(error)) {
+      case sqlStates.divisionByZero:
+        return refused(callsUnwritten)
+      case sqlStates.uniqueViolation:
+        return { kind: 'exists' }
+      case sqlStates.belowFloor:
+        return { kind: 'expired' }
+      case sqlStates.floorUnread:
+        this.#connection.destroy() // its isolation has changed since it began; a new session reads the present one
+        return refused(isolationChanged)
+      case sqlStates.lockNotAvailable:
+      case sqlStates.deadlockDetected: // a deadlock with another opening of the id, which goes on
+        return { kind: (await this.#context.isPrepared(id)) ? 'exists' : 'busy' }
+      case sqlStates.notNullViolation:
+        if (lossBehind(error) !== undefined) return refused(reasonOf(error))
+        return refused(findings[(isServerError(error) && error.column) || 'state'] ?? endedBehindOurBack)
+      case sqlStates.readOnlyTransaction:
+        return refused(endedBehindOurBack)
+      case sqlStates.failedTransaction:
+        return refused(this.#reasonOfFailure(error))
+      default:
+        this.#connection.destroy() // its state is unknown, as after a DEALLOCATE of Verdict's statements
+        return refused(reasonOf(error))
+    }
+  }
+
+  /** The reason for an error at the end of the transaction. If a statement had failed before, the operation has caught that error, and it is the cause. */
+  #reasonOfFailure(error: Error): Reason {
+    const { failure } = this.#sql
+    const why = reasonOf(failure ?? error)
+    if (!isServerError(failure) || why.retryable) return why
+    return { ...why, ...reason(why.code, `${why.message} ${caughtError}`, false) }
+  }
+
+  /** Ends the transaction by a command, and resets the session in the same write. */
+  #endTransaction(command: string, operation: TracedStatement): Promise<string> {
+    const ending = this.#connection.command(command, operation)
+    this.#connection.reset()
+    return ending
+  }
+
+  async #run(command: 'commit' | 'rollback'): Promise<unknown> {
+    const result = await attempt(this.#endTransaction(command, operations[command]))
+    if (result instanceof Error && !(await this.#connection.settled())) this.#connection.destroy()
+    return result
+  }
+}
+
+/** Creates the library's object when an operation first uses it, since that may cost more than a statement. */
+function withLibrary(
+  sql: BranchSession,
+  make: (pool: pg.Pool) => unknown,
+): { readonly sql: Sql; readonly db: unknown } {
+  let made: { readonly db: unknown } | undefined
+  return {
+    sql,
+    get db() {
+      if (made === undefined) {
+        const pool = poolOf(sql)
+        made = { db: make(pool) }
+        pool.once('newListener', () => sql.noteStarting()) // what Prisma's engine does first
+      }
+      return made.db
+    },
+  }
+}
+
+interface Asked {
+  readonly written: boolean
+  readonly effects: boolean
+  readonly intact: boolean
+  readonly isolation: string
+}
+
+// PostgreSQL calls functions VOLATILE if they may have side effects. Of its own ones only two kinds matter: their effects end with the
+// transaction, and leave no trace in it. Functions in C take effect at once.
+// A write to a foreign table assigns no transaction id, and its only local trace is the lock on that table. Listing locks is expensive, so they are
+// listed only in a database that has foreign tables. The subquery around $1 hides its value from the planner, which then keeps one plan.
+const asking = `
+  select pg_current_xact_id_if_assigned() is not null as written,
+    exists (
+      select from pg_proc where proname = any((select $1::text[])::text[]) and provolatile = 'v'
+        and (oid >= 16384 and prolang > 13 or proname = 'pg_notify' or proname ~ '^pg_(try_)?advisory_xact_lock')
+    ) or case when exists (select from pg_foreign_table) then exists (
+      select from pg_lock_status() where pid = pg_backend_pid() and mode in ('RowExclusiveLock', 'AccessExclusiveLock')
+        and relation = any(array(select ftrelid from pg_foreign_table))
+    ) else false end as effects,
+    current_setting('verdict.branch', true) is not distinct from current_user::text as intact,
+    current_setting('transaction_isolation') as isolation`
+
+const caughtError =
+  'The error was caught, but PostgreSQL cannot continue a transaction after a failed statement. To continue, run the statement in a savepoint or in a transaction of your library, and catch the error outside of that.'
+
+const callsUnwritten = reason(
+  reasonCodes.resourceRefused,
+  'PostgreSQL did not write all deferred calls to verdict.call: a trigger or a rule on that table discards rows. Remove the trigger or rule.',
+  false,
+)
+
+const lostBefore = reason(
+  reasonCodes.resourceRefused,
+  'The connection to PostgreSQL was lost before the branch was prepared.',
+  true,
+)
+
+const endedBehindOurBack = reason(
+  reasonCodes.resourceRefused,
+  'A statement of the operation ended the local transaction (as COMMIT does), made it read-only (SET TRANSACTION READ ONLY), reset all its settings (RESET ALL) or left another role set (SET ROLE), so the branch cannot be prepared. Do not end the transaction in an operation. Reset settings one by one, restore the role before returning, and declare an operation that only reads as `readOnly`.',
+  false,
+)
+
+const isolationChanged = reason(
+  reasonCodes.resourceRefused,
+  'A function that the operation called changed the isolation of its session. Set the isolation level with a statement in the operation, or for the role.',
+  true,
+)
+
+const writtenElsewhere = reason(
+  reasonCodes.resourceRefused,
+  'A statement reported changed rows, but nothing was written in this database, as happens with a foreign table. Such changes cannot be prepared, so define a separate participant for their database.',
+  false,
+)
+
+/**
+ * The server cannot prepare a transaction that used notifications, or temporary or foreign tables. Its message names the cause, in the server's language. A
+ * one-phase commit is no way out for foreign tables: `postgres_fdw` commits at the other server before the local COMMIT is durable, which can still fail.
+ */
+function notPreparable({ message }: Error): Reason {
+  return reason(
+    reasonCodes.resourceRefused,
+    `PostgreSQL refused: ${message}. Write a row instead (an outbox), and do the rest after the commit. For a foreign table, define a separate participant for its database. Notifications and temporary tables also work in a transaction in which no other participant writes.`,
+    false,
+  )
+}
+
+const flushesNoMore = reason(
+  reasonCodes.resourceRefused,
+  'The server no longer flushes each commit (fsync or full_page_writes is off), so the branch would not survive a power cut. Set both to on and run SELECT pg_reload_conf().',
+  true,
+)
+
+/** The reason for each column in which the row lacks a value (see `insertRow`). */
+const findings: Readonly<Record<string, Reason>> = { xid: writtenElsewhere, mode: flushesNoMore }
+
+function refused(why: Reason): Refused {
+  return { kind: 'refused', reason: why }
+}

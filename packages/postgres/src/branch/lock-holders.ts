@@ -1,0 +1,148 @@
+import { createHash } from 'node:crypto'
+import { type LockHolder, maxLockHolders, type ParticipantName, type TransactionId } from '@verdict/protocol'
+import { type DescribedSession, type LockInspector, nameSession, type SessionOwners } from '@verdict/sql'
+import type { Connection } from '../connection/connection.ts'
+import { sqlStates } from '../connection/error-reason.ts'
+import { sqlState } from '../connection/server-error.ts'
+import { transactionOf } from './gid.ts'
+
+// A shared advisory lock can show a number to every role without a write, and blocks no other session. Here two numbers stand for the
+// participant and the transaction.
+function tagOf(name: ParticipantName | TransactionId): number {
+  return createHash('sha256').update(name).digest().readUInt32BE() >>> 1 // what fits into int4
+}
+
+/**
+ * Tags a session with its transaction, for sessions that wait for its locks. The id is in a comment, which the server shows as the
+ * session's last query, to its own role and to monitoring roles. The service sees no change.
+ */
+export async function tagSession(
+  connection: Connection,
+  participant: ParticipantName,
+  id: TransactionId,
+): Promise<void> {
+  const text = `select pg_advisory_xact_lock_shared($1, $2) /* verdict: ${id} */`
+  await connection.query({ text, values: [tagOf(participant), tagOf(id)] })
+}
+
+// Null if the role may not see it.
+const sessionColumns = `substring(session.query from '/\\* verdict: ([a-z0-9_-]+) \\*/$') as marked, session.application_name as application,
+    session.usename as role, host(session.client_addr) || ':' || session.client_port as address`
+
+// Finds the sessions that hold the lock which a session waits for. Only `pg_blocking_pids` knows which of them block it. It reports a
+// prepared transaction as process 0. That has no process in `pg_locks`, and is found there by the lock on its own xid.
+const selectHolders = `
+  select holder.pid, holder.mode, waited.locktype as kind, ${sessionColumns}, prepared.gid,
+    exists (select from pg_locks mark where mark.pid = holder.pid and mark.locktype = 'advisory' and mark.objsubid = 2
+      and mark.classid <> $3 and mark.objid = $4) as "isOwn",
+    case when waited.database = (select oid from pg_database where datname = current_database())
+      then waited.relation::regclass::text end as relation
+  from pg_locks waited
+  join pg_locks holder on holder.granted and holder.locktype = waited.locktype
+    and holder.database is not distinct from waited.database and holder.relation is not distinct from waited.relation
+    and holder.page is not distinct from waited.page and holder.tuple is not distinct from waited.tuple
+    and holder.virtualxid is not distinct from waited.virtualxid
+    and holder.transactionid is not distinct from waited.transactionid
+    and holder.classid is not distinct from waited.classid and holder.objid is not distinct from waited.objid
+    and holder.objsubid is not distinct from waited.objsubid
+  left join pg_stat_activity session on session.pid = holder.pid
+  left join pg_locks own on holder.pid is null and own.pid is null and own.locktype = 'transactionid'
+    and own.virtualtransaction = holder.virtualtransaction
+  left join pg_prepared_xacts prepared on prepared.transaction = own.transactionid
+  where waited.pid = $1 and not waited.granted and coalesce(holder.pid, 0) = any(pg_blocking_pids($1))
+    and (holder.pid is not null or prepared.gid is not null)
+  limit $2`
+
+interface Found extends DescribedSession {
+  readonly pid: number | null
+  readonly mode: string
+  readonly kind: string
+  readonly gid: string | null
+  /**
+   * Whether it is tagged as another participant's branch of the waiting transaction. One of the same participant is an earlier copy of the
+   * call.
+   */
+  readonly isOwn: boolean
+  readonly relation: string | null
+}
+
+/** Asks the server on another session. Empty if it does not reply soon. */
+export type AskForHolders = <T>(look: (looker: Connection) => Promise<readonly T[]>) => Promise<readonly T[]>
+
+/** What PostgreSQL tells of the locks that the session of a branch waits for. */
+export function lockInspector(
+  { pid }: Connection,
+  participant: ParticipantName,
+  owners: SessionOwners,
+  ask: AskForHolders,
+): LockInspector {
+  return {
+    holdersNow: () => ask((looker) => holdersFor(looker, pid, participant, owners)),
+    async holdersBehind(error, last) {
+      if (sqlState(error) === sqlStates.lockNotAvailable) return last
+      if (sqlState(error) !== sqlStates.deadlockDetected) return []
+      const detail = 'detail' in error && typeof error.detail === 'string' ? error.detail : undefined
+      return holdersInDeadlock(detail, pid, owners, (pids) => ask((looker) => describeSessions(looker, pids)))
+    },
+  }
+}
+
+/** The holders of the lock that a session waits for now. Empty if it does not wait. */
+async function holdersFor(
+  connection: Connection,
+  waiter: number,
+  participant: ParticipantName,
+  owners: SessionOwners,
+): Promise<readonly LockHolder[]> {
+  const own = owners.get(waiter)
+  const values = [waiter, maxLockHolders, tagOf(participant), own === undefined ? null : tagOf(own)]
+  const { rows } = await connection.query<Found>({ text: selectHolders, values })
+  return rows.map((found) => {
+    const { pid, mode, kind, gid, isOwn, relation } = found
+    const what = relation ?? whatIs(kind)
+    if (isOwn && own !== undefined) return { what, mode, transaction: own }
+    if (gid === null) return { what, mode, ...nameSession(pid, found, owners, own) }
+    const transaction = transactionOf(gid)
+    return { what, mode, ...(transaction ? { transaction } : { other: `prepared transaction ${gid}` }) }
+  })
+}
+
+const waitLine = /waits for (\w+) on ([^;]+); blocked by process (\d+)/g
+
+/** Reads the descriptions of sessions by process id. Empty if the server does not reply soon. */
+type DescribeSessions = (pids: readonly number[]) => Promise<readonly SessionRow[]>
+
+interface SessionRow extends DescribedSession {
+  readonly pid: number
+}
+
+async function describeSessions(connection: Connection, pids: readonly number[]): Promise<readonly SessionRow[]> {
+  const text = `select pid, ${sessionColumns} from pg_stat_activity session where pid = any($1)`
+  return (await connection.query<SessionRow>({ text, values: [pids] })).rows
+}
+
+/** The sessions that blocked the victim of a deadlock, from the detail of the error. */
+async function holdersInDeadlock(
+  detail: string | undefined,
+  victim: number,
+  owners: SessionOwners,
+  recognise: DescribeSessions,
+): Promise<readonly LockHolder[]> {
+  const waits = [...(detail ?? '').matchAll(waitLine)].map(([, mode = '', what = '', process]) => ({
+    what: whatIs(what),
+    mode,
+    pid: Number(process),
+  }))
+  const others = waits.filter(({ pid }) => pid !== victim)
+  const strangers = others.map(({ pid }) => pid).filter((pid) => !owners.has(pid))
+  const sessions = strangers.length === 0 ? [] : await recognise(strangers)
+  return others.map(({ what, mode, pid }) => {
+    const session = sessions.find((one) => one.pid === pid)
+    return { what, mode, ...nameSession(pid, session, owners, owners.get(victim)) }
+  })
+}
+
+/** Describes a lock. A changed row is locked by the transaction that changed it, and others wait for the end of that. */
+function whatIs(locked: string): string {
+  return locked.startsWith('transaction') ? 'a row' : locked
+}

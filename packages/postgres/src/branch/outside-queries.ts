@@ -1,0 +1,123 @@
+import { subscribe } from 'node:diagnostics_channel'
+import {
+  bindDriverCallbacks,
+  checkOutsideQuery,
+  type GuardedDatabase,
+  guardDatabase,
+  isProduction,
+  loadedModules,
+  type OutsideQuery,
+  type OutsideRemedies,
+  warnOfSentQuery,
+} from '@verdict/sql'
+import pg from 'pg'
+import { isSession } from '../connection/connection.ts'
+import { endpointsOf } from '../connection/database-address.ts'
+import { branchDatabase } from '../libraries/postgres-js/postgres-js.ts'
+import { readCall } from './client-call.ts'
+import { isRead, labelOf, transactionCommand } from './statement.ts'
+
+let isTracing = false
+
+const patched = new WeakSet<object>()
+
+/**
+ * Watches the statements that transactions send through other connections than their branch's. Such a statement commits by itself, whatever
+ * the outcome of the transaction.
+ *
+ * @param database is guarded until the returned function is called, in production only with `others`. Without that, each such statement is
+ * reported once by a warning.
+ * @param sample a client as the service's own pool makes it
+ */
+export function checkOutsideQueries(database: GuardedDatabase, sample?: pg.Client): () => void {
+  if (database.others === undefined && isProduction()) return () => undefined
+  if (!isTracing && !isProduction()) {
+    subscribe('tracing:postgres:query:start', noteTraced) // of postgres.js, which tells by itself
+    isTracing = true
+  }
+  bindDriverCallbacks({ 'pg/lib/client.js': pg.Client, 'pg-pool/index.js': pg.Pool })
+  for (const prototype of clientPrototypes()) patchQuery(prototype)
+  if (sample) patchQuery(prototypeOf(sample))
+  return guardDatabase(database)
+}
+
+interface ClientPrototype {
+  query: (...call: readonly unknown[]) => unknown
+}
+
+/** The prototype that has the method of a client. A copy of `pg` that is bundled into the service is known only by its clients. */
+function prototypeOf(client: object): ClientPrototype {
+  return Object.hasOwn(client, 'query') ? (client as ClientPrototype) : prototypeOf(Object.getPrototypeOf(client))
+}
+
+/** The prototypes of all loaded copies of `pg`. The service or its library may have another copy than this package. */
+function clientPrototypes(): readonly ClientPrototype[] {
+  const copies = loadedModules<{ readonly prototype?: ClientPrototype }>('pg/lib/client.js')
+  return [pg.Client, ...copies].flatMap(({ prototype }) =>
+    typeof prototype?.query === 'function' ? [prototype as ClientPrototype] : [],
+  )
+}
+
+/** Replaces the method `query`, since `pg` has no hook for statements. Its OpenTelemetry instrumentation does the same. */
+function patchQuery(prototype: ClientPrototype): void {
+  if (patched.has(prototype)) return
+  patched.add(prototype)
+  const { query } = prototype
+  prototype.query = function (this: pg.Client, ...call) {
+    const refused = isSession(this)
+      ? undefined
+      : checkOutsideQuery(() => ({ endpoints: endpointsOf(this), ...aboutText(textOf(call[0])) }))
+    return refused ? refuse(call, refused) : Reflect.apply(query, this, call)
+  }
+}
+
+function aboutText(text: string): Omit<OutsideQuery, 'endpoints'> {
+  return {
+    label: labelOf(text),
+    isRead: isRead(text),
+    command: transactionCommand(text),
+    remedies: cancels.test(text) ? cancelRemedies : remedies,
+  }
+}
+
+const remedies: OutsideRemedies = {
+  refused:
+    'If a transaction of the library, such as dataSource.transaction or sequelize.transaction, surrounds verdict.transaction, remove it. If you use a second pool or DataSource, use the one that was given to postgres(…) or that follow(…) returned. Use outside(() => …) for a statement that should commit separately.',
+  operation:
+    'Use the sql or db that the operation receives, currentSession(resource) in nested code, or a client that follow(database, client) returned.',
+  function:
+    'To include the statement in the transaction, pass the object that sends it to postgres(…). For Prisma and postgres.js, wrap the client in follow(database, client) and use it in tx.local(…). If the statement should commit separately, wrap it in outside(() => …).',
+}
+
+/** Knex and Kysely cancel a query through a second connection. */
+const cancels = /\bpg_(?:cancel|terminate)_backend\b/i
+
+const cancelRemedies: OutsideRemedies = {
+  ...remedies,
+  refused:
+    'A single query of a Verdict transaction cannot be cancelled. Limit the whole transaction with budgetMs or signal instead.',
+}
+
+/** Answers a call of `query` by an error, in the manner of `pg`. */
+function refuse(call: readonly unknown[], error: Error): unknown {
+  const { statement, reply } = readCall<object>(call)
+  const { submit, handleError } = Object(statement) as { submit?: unknown; handleError?: (error: Error) => void }
+  if (typeof submit === 'function') {
+    process.nextTick(() => handleError?.call(statement, error))
+    return statement
+  }
+  const answer = Promise.reject(error)
+  answer.catch(() => undefined) // the operation fails in any case, and the process goes on
+  return reply(answer)
+}
+
+function textOf(statement: unknown): string {
+  const text: unknown = typeof statement === 'object' && statement !== null ? Reflect.get(statement, 'text') : statement
+  return typeof text === 'string' ? text : ''
+}
+
+function noteTraced(message: unknown): void {
+  if (typeof message !== 'object' || message === null || Reflect.get(message, 'database') === branchDatabase) return
+  const about = aboutText(String(Reflect.get(message, 'query')))
+  warnOfSentQuery(String(Reflect.get(message, 'database')), { endpoints: [], ...about }) // postgres.js does not tell the server
+}

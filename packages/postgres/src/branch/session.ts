@@ -1,0 +1,514 @@
+import { NoSessionError, SessionWork } from '@verdict/participant'
+import { workOfAnother } from '@verdict/participant/internal'
+import type { Reason, TransactionId } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
+import {
+  attachContext,
+  BranchMisuseError,
+  copyValues,
+  isStoreError,
+  type LockMonitor,
+  type SessionTag,
+  SharedSession,
+  type SharingOptions,
+  transactionLeftOpen,
+  unseen,
+} from '@verdict/sql'
+import type pg from 'pg'
+import type { Connection, QueryResult, Statement } from '../connection/connection.ts'
+import { sqlStates } from '../connection/error-reason.ts'
+import type { ExtendedQuery, ExtendedResult } from '../connection/extended-query.ts'
+import { causeOf, isServerError, severalStatements, sqlState } from '../connection/server-error.ts'
+import { quoted } from '../server/roles.ts'
+import { type ClientSession, clientOf } from './branch-client.ts'
+import { SharingChecks } from './sharing-checks.ts'
+import {
+  choosesIsolation,
+  copiesFromClient,
+  functionsIn,
+  hasSeveralStatements,
+  labelOf,
+  readsTypes,
+  savepointCommand,
+  setsLocalRole,
+  setsRole,
+  transactionCommand,
+} from './statement.ts'
+import { Subtransactions } from './subtransactions.ts'
+import { type Borrower, currentBorrower, warnOfUnsentQuery } from './unsent-query-warning.ts'
+
+/**
+ * Runs SQL inside the local transaction of the branch, with the same interface as `pg`.
+ *
+ * Session state (`SET`, `set_config`, session-level advisory locks, temporary tables, cursors, `LISTEN`) is reset when
+ * the branch ends, whatever its outcome, so the next branch gets a clean session. Locks from `pg_advisory_xact_lock`
+ * and `LOCK TABLE` are held until the transaction has its outcome, like all other locks. In operations that are
+ * declared read-only, they are released at the vote.
+ */
+export interface Sql {
+  /**
+   * Runs one statement, with the placeholders `$1`, `$2`, …. Statements run in the order of the calls. Await each
+   * statement before the operation returns, or the branch is refused.
+   * @throws the error of `pg`, with its SQLSTATE as `code`. The branch can then no longer commit, unless you roll back
+   * to a savepoint.
+   * @throws BranchMisuseError if the statement would end the transaction, or if the branch has already ended
+   */
+  query<Row extends object = Record<string, unknown>>(
+    statement: string | Statement,
+    values?: readonly unknown[],
+  ): Promise<SqlResult<Row>>
+}
+
+/** The result of `sql.query`. */
+export interface SqlResult<Row> {
+  readonly rows: Row[]
+  /** The number of rows that the statement returned or changed, or null for statements that have no row count. */
+  readonly rowCount: number | null
+}
+
+// A statement that sets the isolation contains this word. One that only mentions it costs one more round trip.
+const isolation = /isolation/i
+
+const writingCommands: ReadonlySet<string | null> = new Set(['INSERT', 'UPDATE', 'DELETE', 'MERGE'])
+
+// After these commands alone the operation may still choose the isolation of its transaction. A query of Verdict's would fix it.
+const settingCommands: ReadonlySet<string | null> = new Set([
+  'SET',
+  'RESET',
+  'SHOW',
+  'SAVEPOINT',
+  'RELEASE',
+  'LOCK',
+  null,
+])
+
+// The effects of these leave no row, and last until the end of the transaction, or begin with it: notifications, locks, and anything in a
+// DO block.
+const effectiveCommands: ReadonlySet<string | null> = new Set(['NOTIFY', 'LOCK', 'DO'])
+
+const startTimeoutMs = 2_000 // Prisma's engine is loaded in a tenth of that, once in a process
+
+const ownNames = /^verdict_/ // of Verdict's statements on the same connection
+
+/** The session of one branch. It forwards statements, and records what `prepare` has to know about them. */
+export class BranchSession implements Sql, ClientSession {
+  readonly #connection: Connection
+  readonly #shared: SharedSession
+  readonly #lockMonitor: LockMonitor
+  readonly #tag: SessionTag | undefined
+  readonly #id: TransactionId | undefined
+  readonly #work: SessionWork
+  readonly #inner: Subtransactions
+  readonly #called = new Set<string>()
+  readonly #checks: SharingChecks
+  #hasClientRole = false
+  #isLent = false
+  /** The operation that a library object was created for, until its first statement. */
+  #borrower: Borrower | undefined
+  #starting: PromiseWithResolvers<void> | undefined
+  #ended = false
+  #running = 0
+  #wrote = false
+  #hasEffects = false
+  #hasSnapshot = false
+  #failure: Error | undefined
+  #cause: Error | undefined
+
+  constructor(
+    connection: Connection,
+    sharing: SharingOptions,
+    lockMonitor: LockMonitor,
+    tag: SessionTag | undefined,
+    id: TransactionId | undefined,
+  ) {
+    this.#connection = connection
+    this.#shared = new SharedSession(sharing, (client) => this.#inner.isOf(client))
+    this.#checks = new SharingChecks(this.#shared)
+    this.#lockMonitor = lockMonitor
+    this.#tag = tag
+    this.#id = id
+    this.#work = new SessionWork(id)
+    this.#inner = new Subtransactions(
+      {
+        isFresh: () => !this.#hasSnapshot && this.#running === 0,
+        isIntact: () => this.#failure === undefined && this.#running === 0,
+        send: (text) => unseen(() => this.#send({ text }, text)),
+      },
+      this.#shared,
+    )
+  }
+
+  /** Whether a statement certainly changed rows. If not, the server has to be asked. */
+  get wrote(): boolean {
+    return this.#wrote
+  }
+
+  /** Verdict itself has changed rows in the transaction. */
+  noteWritten(): void {
+    this.#wrote = true
+  }
+
+  /** Whether a statement may have taken a snapshot, after which the isolation level cannot change. */
+  get hasSnapshot(): boolean {
+    return this.#hasSnapshot
+  }
+
+  /** Whether a statement may have had effects without a row that must last until the outcome. */
+  get hasEffects(): boolean {
+    return this.#hasEffects
+  }
+
+  /** Functions that queries may have called. The server knows which of them may have effects. */
+  get called(): readonly string[] {
+    return [...this.#called]
+  }
+
+  /** Why the branch must be refused: the operation did not wait for a statement, or for the end of an inner transaction. */
+  get left(): SessionWork['left'] {
+    return this.#shared.refusal ?? this.#work.left ?? (this.#inner.isOpen ? transactionLeftOpen : undefined)
+  }
+
+  /** The connection, for the parameters that a client is told. */
+  get connection(): Connection {
+    return this.#connection
+  }
+
+  /** Whether a library uses the session through a pool. */
+  get isLent(): boolean {
+    return this.#isLent
+  }
+
+  lend(): void {
+    this.#isLent = true
+    this.#borrower = currentBorrower()
+  }
+
+  /** A library begins to load, and will send its statement afterwards. */
+  noteStarting(): void {
+    this.#starting ??= Promise.withResolvers()
+  }
+
+  /** Resolves once a library has sent the statements that its operation started without waiting, which takes some promises. */
+  async allAsked(): Promise<void> {
+    await new Promise(timers.setImmediate)
+    if (this.#starting !== undefined) {
+      const timer = timers.setTimeout(this.#starting.resolve, startTimeoutMs)
+      await this.#starting.promise
+      timers.clearTimeout(timer)
+    }
+    if (this.#borrower !== undefined) warnOfUnsentQuery(this.#borrower)
+  }
+
+  /** Statements of the operation without a result. */
+  get running(): number {
+    return this.#running
+  }
+
+  /** The first error of the database. Later ones in the failed transaction only repeat it. */
+  get failure(): Error | undefined {
+    return this.#failure
+  }
+
+  /** The last error of the database that repeats no other one, even if the operation has rolled its part back since. */
+  get lastError(): Error | undefined {
+    return this.#cause
+  }
+
+  /** Accepts no more statements, since the connection goes to another branch. */
+  end(): void {
+    this.#ended = true
+    this.#shared.end()
+    this.#lockMonitor.end()
+    this.#tag?.end()
+  }
+
+  /** Completes the work of the clients before the branch votes. Returns why the branch must be refused, if the server reveals a reason. */
+  async conclude(): Promise<Reason | undefined> {
+    if (this.#failure !== undefined) return undefined // the end of the transaction reports it
+    const refusal = await this.#checks.findRefusal(this.#connection)
+    if (refusal !== undefined) return refusal
+    this.#shared.beforeCommit()
+    if (this.#hasClientRole) await this.#resetClientRole()
+    return undefined
+  }
+
+  /** Ends a role that a client has set, as a hook of each checkout may do. Deferred triggers run first, because they belong to that role's work. */
+  async #resetClientRole(): Promise<void> {
+    this.#hasClientRole = false
+    const commands = ['set constraints all immediate', `set role ${quoted(this.#connection.role)}`]
+    await Promise.allSettled(commands.map((text) => unseen(() => this.#send({ text }, text)))) // a failure refuses the branch
+  }
+
+  query<Row extends object>(statement: string | Statement, values?: readonly unknown[]): Promise<SqlResult<Row>> {
+    return this.ask(statement, values)
+  }
+
+  /** @param library the client of the branch's pool that a library uses. It may begin a transaction on it. */
+  ask<Row extends object>(
+    statement: string | Statement,
+    values: readonly unknown[] | undefined,
+    library?: { readonly client?: object },
+  ): Promise<SqlResult<Row>> {
+    const given = typeof statement === 'string' ? { text: statement } : statement
+    // A statement that was sent with a name before may come with the name alone.
+    const text = given.text ?? this.#connection.textOf(nameOf(given)) ?? ''
+    const client = library?.client
+    const copied = copyValues(values ?? given.values)
+    const run = (sender: object | undefined): Promise<SqlResult<Row>> => {
+      const answer = this.#shared.run<unknown>(sender, (turnOf) => this.#query(given, copied, text, client, turnOf))
+      return (library ? this.#noted(answer) : answer) as Promise<SqlResult<Row>>
+    }
+    if (this.#shared.isListener(client)) {
+      const answer = run(client)
+      answer.catch(() => undefined) // the branch knows what has failed in it
+      return answer
+    }
+    this.#borrower = undefined
+    if (library) this.#starting?.resolve()
+    const isDirect = client !== undefined || !this.#shared.hasListeners || this.#isUnprepared(text)
+    return this.#work.ask(`«${labelOf(text)}»`, () =>
+      isDirect ? run(client) : this.#shared.withClient(clientOf(this), run),
+    )
+  }
+
+  askFor(client: object, statement: string | Statement, values: readonly unknown[] | undefined): Promise<unknown> {
+    return this.ask(statement, values, { client })
+  }
+
+  /**
+   * Whether a statement has to run before those of listeners. PostgreSQL accepts the isolation only before any query. After a failure it
+   * accepts only the rollback to a savepoint.
+   */
+  #isUnprepared(text: string): boolean {
+    return this.#failure !== undefined || choosesIsolation(text)
+  }
+
+  /** A client is about to be used. */
+  async acquire(client: object): Promise<void> {
+    if (!this.#ended) await this.#shared.acquire(client) // afterwards its statement is refused, which tells more
+  }
+
+  release(client: object, error?: unknown): void {
+    void this.#shared.release(client, error)
+  }
+
+  /** A connection of postgres.js is idle. */
+  endTurn(client: object): void {
+    this.#shared.endTurn(client)
+  }
+
+  /**
+   * Records a failure that a library sees. Whether its operation sees it is unknown, so a statement that was not run refuses the branch,
+   * like a failed one.
+   */
+  async #noted<T>(answer: Promise<T>): Promise<T> {
+    try {
+      return await answer
+    } catch (error) {
+      this.noteRefused(error)
+      throw error
+    }
+  }
+
+  /** Refuses the branch if this error means that a statement of a library was not run. */
+  noteRefused(error: unknown): void {
+    if (error instanceof BranchMisuseError) this.#shared.refuse(error)
+  }
+
+  /** Runs a statement by the extended query protocol, for a client that may begin a transaction, as in `ask`. */
+  extended(statement: ExtendedQuery, client: object): Promise<ExtendedResult> {
+    const { text } = statement
+    this.#borrower = undefined
+    const run = async (): Promise<ExtendedResult> => {
+      this.#refuseIfEnded(text)
+      const send = (): Promise<QueryResult<object>> => this.#send(statement, text)
+      if (statement.values === undefined) return (await send()) as ExtendedResult // only to be described
+      return (await this.#run({ text, values: statement.values }, client, client, send)) as ExtendedResult // or without rows, as a BEGIN
+    }
+    return this.#work.ask(`«${labelOf(text)}»`, () => this.#shared.run(client, run))
+  }
+
+  /**
+   * Checks the operation at the call. The library may send the statement later, in the context of another operation.
+   * @throws NoSessionError if the code belongs to another transaction, which then aborts
+   */
+  refuseStrangers(): void {
+    const work = this.#id && workOfAnother(this.#id)
+    if (!work) return
+    const message = `${work.what} used the db of another call, which belongs to another transaction, so the statement was not run. Use the db that this call of the operation received, and do not store it in a shared variable.`
+    work.refuse(message)
+    throw new NoSessionError(message)
+  }
+
+  /** Counts something as work of the operation until the returned function is called. */
+  expect(what: string): () => void {
+    let end = (): void => undefined
+    void this.#work.ask(what, () => new Promise<void>((resolve) => (end = resolve)))
+    return () => end()
+  }
+
+  /** The transaction status that a server would report to this client. It covers only transactions that the client has begun here. */
+  statusFor(client: object): 'I' | 'T' | 'E' {
+    if (!this.#inner.isOf(client)) return 'I'
+    return this.#failure === undefined ? 'T' : 'E'
+  }
+
+  #refuseIfEnded(text: string): void {
+    if (!this.#ended) return
+    throw new BranchMisuseError(
+      `The branch has ended, so this statement was not run: ${labelOf(text)}. The transaction timed out, or the operation had already returned. Remember to await every query inside the operation.`,
+    )
+  }
+
+  async #query(
+    statement: Statement,
+    values: readonly unknown[] | undefined,
+    text: string,
+    client: object | undefined,
+    turnOf: object | undefined,
+  ): Promise<QueryResult<object>> {
+    if ('submit' in statement) {
+      const error = new BranchMisuseError(cursorsUnsupported)
+      const { handleError } = statement as Partial<pg.Submittable & { handleError(error: Error): void }>
+      // Otherwise a reader of the statement would wait forever. The delay lets it add its listeners.
+      process.nextTick(() => handleError?.call(statement, error))
+      throw error
+    }
+    this.#refuseIfEnded(text)
+    const unknown = unknownOption(statement)
+    if (unknown !== undefined) {
+      throw new BranchMisuseError(
+        `A statement has the option ${unknown}, which is not supported in a transaction: expected text, values, name, rowMode or types.`,
+      )
+    }
+    const sent = sentOf(statement, values)
+    return this.#run({ text, values: sent.values }, client, turnOf, () => this.#send(sent, text))
+  }
+
+  /**
+   * Sends a statement, unless it has another meaning in a branch, or is not allowed.
+   *
+   * @param client on which a library may have begun a transaction
+   * @param turnOf the client in whose turn the statement is sent
+   */
+  async #run(
+    { text, values }: { readonly text: string; readonly values: unknown },
+    client: object | undefined,
+    turnOf: object | undefined,
+    send: () => Promise<QueryResult<object>>,
+  ): Promise<QueryResult<object>> {
+    const control = transactionCommand(text)
+    const setsIsolation = this.#inner.isOf(client) && choosesIsolation(text)
+    // The branch handles these commands itself, and would lose the rest of the text.
+    if (client && (control !== undefined || setsIsolation) && hasSeveralStatements(text)) {
+      throw new BranchMisuseError(severalStatements)
+    }
+    if (control !== undefined) {
+      const inner = client && (await this.#inner.run(control, text, client))
+      if (inner) return inner
+      const error = new BranchMisuseError(
+        `${control} is not allowed in an operation, because Verdict commits or rolls back all participants together. Throw an error to abort, or use SAVEPOINT to roll back a part.`,
+      )
+      // If the operation ignored the error, it would commit what it wanted to roll back.
+      if (control === 'ROLLBACK' || control === 'ABORT') this.noteRefused(error)
+      throw error
+    }
+    if (this.#inner.isClosedTo(client)) {
+      throw new BranchMisuseError(
+        `This statement was not run, because the transaction that it was sent through has not begun, or was rolled back: ${labelOf(text)}. Await every query inside that transaction.`,
+      )
+    }
+    if (copiesFromClient(text)) {
+      throw new BranchMisuseError(
+        'COPY FROM STDIN gets no rows here. Insert many at once by INSERT … SELECT * FROM unnest($1::text[], $2::int[]).',
+      )
+    }
+    if (setsIsolation) {
+      await this.#inner.isolate(text)
+      return { rows: [], rowCount: null, command: 'SET' }
+    }
+    const savepoint = savepointCommand(text)
+    const answer = savepoint && (await this.#inner.runSavepoint(savepoint, client))
+    if (answer) return answer
+    if (readsTypes(text)) return send()
+    this.#checks.check(turnOf, text, values, this.#wrote)
+    if (client !== undefined && setsLocalRole(text)) this.#inner.noteRole(client)
+    if (client !== undefined && setsRole(text)) this.#hasClientRole = true
+    this.#inner.use(client)
+    return send()
+  }
+
+  async #send(statement: Statement | ExtendedQuery, text: string): Promise<QueryResult<object>> {
+    if (isolation.test(text)) this.#connection.noteIsolation()
+    const sentAtMs = timers.nowMs()
+    this.#running += 1
+    this.#lockMonitor.begin()
+    this.#tag?.end()
+    try {
+      const answer = 'oids' in statement ? this.#connection.extended(statement) : this.#connection.execute(statement)
+      return this.#note(await answer, text)
+    } catch (error) {
+      if (isStoreError(error)) {
+        const afterMs = Math.round(timers.nowMs() - sentAtMs)
+        this.#failure ??= error
+        // After a failed statement PostgreSQL only reports that the next ones were not run. So the first error is attached.
+        if (sqlState(error) === sqlStates.failedTransaction) error.cause = this.#cause
+        else this.#cause = error
+        const holders = await this.#lockMonitor.holdersBehind(error)
+        const cause = isServerError(error) ? causeOf(error, text, statement.values?.length ?? 0) : undefined
+        attachContext(error, { message: error.message, statement: labelOf(text), afterMs, holders, cause })
+      }
+      throw error
+    } finally {
+      this.#running -= 1
+      if (this.#running === 0) this.#rest()
+    }
+  }
+
+  #rest(): void {
+    this.#lockMonitor.end()
+    if (this.#hasSnapshot && !this.#ended) this.#tag?.rest()
+  }
+
+  #note<Row>(result: QueryResult<Row>, text: string): QueryResult<Row> {
+    const { command, rowCount } = result
+    const wrote = writingCommands.has(command) && rowCount !== null && rowCount > 0
+    const called = wrote ? [] : functionsIn(text)
+    if (wrote) this.#wrote = true
+    if (!settingCommands.has(command)) this.#hasSnapshot = true
+    for (const name of called) this.#called.add(name)
+    if (effectiveCommands.has(command)) this.#hasEffects = true
+    if (command === 'ROLLBACK') this.#failure = undefined // to a savepoint: nothing has failed any more
+    if (command === 'PREPARE' || command === 'DEALLOCATE') this.#connection.markUnusable()
+    return result
+  }
+}
+
+export const cursorsUnsupported =
+  'Cursors and streams are not supported in a Verdict transaction. Read all rows at once, or in batches with LIMIT.'
+
+const options: ReadonlySet<string> = new Set(['text', 'values', 'name', 'rowMode', 'types', 'queryMode'])
+
+/** An option of a statement that would have no effect. Objects of template libraries have other fields, which `pg` ignores as well. */
+function unknownOption(statement: Statement): string | undefined {
+  if (Object.getPrototypeOf(statement) !== Object.prototype) return undefined
+  return Object.entries(statement).find(([name, value]) => value !== undefined && !options.has(name))?.[0]
+}
+
+/** The statement as it is sent. Options are read one by one, since those of a template's object may be getters, which a copy lacks. */
+function sentOf(given: Statement, filled: readonly unknown[] | undefined): Statement {
+  const { text, rowMode, types } = given
+  const [name, values] = [nameOf(given), filled ?? given.values]
+  return {
+    text,
+    ...(name === undefined ? {} : { name }),
+    ...(values && { values }),
+    ...(rowMode && { rowMode }),
+    ...(types && { types }),
+  }
+}
+
+/** The name of a service's statement at the server. It must differ from those of Verdict's own, since `pg` would then not send it. */
+function nameOf({ name }: Statement): string | undefined {
+  return name !== undefined && ownNames.test(name) ? `operation_${name}` : name
+}

@@ -1,0 +1,200 @@
+import {
+  BranchMisuseError,
+  begunTwice,
+  type Savepoint,
+  Savepoints,
+  type SharedSession,
+  takesOthersBack,
+} from '@verdict/sql'
+import type { QueryResult } from '../connection/connection.ts'
+import { sqlStates } from '../connection/error-reason.ts'
+import { sqlState } from '../connection/server-error.ts'
+import { quoted } from '../server/roles.ts'
+import type { SavepointCommand } from './statement.ts'
+
+const levels = ['read uncommitted', 'read committed', 'repeatable read', 'serializable']
+const levelIn = new RegExp(`isolation\\s+level\\s+(${levels.join('|').replaceAll(' ', '\\s+')})`, 'i')
+const readOnly = /\bread\s+only\b/i
+
+/** What subtransactions need from their branch. */
+export interface OuterTransaction {
+  /** Whether the isolation can still be chosen, since no statement has read anything. */
+  isFresh(): boolean
+  /** Whether all statements so far have succeeded. */
+  isIntact(): boolean
+  send(text: string): Promise<QueryResult<object>>
+}
+
+/** PostgreSQL's result of a command without rows. */
+const done = (command: string): QueryResult<object> => ({ rows: [], rowCount: null, command })
+
+/**
+ * The transactions and savepoints of libraries on clients of the branch's pool. In the branch all of them are savepoints (see
+ * `Savepoints`).
+ */
+export class Subtransactions {
+  readonly #outer: OuterTransaction
+  readonly #shared: SharedSession
+  readonly #savepoints: Savepoints
+  /** Clients whose transaction has not begun. Their statements would not be part of it. */
+  readonly #closed = new WeakSet<object>()
+  /** The role before a transaction set another one for itself. */
+  readonly #roles = new WeakMap<Savepoint, Promise<string>>()
+
+  constructor(outer: OuterTransaction, shared: SharedSession) {
+    this.#outer = outer
+    this.#shared = shared
+    this.#savepoints = new Savepoints(shared)
+  }
+
+  /** Whether a transaction is open. */
+  get isOpen(): boolean {
+    return this.#savepoints.hasTransaction
+  }
+
+  /** Whether this client has an open transaction. */
+  isOf(client: object | undefined): client is object {
+    return client !== undefined && this.#savepoints.find(client) !== undefined
+  }
+
+  /** Whether a statement of this client would be committed although its transaction was rolled back. */
+  isClosedTo(client: object | undefined): boolean {
+    return client !== undefined && (this.#closed.has(client) || this.#shared.isAfterRollback(client))
+  }
+
+  /** Records a statement before it is sent. */
+  use(client: object | undefined): void {
+    this.#savepoints.use(client)
+  }
+
+  /**
+   * Handles a transaction command of a client, as on a connection of its own. Undefined if the command has no meaning here.
+   * @throws BranchMisuseError for a second BEGIN, and for an isolation that the branch does not have
+   */
+  async run(command: string, text: string, client: object): Promise<QueryResult<object> | undefined> {
+    if (command === 'BEGIN' || command === 'START') return this.#begin(text, client)
+    const takesBack = command === 'ROLLBACK' || command === 'ABORT'
+    const own = this.#savepoints.find(client)
+    // PostgreSQL accepts a second ROLLBACK, and libraries send one after a failed COMMIT.
+    if (takesBack && own === undefined && (this.#closed.delete(client) || this.#shared.mayRepeatRollback(client))) {
+      this.#shared.noteRollback(client)
+      return done('ROLLBACK')
+    }
+    if (own === undefined || /\band\s+chain\b/i.test(text)) return undefined
+    if (takesBack) return this.#takeBack(own, client)
+    return command === 'COMMIT' || command === 'END' ? this.#commit(own, client) : undefined
+  }
+
+  /**
+   * Handles a savepoint command of a client. Undefined if the client has not set the savepoint: the server then reports the error.
+   * @throws BranchMisuseError if other clients would lose their work
+   */
+  async runSavepoint(
+    { kind, name }: SavepointCommand,
+    client: object | undefined,
+  ): Promise<QueryResult<object> | undefined> {
+    if (kind === 'set') {
+      await this.#set(client, name)
+      return done('SAVEPOINT')
+    }
+    const known = this.#savepoints.find(client, name)
+    if (known === undefined) return undefined
+    if (kind === 'release') {
+      await this.#check()
+      return this.#send(this.#savepoints.release(known), 'RELEASE')
+    }
+    const commands = this.#savepoints.takeBack(known)
+    if (commands) return this.#send(commands, 'ROLLBACK')
+    const why = new BranchMisuseError(takesOthersBack)
+    this.#shared.refuse(why) // otherwise an operation that ignores the error would commit what it wanted to roll back
+    throw why
+  }
+
+  /**
+   * Ensures that the branch has at least the isolation that `text` requests, if any.
+   * @throws BranchMisuseError if it has not, and it is too late to choose
+   */
+  async isolate(text: string): Promise<void> {
+    const asked = levelIn.exec(text)?.[1]?.toLowerCase().replaceAll(/\s+/g, ' ')
+    if (asked === undefined) return
+    const { rows } = await this.#outer.send('show transaction_isolation')
+    const [found = ''] = rows.flatMap((row) => Object.values(row).map(String))
+    if (levels.indexOf(found) >= levels.indexOf(asked)) return
+    if (!this.#outer.isFresh()) {
+      throw new BranchMisuseError(
+        `A transaction inside the branch asks for the isolation ${asked}, but the branch has ${found}, and both are one transaction in the database. Begin the operation with sql.query('set transaction isolation level ${asked}').`,
+      )
+    }
+    const { ids } = this.#savepoints // PostgreSQL does not accept it inside a savepoint
+    const commands = [`set transaction isolation level ${asked}`, ...ids.map((id) => `savepoint ${id}`)]
+    await this.#send(ids.length === 0 ? commands : [`release savepoint ${ids[0]}`, ...commands], 'SET')
+  }
+
+  /** A transaction is about to set a role for itself. The role ends with that transaction, while other settings end with the branch. */
+  noteRole(client: object): void {
+    const own = this.#savepoints.find(client)
+    if (own === undefined || this.#roles.has(own)) return
+    const asked = this.#outer.send('show role').then(({ rows }) => String(Object.values(rows[0] ?? {})[0]))
+    asked.catch(() => undefined) // if it fails, the transaction is not committed either
+    this.#roles.set(own, asked)
+  }
+
+  async #begin(text: string, client: object): Promise<QueryResult<object>> {
+    if (this.isOf(client)) throw new BranchMisuseError(begunTwice)
+    if (levelIn.test(text)) {
+      this.#closed.add(client)
+      await this.isolate(text)
+    }
+    this.#closed.delete(client)
+    this.#shared.noteBegin(client)
+    // It does not wait for the result, since the next statement would fail, too.
+    this.#set(client).catch(() => this.#closed.add(client))
+    if (readOnly.test(text)) this.#outer.send('set transaction read only').catch(() => undefined) // ends with the savepoint
+    return done('BEGIN')
+  }
+
+  async #commit(own: Savepoint, client: object): Promise<QueryResult<object>> {
+    try {
+      await this.#check()
+    } catch (error) {
+      // After a failed statement PostgreSQL answers COMMIT with ROLLBACK, which most libraries take for success.
+      if (sqlState(error) === sqlStates.failedTransaction) await this.#takeBack(own, client)
+      throw error
+    }
+    this.#shared.noteCommit(client)
+    const role = await this.#roles.get(own)
+    const reset = role === undefined ? [] : [`set local role ${role === 'none' ? role : quoted(role)}`]
+    return this.#send([...reset, ...this.#savepoints.release(own)], 'COMMIT')
+  }
+
+  /** Never fails, since libraries do not expect a ROLLBACK to fail. */
+  async #takeBack(own: Savepoint, client: object): Promise<QueryResult<object>> {
+    this.#shared.noteRollback(client)
+    const commands = this.#savepoints.takeBack(own)
+    if (commands) return this.#send(commands, 'ROLLBACK')
+    this.#savepoints.release(own) // its state at the server does not matter any more
+    this.#shared.refuse(new BranchMisuseError(takesOthersBack))
+    return done('ROLLBACK')
+  }
+
+  async #set(client: object | undefined, name?: string): Promise<void> {
+    const savepoint = this.#savepoints.set(client, name)
+    try {
+      await this.#outer.send(`savepoint ${savepoint.id}`)
+    } catch (error) {
+      this.#savepoints.drop(savepoint)
+      throw error
+    }
+  }
+
+  /** @throws the error that PostgreSQL returns for each statement after a failed one */
+  async #check(): Promise<void> {
+    if (!this.#outer.isIntact()) await this.#outer.send('show transaction_isolation')
+  }
+
+  /** Sends commands at once, so that no other statement comes in between. */
+  async #send(commands: readonly string[], answer: string): Promise<QueryResult<object>> {
+    await Promise.all(commands.map((command) => this.#outer.send(command)))
+    return done(answer)
+  }
+}

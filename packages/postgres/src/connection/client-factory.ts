@@ -1,0 +1,170 @@
+import { ResourceUnfitError, SessionWork } from '@verdict/participant'
+import { timers } from '@verdict/runtime'
+import { computed, type ListenersOf } from '@verdict/sql'
+import pg from 'pg'
+import { readCall } from '../branch/client-call.ts'
+import { labelOf } from '../branch/statement.ts'
+import { type ClientSource, saidBy, withOptions } from './address.ts'
+import { isServerError, withoutInput } from './server-error.ts'
+
+type Listener = (...given: readonly unknown[]) => unknown
+
+export type ClientOptions = pg.ClientConfig & {
+  /** Whether values are sent in PostgreSQL's binary format. */
+  readonly binary?: boolean
+}
+
+/** Creates `pg` clients as the service's pool does: with its class, options and hooks. */
+export class ClientFactory {
+  readonly #source: ClientSource
+  readonly #overrides: object
+
+  /** @param overrides options that replace those of the pool */
+  constructor(source: ClientSource, overrides: object = {}) {
+    this.#source = source
+    this.#overrides = overrides
+  }
+
+  /** @param options replace those of the pool, too */
+  async make(options: ClientOptions): Promise<pg.Client> {
+    return this.#create(withOptions(await this.#currentOptions(), this.#overrides), options)
+  }
+
+  /** A client to look at. It is not connected, and would go where the service's own connections go. */
+  async sample(): Promise<pg.Client> {
+    return this.#create(await this.#currentOptions(), { stream: undefined })
+  }
+
+  #create(own: pg.PoolConfig, options: object): pg.Client {
+    const { Client = pg.Client } = this.#source
+    const client = new Client(withOptions(own, options))
+    return hasProtocol(client) ? client : new pg.Client(withOptions(own, options))
+  }
+
+  async #currentOptions(): Promise<pg.PoolConfig> {
+    const source = this.#source
+    if (source.currentOptions === undefined) return source.options
+    return computed(source.currentOptions())
+  }
+
+  /** The pool's listeners of each checkout. */
+  readonly listenersOf: ListenersOf = (event) =>
+    this.#listeners(event).map(
+      (listener) => (client, error) => (event === 'acquire' ? listener(client) : listener(error, client)),
+    )
+
+  /** The pool's listeners for an event of a client. */
+  #listeners(event: 'connect' | 'acquire' | 'release'): readonly Listener[] {
+    return (this.#source.rawListeners?.(event) ?? []).map(
+      (listener) =>
+        (...given) =>
+          Reflect.apply(listener as Listener, this.#source, given),
+    )
+  }
+
+  /**
+   * Runs the pool's `connect` hooks on a new client. Returns the statements with which they changed the session, to repeat them after each
+   * reset. The hooks themselves run once, or they would count a connection for each branch.
+   * @throws ResourceUnfitError if a hook fails, or ignores a failed statement
+   */
+  async runConnectHooks(client: pg.Client): Promise<readonly pg.QueryConfig[]> {
+    const { onConnect, verify } = this.#source.options
+    const listeners = this.#listeners('connect')
+    const hasHooks = onConnect !== undefined || verify !== undefined || this.#source.setUp !== undefined
+    if (!hasHooks && listeners.length === 0) return []
+    client.once('end', () => this.#source.emit?.('remove', client))
+    const record = new StatementRecord(client)
+    try {
+      await (onConnect?.(client) as unknown) // a promise, if the hook is asynchronous
+      await this.#source.setUp?.(client)
+      await Promise.all(listeners.map((listener) => listener(client)))
+      if (verify !== undefined) await verified(verify, client)
+      return await record.end()
+    } catch (cause) {
+      throw new ResourceUnfitError(
+        `A connect hook of the service's pool failed on one of Verdict's connections: ${isServerError(cause) ? withoutInput(cause) : saidBy(cause)}.`,
+        { cause },
+      )
+    }
+  }
+}
+
+/** Whether the client speaks the protocol itself. One of pg-native leaves that to libpq. */
+function hasProtocol(client: Partial<pg.Client>): boolean {
+  return client.connection !== undefined
+}
+
+function verified(verify: NonNullable<pg.PoolConfig['verify']>, client: pg.Client): Promise<void> {
+  return new Promise((resolve, reject) => {
+    verify(client as unknown as pg.PoolClient, (error) => (error ? reject(error) : resolve()))
+  })
+}
+
+/** The results of these commands outlast a reset: rows, and named plans. */
+const lastingCommands: ReadonlySet<string> = new Set(['INSERT', 'UPDATE', 'DELETE', 'MERGE', 'PREPARE', 'DEALLOCATE'])
+
+type Answer = pg.QueryResult | readonly pg.QueryResult[]
+
+/** A statement that a hook has sent. */
+class RecordedStatement {
+  readonly config: pg.QueryConfig
+  /** Tells whether the hook handled a failure. */
+  readonly #work = new SessionWork(undefined)
+  readonly #answer: Promise<Answer>
+
+  constructor(config: pg.QueryConfig, send: () => Promise<Answer>) {
+    this.config = config
+    this.#answer = send()
+  }
+
+  /** The result for the hook. */
+  get answer(): Promise<Answer> {
+    return this.#work.ask(labelOf(this.config.text), () => this.#answer)
+  }
+
+  /**
+   * Whether the statement changed the session, once its result is there.
+   * @throws its error, if the hook ignored that
+   */
+  async isSetting(): Promise<boolean> {
+    try {
+      return [await this.#answer].flat().some(({ command }) => !lastingCommands.has(command))
+    } catch (error) {
+      await new Promise(timers.setImmediate)
+      if (this.#work.left !== undefined) throw error
+      return false
+    }
+  }
+}
+
+/** Records the statements of a client until `end`. */
+class StatementRecord {
+  readonly #client: pg.Client
+  readonly #sent: RecordedStatement[] = []
+
+  constructor(client: pg.Client) {
+    this.#client = client
+    const query = Reflect.get(client, 'query') as Listener
+    const record = (...call: readonly unknown[]): unknown => {
+      const { statement, values, reply } = readCall<pg.QueryConfig>(call)
+      const { text, name, values: own, types } = typeof statement === 'string' ? { text: statement } : statement
+      const filled = values ?? own
+      const config = { text, ...(name && { name }), ...(filled && { values: [...filled] }), ...(types && { types }) }
+      const sent = new RecordedStatement(config, () => Reflect.apply(query, client, [{ ...config }]) as Promise<Answer>)
+      this.#sent.push(sent)
+      return reply(sent.answer)
+    }
+    Object.assign(client, { query: record })
+  }
+
+  /** Returns the statements that changed the session, in order, once all have their results. */
+  async end(): Promise<readonly pg.QueryConfig[]> {
+    const settings: pg.QueryConfig[] = []
+    for (const sent of this.#sent) {
+      if (await sent.isSetting()) settings.push(sent.config)
+      await new Promise(timers.setImmediate) // a callback may have sent more
+    }
+    Reflect.deleteProperty(this.#client, 'query')
+    return settings
+  }
+}

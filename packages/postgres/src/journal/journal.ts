@@ -1,0 +1,150 @@
+import type { BranchNote, Mode, Row } from '@verdict/participant'
+import {
+  type Digest,
+  groupOf,
+  type ParticipantName,
+  type Payload,
+  type Token,
+  type TransactionId,
+} from '@verdict/protocol'
+import { expectedJournal } from '@verdict/sql'
+import type { Connection, Statement } from '../connection/connection.ts'
+import { callsInsertion, valuesOfCalls } from '../outbox/jobs.ts'
+
+/** The properties of a branch's local transaction. */
+export interface BranchStart {
+  readonly lockTimeoutMs: number
+  /** How long the server keeps the transaction and its locks without a message of its client. Undefined: forever. */
+  readonly silenceMs: number | undefined
+  readonly readOnly: boolean
+}
+
+/**
+ * The statements that begin a branch's local transaction. They set a tag that no other transaction has. By it the row detects if the
+ * operation ended the transaction, or changed the role, unnoticed.
+ */
+export function beginBranch(
+  { role, isolation }: Connection,
+  { lockTimeoutMs, silenceMs, readOnly }: BranchStart,
+): readonly string[] {
+  const tag = `'${role.replaceAll("'", "''")}'`
+  return [
+    // By name, since the default of role or server may have changed since the session was opened.
+    `begin isolation level ${isolation} ${readOnly ? 'read only' : 'read write'}`,
+    `set local lock_timeout = ${lockTimeoutMs}`,
+    ...(silenceMs === undefined ? [] : [`set local idle_in_transaction_session_timeout = ${silenceMs}`]),
+    `set local verdict.branch = ${tag}`,
+  ]
+}
+
+/** SQL: identifies the present tables of the journal. The server resolves the names again when a table is replaced. */
+export const journalTables = `array['verdict.branch'::regclass, 'verdict.floor'::regclass]::oid[]`
+
+/** SQL: the digest of a new row. It is null, which the table refuses, unless the journal is the one that the instance started with (rule R9). */
+function digestIn(expected: string): string {
+  return `case when ${expected}::oid[] is null or ${expected}::oid[] = ${journalTables} then $3::text end`
+}
+
+// The row waits only briefly for another one of its id, while deferred constraints, which run after it, wait as long as any statement.
+// Hence the two lock time-outs: before it (`where`), and after it (`returning`).
+// NOT NULL columns turn problems into errors, so that PREPARE or COMMIT, sent right behind, cannot succeed. The problems: no tag (`state`),
+// nothing written (`xid`), unless the row alone is enough, and a server that no longer flushes (`mode`).
+// The session waits for its flush, and is notified if the wait for a standby is cancelled, whatever operation, role or server have set
+// meanwhile.
+const insertRow = `
+  insert into verdict.branch (participant, id, digest, token, results, trace, mode, state, xid)
+  select $1::text, $2::text, ${digestIn('$14')}, $4::text, $5::bytea[], $6::jsonb,
+    case when not $13::boolean or (current_setting('fsync') = 'on' and current_setting('full_page_writes') = 'on') then $10::text end,
+    case when current_setting('verdict.branch', true) = current_user then 'committed' end,
+    case when $11::boolean then pg_current_xact_id_if_assigned() else pg_current_xact_id() end
+  where set_config('lock_timeout', $7, true) is not null and set_config('synchronous_commit', $8, true) is not null
+    and set_config('client_min_messages', 'warning', true) is not null and set_config('verdict.floor', $12, true) is not null
+  returning set_config('lock_timeout', $9, true)`
+
+// One statement writes the row and the deferred calls, so that neither can be there without the other. The row comes first: it keeps other branches of
+// the id out, which have calls of the same keys. A call that is missing ends in a division by zero, so that PREPARE or COMMIT cannot succeed.
+const insertRowWithCalls = `
+  with branch as (${insertRow}),
+    written as (${callsInsertion(15, 'branch')} returning 1)
+  select 1 / (count(*) = cardinality($17::text[]))::integer from written`
+
+/** The kind of row that a branch writes for itself. */
+export interface RowKind {
+  readonly mode: Mode
+  /** Whether the branch must have written something else before. */
+  readonly writes: boolean
+}
+
+export interface RowOptions {
+  readonly kind: RowKind
+  /** Limit on the wait for another row of the same id. */
+  readonly rowTimeoutMs: number
+  /** Limit on every other wait for a lock. */
+  readonly lockTimeoutMs: number
+}
+
+/** The last statement of a branch: writes its row, and its deferred calls. */
+export function rowOf(
+  participant: ParticipantName,
+  note: BranchNote,
+  connection: Connection,
+  options: RowOptions,
+): Statement {
+  const { synchronousCommit, keepsSnapshot, needsFlush } = connection
+  const { id, digest, token, results, trace, calls = [] } = note
+  const what = [
+    id,
+    digest,
+    token,
+    results?.map((value) => Buffer.from(value)) ?? null,
+    trace ? JSON.stringify(trace) : null,
+  ]
+  const { mode, writes } = options.kind
+  const floor = keepsSnapshot ? 'elsewhere' : ''
+  const waits = [`${options.rowTimeoutMs}ms`, synchronousCommit, `${options.lockTimeoutMs}ms`]
+  const how = [...waits, mode, writes, floor, needsFlush, expectedJournal(connection, id) ?? null]
+  const values = [participant, ...what, ...how]
+  if (calls.length === 0) return { name: 'verdict_row', text: insertRow, values }
+  const deferred = valuesOfCalls(participant, calls, { group: groupOf(id), trace })
+  return { name: 'verdict_row_calls', text: insertRowWithCalls, values: [...values, ...deferred] }
+}
+
+/** Writes a row `aborted`, unless a row exists. */
+export function tombstoneOf(
+  participant: ParticipantName,
+  id: TransactionId,
+  digest: Digest,
+  connection: Connection,
+): Statement {
+  return {
+    name: 'verdict_tombstone',
+    text: `insert into verdict.branch (participant, id, digest, state, xid)
+      values ($1, $2, ${digestIn('$4')}, 'aborted', pg_current_xact_id()) on conflict do nothing`,
+    values: [participant, id, digest, expectedJournal(connection, id) ?? null],
+  }
+}
+
+export interface JournalRow {
+  readonly state: 'committed' | 'aborted'
+  readonly mode: Mode
+  readonly digest: Digest
+  readonly token: Token | null
+  readonly results: readonly Buffer[] | null
+}
+
+export function selectRow(participant: ParticipantName, id: TransactionId): Statement {
+  return {
+    name: 'verdict_look',
+    text: 'select state, mode, digest, token, results from verdict.branch where participant = $1 and id = $2',
+    values: [participant, id],
+  }
+}
+
+/** Converts a row into the form of the resource contract. */
+export function endedRow({ state, mode, digest, token, results }: JournalRow): Row {
+  if (state === 'aborted') return { state }
+  if (token === null) throw new Error('broken invariant: a committed row has a token')
+  // A Buffer may be a view of a larger one, but a payload is plain bytes.
+  const payloads = results?.map((value) => new Uint8Array(value) as Payload)
+  return { state, mode, digest, token, ...(payloads ? { results: payloads } : {}) }
+}

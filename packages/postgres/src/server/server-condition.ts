@@ -1,0 +1,144 @@
+import type { ParticipantName, StoreCondition, StoreFinding } from '@verdict/protocol'
+import {
+  type AllowedDurability,
+  type ConnectionLimit,
+  countByGroup,
+  type Fault,
+  findingsOfLoss,
+  findScarceConnections,
+} from '@verdict/sql'
+import { transactionOf } from '../branch/gid.ts'
+import { selectLimits } from '../connection/connection-limits.ts'
+import { readFound } from '../journal/found-tables.ts'
+import { version as newest } from '../journal/schema.ts'
+import { examineQueueIndex } from '../outbox/queue-index.ts'
+import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
+import { type Query, readSettings } from './server-settings.ts'
+
+/** What a server shows of its present state, beside its settings. */
+export interface ServerState {
+  readonly isStandby: boolean
+  /** Prepared transactions of the whole server, which share its limit. */
+  readonly prepared: number
+  /** Version of Verdict's tables; 0 if there are none. */
+  readonly tables: number
+  readonly limits: readonly ConnectionLimit[]
+  /** Sessions that have held locks for minutes while others wait, the one with most of these first. */
+  readonly blockers: readonly Blocker[]
+  /** Branches that have been prepared for a minute, the oldest first. */
+  readonly old: readonly { readonly gid: string; readonly ageMs: number }[]
+}
+
+interface Blocker {
+  readonly pid: number
+  readonly application: string
+  readonly minutes: number
+  readonly waiting: number
+}
+
+const selectState = `
+  select pg_is_in_recovery() as "isStandby", (select count(*)::int from pg_prepared_xacts) as prepared`
+
+// A transaction of Verdict rarely holds a lock for longer.
+const selectBlockers = `
+  select holder.pid, holder.application_name as application, count(*)::int as waiting,
+    floor(extract(epoch from clock_timestamp() - holder.xact_start) / 60)::int as minutes
+  from pg_stat_activity waiter cross join unnest(pg_blocking_pids(waiter.pid)) as blocking
+  join pg_stat_activity holder on holder.pid = blocking
+  where waiter.wait_event_type = 'Lock' and waiter.datname = current_database()
+    and holder.xact_start < clock_timestamp() - interval '2 minutes'
+  group by 1, 2, 4 order by waiting desc limit 3`
+
+const selectOld = `
+  select gid, floor(extract(epoch from clock_timestamp() - prepared) * 1000)::float8 as "ageMs" from pg_prepared_xacts
+  where database = current_database() and starts_with(gid, 'verdict_') and prepared < clock_timestamp() - interval '1 minute'
+  order by prepared limit 1000`
+
+/**
+ * Looks for what an operator should change about a server. Only reads, in a few milliseconds.
+ * @param durability what the participant allows: a server that may lose votes is then only a warning
+ * @param mayPrepare false if the participant needs no prepared transactions
+ */
+export async function examineServer(
+  query: Query,
+  participant?: ParticipantName,
+  durability: AllowedDurability = 'full',
+  mayPrepare = true,
+): Promise<StoreCondition> {
+  const [state] = await query<Pick<ServerState, 'isStandby' | 'prepared'>>(selectState)
+  if (state === undefined) throw new Error('broken invariant: the state is one row')
+  const settings = { ...(await readSettings(query, participant)), mayPrepare }
+  const limits = await query<ConnectionLimit>(selectLimits)
+  const blockers = await query<Blocker>(selectBlockers)
+  const old = await query<ServerState['old'][number]>(selectOld)
+  const { version, dropped } = await readFound(query)
+  const condition = conditionOf(settings, { ...state, tables: version, limits, blockers, old }, durability)
+  const ofIndex = await examineQueueIndex(query)
+  return { ...condition, findings: [...findingsOfLoss(dropped), ...condition.findings, ...ofIndex] }
+}
+
+/** Returns what is wrong with a server, and how much room it has. */
+export function conditionOf(
+  settings: ServerSettings,
+  { isStandby, prepared, tables, limits, blockers, old }: ServerState,
+  durability: AllowedDurability,
+): StoreCondition {
+  const { maxPreparedTransactions } = settings
+  const preparedLeft = Math.max(0, maxPreparedTransactions - prepared)
+  const as = (severity: StoreFinding['severity']) => (fault: Fault) => ({ severity, ...fault })
+  // Without the tables no role has rights on them.
+  const blocked = obstacle(tables === 0 ? { ...settings, mayWrite: true } : settings)
+  const oldBranches = countByGroup(
+    old.flatMap(({ gid, ageMs }) => {
+      const id = transactionOf(gid)
+      return id === undefined ? [] : [{ id, name: gid, ageMs }]
+    }),
+  )
+  return {
+    findings: [
+      ...(isStandby ? [standby] : []),
+      ...(blocked ? [as('error')(blocked)] : []),
+      ...weaknesses(settings, durability).map(as(durability === 'weak' ? 'warning' : 'error')),
+      ...findingOfTables(tables),
+      ...(maxPreparedTransactions > 0 && preparedLeft < maxPreparedTransactions / 4
+        ? [fullOfPrepared(prepared, maxPreparedTransactions)]
+        : []),
+      ...findScarceConnections(limits),
+      ...blockers.map(findingOfBlocker),
+    ],
+    connectionsLeft: Math.max(0, Math.min(...limits.map(({ taken, most }) => most - taken))),
+    preparedLeft,
+    ...(oldBranches.length > 0 && { old: oldBranches }),
+  }
+}
+
+const standby: StoreFinding = {
+  severity: 'error',
+  what: 'The server is a standby, on which nothing can be written.',
+  cure: 'Connect the service to the primary, for example with target_session_attrs=read-write.',
+}
+
+function findingOfTables(version: number): readonly StoreFinding[] {
+  if (version === newest) return []
+  const cure = `Start the service, which ${version === 0 ? 'creates' : 'migrates'} them. If its role lacks the privilege, have their owner run the SQL that \`verdict postgres schema${version === 0 ? '' : ` --from ${version}`}\` prints.`
+  if (version === 0) return [{ severity: 'warning', what: 'The tables of Verdict are missing.', cure }]
+  const what = `The tables of Verdict are of version ${version}, and this release needs ${newest}.`
+  if (version < newest) return [{ severity: 'warning', what, cure }]
+  return [{ severity: 'error', what, cure: 'Run the release that created them, or a later one.' }]
+}
+
+function fullOfPrepared(prepared: number, most: number): StoreFinding {
+  return {
+    severity: prepared < most ? 'warning' : 'error',
+    what: `${prepared} of ${most} prepared transactions are in use${prepared < most ? '' : ', so no branch can be prepared'}.`,
+    cure: `Find out why they are not finishing: their coordinator group or a service may be down. Or run ALTER SYSTEM SET max_prepared_transactions = ${2 * most}, and restart the server. Do not roll them back by hand, because their transactions may already be committed.`,
+  }
+}
+
+function findingOfBlocker({ pid, application, minutes, waiting }: Blocker): StoreFinding {
+  return {
+    severity: 'warning',
+    what: `Session ${pid}${application === '' ? '' : ` (${application})`} has held locks for ${minutes} min, and ${waiting} ${waiting === 1 ? 'session waits' : 'sessions wait'} for them.`,
+    cure: `See what it does: SELECT * FROM pg_stat_activity WHERE pid = ${pid}. If it was forgotten, SELECT pg_terminate_backend(${pid}) rolls it back.`,
+  }
+}
