@@ -1,6 +1,6 @@
 import { type Connection, format, raw } from 'mysql2'
 import { expect, test } from 'vitest'
-import { filledText } from '../src/connection/filled-text.ts'
+import { filledText } from '../src/branch/statement.ts'
 
 const client = { config: {}, format: (sql: string, values: []) => format(sql, values) } as unknown as Connection
 

@@ -1,5 +1,4 @@
-import type { Epoch } from '@verdict/protocol'
-import { groupOf } from '@verdict/protocol'
+import { type Epoch, groupOf } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import { makeGid } from '../src/branch/gid.ts'
 import { serverTimeline } from '../src/server/timeline.ts'

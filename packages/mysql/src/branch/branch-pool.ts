@@ -1,11 +1,11 @@
-import { isBranchClient } from '@verdict/sql'
+import { isBranchClient, CallerBranch as SqlCallerBranch } from '@verdict/sql'
 import { createPool, type Pool } from 'mysql2'
 import type { Pool as PromisePool } from 'mysql2/promise'
 import { corePoolOf, type ServicePool } from '../connection/client-factory.ts'
 import { type BranchClient, clientOf } from './branch-client.ts'
 import { BranchCommand } from './branch-command.ts'
 import { type Answer, type ClientMethod, readCall } from './client-call.ts'
-import type { BranchSession } from './session.ts'
+import { BranchSession } from './session.ts'
 
 /** A branch, which may still be opening. */
 type OpeningSession = BranchSession | Promise<BranchSession>
@@ -84,4 +84,14 @@ function replaceMethods(pool: object, methods: BranchMethods, find: () => Openin
     })
   }
   return pool
+}
+
+/** The branch of the code that asks a database object of the service for a connection. */
+export class CallerBranch extends SqlCallerBranch<BranchSession, BranchClient> {
+  constructor() {
+    super({
+      isSession: (sql): sql is BranchSession => sql instanceof BranchSession,
+      takeClient,
+    })
+  }
 }

@@ -17,16 +17,15 @@ import {
 import type { FieldPacket, QueryOptions, QueryResult } from 'mysql2'
 import type { Connection } from '../connection/connection.ts'
 import { reasonOf } from '../connection/error-reason.ts'
-import { filledText } from '../connection/filled-text.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { type ClientSession, clientOf } from './branch-client.ts'
 import type { Answer, ClientCall } from './client-call.ts'
 import { hasTriedToWrite } from './hidden-writes.ts'
-import { LastInsertIds } from './last-insert-id.ts'
 import { oldSnapshot, Snapshot } from './snapshot.ts'
 import {
   changesOnlyRows,
   enablesAutocommit,
+  filledText,
   firstWord,
   isPlainRead,
   isSetting,
@@ -418,4 +417,37 @@ function withCopiedValues(call: ClientCall): ClientCall {
 function changesRows(result: unknown): boolean {
   if (Array.isArray(result)) return changesRows(result.at(-1)) // that of a procedure comes last
   return Number(Object(result).affectedRows) > 0
+}
+
+/**
+ * Gives each client of a branch its own LAST_INSERT_ID(), as it has on a pool. When another client writes while one that has written is still checked out,
+ * the value is saved in a variable of the session, and it is restored before the next statement of that client.
+ */
+class LastInsertIds {
+  readonly #isReleased: (client: object) => boolean
+  /** The variables that hold the values of clients. */
+  readonly #saved = new WeakMap<object, string>()
+  /** The client whose value the session has. */
+  #owner: object | undefined
+  #count = 0
+
+  constructor(isReleased: (client: object) => boolean) {
+    this.#isReleased = isReleased
+  }
+
+  /** Returns the commands that must precede a statement of a client. Usually there are none. */
+  switchTo(client: object | undefined, mayWrite: boolean): readonly string[] {
+    const owner = this.#owner
+    const saved = client && this.#saved.get(client)
+    if (client === owner || (saved === undefined && !mayWrite)) return []
+    this.#owner = client
+    const commands: string[] = []
+    if (owner !== undefined && !this.#isReleased(owner)) {
+      const variable = this.#saved.get(owner) ?? `@verdict_id_${++this.#count}`
+      this.#saved.set(owner, variable)
+      commands.push(`set ${variable} = last_insert_id()`)
+    }
+    if (saved !== undefined) commands.push(`do last_insert_id(${saved})`)
+    return commands
+  }
 }

@@ -1,5 +1,5 @@
-import { ServiceDatabases } from '@verdict/sql'
-import { CallerBranch } from '../branch/caller-branch.ts'
+import { type LibraryDatabase, ServiceDatabases } from '@verdict/sql'
+import { CallerBranch } from '../branch/branch-pool.ts'
 import { isAddressed } from '../connection/address.ts'
 import { corePoolOf, isPool, type PoolSource, type ServicePool } from '../connection/client-factory.ts'
 import { knex } from './knex.ts'
@@ -41,3 +41,11 @@ export const databases: ServiceDatabases<PoolSource, CallerBranch, ServicePool> 
   joinPool: joinServicePool,
   isAddressed,
 })
+
+/**
+ * The object through which a service accesses MySQL: a `mysql2` pool, or the database object of a supported library.
+ */
+export type ServiceDatabase =
+  | ServicePool
+  | { readonly $client: ServicePool } // Drizzle
+  | LibraryDatabase

@@ -10,7 +10,7 @@ import {
   type KnexConfig,
 } from '@verdict/sql'
 import type { Connection, PoolOptions } from 'mysql2'
-import type { CallerBranch } from '../branch/caller-branch.ts'
+import type { CallerBranch } from '../branch/branch-pool.ts'
 import { isPool, type PoolSource, standInPool } from '../connection/client-factory.ts'
 import { joinServicePool } from './mysql-pool.ts'
 

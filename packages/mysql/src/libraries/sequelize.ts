@@ -9,7 +9,7 @@ import {
   writeConfigOf,
 } from '@verdict/sql'
 import type { Connection, PoolOptions } from 'mysql2'
-import type { CallerBranch } from '../branch/caller-branch.ts'
+import type { CallerBranch } from '../branch/branch-pool.ts'
 import { type PoolSource, type ServicePool, standInPool } from '../connection/client-factory.ts'
 
 interface MysqlSequelize extends Sequelize {

@@ -1,6 +1,6 @@
 import type { CallKey } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
-import { now } from '../journal/time.ts'
+import { now } from './time.ts'
 
 // An attempt locks only the row of its call. But at REPEATABLE READ and SERIALIZABLE, InnoDB extends that lock to the gap before the row if a page is split there.
 // No transaction could then store a call whose key falls into the gap until the attempt ends, so a hanging call would make transactions abort and other calls run again.

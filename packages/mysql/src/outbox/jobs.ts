@@ -4,9 +4,9 @@ import { type CallOrigin, type DeletedCall, shownTry, storableReason, type Taken
 import type { Connection, OwnValue } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
-import { now, timestamp } from '../journal/time.ts'
 import { type GapGuard, insertGapGuard } from './gap-guard.ts'
-import { findDueCalls, withoutRunningCalls } from './poll.ts'
+import { findDueCalls, withoutRunningCalls } from './polling.ts'
+import { now, timestamp } from './time.ts'
 
 // The table `verdict_call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local transaction that
 // makes the call deletes it. Rows are only locked by their whole key. A search that locks may also lock other rows and the gaps between them, for a moment or until

@@ -16,8 +16,8 @@ import { shareReport, statesOf } from '@verdict/protocol/internal'
 import { type CallRow, foundCall, storableReason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
-import { msOf, now } from '../journal/time.ts'
 import { changeCalls, lockFreeCalls, readTrace } from './jobs.ts'
+import { msOf, now } from './time.ts'
 
 // The queries with which an operator lists, finds, retries, stops and discards jobs.
 

@@ -3,9 +3,9 @@ import type { CallKey, GroupId, ParticipantName, PassedCall } from '@verdict/pro
 import { passedCall, type TakenRow } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import type { SqlPart } from '../journal/rows-by-key.ts'
-import { msOf, now } from '../journal/time.ts'
 import { deleteCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts'
-import { listFirstCalls } from './poll.ts'
+import { listFirstCalls } from './polling.ts'
+import { msOf, now } from './time.ts'
 
 // Rows of `verdict_call` that this participant keeps for others. A branch deletes them, and the called participant writes them in the same transaction.
 

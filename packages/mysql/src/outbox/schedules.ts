@@ -2,8 +2,8 @@ import type { ScheduleChange, ScheduleRow, ScheduleStore } from '@verdict/partic
 import type { CallKey, GroupId, ParticipantName } from '@verdict/protocol'
 import type { Connection, OwnValue } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
-import { msOf, now, timestamp } from '../journal/time.ts'
 import { deleteCalls, insertCalls, lockFreeCalls } from './jobs.ts'
+import { msOf, now, timestamp } from './time.ts'
 
 // The table `verdict_schedule` has the last time of each schedule. One transaction moves it and writes the call that is due.
 

@@ -1,9 +1,9 @@
-import { BranchMisuseError } from '@verdict/sql'
+import { BranchMisuseError, CallerBranch as SqlCallerBranch } from '@verdict/sql'
 import pg from 'pg'
 import type { Statement } from '../connection/connection.ts'
 import { type BranchClient, clientOf } from './branch-client.ts'
 import { readCall } from './client-call.ts'
-import type { BranchSession } from './session.ts'
+import { BranchSession } from './session.ts'
 
 /**
  * A `pg` pool with one connection, that of the branch. Its clients take turns on it, and a transaction that one begins is a savepoint. Nothing
@@ -62,3 +62,10 @@ const NoConnection = class {
     )
   }
 } as unknown as new () => pg.ClientBase
+
+/** The branch of the code that asks a database object of the service for a connection. */
+export class CallerBranch extends SqlCallerBranch<BranchSession, BranchClient> {
+  constructor() {
+    super({ isSession: (sql): sql is BranchSession => sql instanceof BranchSession, takeClient })
+  }
+}

@@ -11,8 +11,7 @@ import {
   warnOfSentQuery,
 } from '@verdict/sql'
 import pg from 'pg'
-import { isSession } from '../connection/connection.ts'
-import { endpointsOf } from '../connection/database-address.ts'
+import { endpointsOf, isSession } from '../connection/connection.ts'
 import { branchDatabase } from '../libraries/postgres-js/postgres-js.ts'
 import { readCall } from './client-call.ts'
 import { isRead, labelOf, transactionCommand } from './statement.ts'

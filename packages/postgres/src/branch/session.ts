@@ -1,6 +1,8 @@
+import { dirname } from 'node:path'
 import { NoSessionError, SessionWork } from '@verdict/participant'
-import { workOfAnother } from '@verdict/participant/internal'
+import { runningOperation, workOfAnother } from '@verdict/participant/internal'
 import type { Reason, TransactionId } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import {
   attachContext,
@@ -35,7 +37,6 @@ import {
   transactionCommand,
 } from './statement.ts'
 import { Subtransactions } from './subtransactions.ts'
-import { type Borrower, currentBorrower, warnOfUnsentQuery } from './unsent-query-warning.ts'
 
 /**
  * Runs SQL inside the local transaction of the branch, with the same interface as `pg`.
@@ -511,4 +512,35 @@ function sentOf(given: Statement, filled: readonly unknown[] | undefined): State
 /** The name of a service's statement at the server. It must differ from those of Verdict's own, since `pg` would then not send it. */
 function nameOf({ name }: Statement): string | undefined {
   return name !== undefined && ownNames.test(name) ? `operation_${name}` : name
+}
+
+/** An operation that took `db`, and the line of the service's code that did. */
+interface Borrower {
+  readonly operation: string
+  readonly line: string | undefined
+}
+
+/** The operation that is running. Undefined outside of any, and with `NODE_ENV=production`, where there is no warning. */
+function currentBorrower(): Borrower | undefined {
+  const run = process.env['NODE_ENV'] === 'production' ? undefined : runningOperation()
+  return run && { operation: `${run.participant}.${run.operation}`, line: callingLine() }
+}
+
+/**
+ * Warns once for each line that took `db` in an operation that then sent no statement. Most libraries send a query only when it is awaited, so the
+ * transaction would be committed without a query whose `await` was forgotten. It is only a warning, since there may have been nothing to do.
+ */
+function warnOfUnsentQuery({ operation, line }: Borrower): void {
+  const place = line === undefined ? '' : ` It was accessed ${line}.`
+  warnOnce(
+    `${operation} accessed db but sent no statement. Check for a missing await. Most libraries send a query only when it is awaited.${place}`,
+    { code: 'VERDICT_NOTHING_SENT' },
+  )
+}
+
+/** The first line of a stack that is not in the folder of this package, as `at place (shop.ts:7:9)`. */
+function callingLine(): string | undefined {
+  const [own = '', ...callers] = (new Error('for its stack').stack ?? '').split('\n').slice(1)
+  const folder = dirname(own.replace(/^.*?\(|^\s*at /, ''))
+  return callers.find((line) => !line.includes(folder))?.trim()
 }

@@ -6,6 +6,7 @@ import { conventions, tracerOf } from '@verdict/protocol/telemetry'
 import { timers } from '@verdict/runtime'
 import {
   type Connector,
+  endpointsOf as endpointsAt,
   type PooledConnection,
   StatementTracing,
   type TracedStatement,
@@ -20,7 +21,6 @@ import { type ServerTimeline, serverTimeline } from '../server/timeline.ts'
 import { version } from '../version.ts'
 import { noteTried } from './address.ts'
 import type { ClientFactory, ClientOptions } from './client-factory.ts'
-import { endpointsOf } from './database-address.ts'
 import { sqlStates } from './error-reason.ts'
 import { type ExtendedQuery, type ExtendedResult, sendExtended } from './extended-query.ts'
 import { checkReserve, exceededLimit, isOutOfConnections } from './reserved-connections.ts'
@@ -589,4 +589,9 @@ function attributesOf({ host, port, database }: pg.Client): Attributes {
     [conventions.serverPort]: port,
     ...(database === undefined ? {} : { [conventions.dbNamespace]: database }),
   }
+}
+
+/** The names of a client's server and database. */
+export function endpointsOf({ host, port, database, connection }: pg.Client): readonly string[] {
+  return endpointsAt({ host, port, database, stream: connection.stream })
 }

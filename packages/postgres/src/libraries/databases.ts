@@ -1,6 +1,6 @@
-import { ServiceDatabases } from '@verdict/sql'
+import { type LibraryDatabase, ServiceDatabases } from '@verdict/sql'
 import type pg from 'pg'
-import { CallerBranch } from '../branch/caller-branch.ts'
+import { CallerBranch } from '../branch/branch-pool.ts'
 import { type ClientSource, isAddressed, isPool } from '../connection/address.ts'
 import { knex } from './knex.ts'
 import { mikroOrm } from './mikro-orm.ts'
@@ -33,3 +33,20 @@ export const databases: ServiceDatabases<ClientSource, CallerBranch, pg.Pool> = 
   joinPool,
   isAddressed,
 })
+
+/** A pool of `pg`. */
+interface PoolLike {
+  readonly options: object
+  connect(): Promise<unknown>
+}
+
+/**
+ * The object through which a service accesses PostgreSQL: a `pg` pool, or the database object of a supported library.
+ *
+ * These types import none of the libraries, and name only members that their older versions also have.
+ */
+export type ServiceDatabase =
+  | PoolLike
+  | { readonly $client: PoolLike } // Drizzle
+  | LibraryDatabase
+  | { readonly em: { getConnection(): object } } // MikroORM

@@ -10,7 +10,7 @@ import {
   type KnexConfig,
 } from '@verdict/sql'
 import type pg from 'pg'
-import type { CallerBranch } from '../branch/caller-branch.ts'
+import type { CallerBranch } from '../branch/branch-pool.ts'
 import { type ClientSource, isPool } from '../connection/address.ts'
 import { withConnected } from './connected-client.ts'
 

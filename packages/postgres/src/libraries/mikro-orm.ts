@@ -1,7 +1,7 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import { type DatabaseLibrary, databaseLibrary, type FindSource } from '@verdict/sql'
 import type pg from 'pg'
-import type { CallerBranch } from '../branch/caller-branch.ts'
+import type { CallerBranch } from '../branch/branch-pool.ts'
 import { type ClientSource, isPool } from '../connection/address.ts'
 import { joinKnex, type Knex } from './knex.ts'
 import { type EntityManager, joinManagers } from './mikro-orm-managers.ts'

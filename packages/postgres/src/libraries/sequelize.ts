@@ -10,7 +10,7 @@ import {
   writeConfigOf,
 } from '@verdict/sql'
 import type pg from 'pg'
-import type { CallerBranch } from '../branch/caller-branch.ts'
+import type { CallerBranch } from '../branch/branch-pool.ts'
 import type { ClientSource } from '../connection/address.ts'
 import { withClient, withConnected } from './connected-client.ts'
 import { joinFindOrCreate, type QueryInterface } from './find-or-create.ts'

@@ -1,10 +1,10 @@
 import type { EventEmitter } from 'node:events'
 import { type SurroundingWork, surroundingWork } from '@verdict/participant/internal'
 import { afterCommit, outside } from '@verdict/protocol/internal'
-import { BranchMisuseError } from '../branch-misuse.ts'
-import { loadedModules } from '../loaded-modules.ts'
-import { checkDifference, type PoolDifference } from '../pool-differences.ts'
+import { BranchMisuseError } from '../branch/branch-misuse.ts'
+import { checkDifference, type PoolDifference } from '../branch/pool-differences.ts'
 import type { BranchConnector } from './library.ts'
+import { loadedModules } from './loaded-modules.ts'
 
 /** The module of the package typeorm-transactional that runs the hooks of a `@Transactional` method. */
 interface HooksModule {

@@ -1,7 +1,6 @@
 import { NoSessionError } from '@verdict/participant'
-import { describeHolders, maxTextLength, type Reason, reasonCodes } from '@verdict/protocol'
-import { BranchMisuseError } from './branch-misuse.ts'
-import { contextOf } from './error-context.ts'
+import { describeHolders, type LockHolder, maxTextLength, type Reason, reasonCodes } from '@verdict/protocol'
+import { BranchMisuseError } from '../branch/branch-misuse.ts'
 
 export function reason(code: string, message: string, retryable: boolean): Reason {
   return { code, message: message.slice(0, maxTextLength), retryable }
@@ -27,4 +26,32 @@ export function findReason(error: unknown, reasonOf: (error: Error) => Reason | 
     if (found !== undefined) return found
   }
   return undefined
+}
+
+/** What was known when a statement of an operation failed, beyond the error itself. */
+export interface ErrorContext {
+  /** The server's message. Knex later adds the statement with all its values. */
+  readonly message: string
+  /** The statement without its values. */
+  readonly statement: string
+  /** Time since it was sent. */
+  readonly afterMs: number
+  /** The holders of the lock that the error is about. Empty if they are unknown. */
+  readonly holders: readonly LockHolder[]
+  /** What is wrong with the statement. */
+  readonly cause: string | undefined
+}
+
+const contexts = new WeakMap<Error, ErrorContext>()
+
+/** Attaches context to an error of the database. The first one stays. */
+export function attachContext(error: Error, context: ErrorContext): void {
+  if (contexts.has(error)) return
+  contexts.set(error, context)
+  // Operation and log find it where PostgreSQL puts its hints.
+  if (context.cause !== undefined) Object.assign(error, { hint: context.cause })
+}
+
+export function contextOf(error: Error): ErrorContext | undefined {
+  return contexts.get(error)
 }

@@ -1,9 +1,9 @@
 import { type Resource, ResourceUnfitError } from '@verdict/participant'
 import { ambientSession, isServed, surroundingWork } from '@verdict/participant/internal'
 import { outside } from '@verdict/protocol/internal'
-import type { BranchClient } from './libraries/branch-clients.ts'
-import { bypassedPool } from './libraries/custom-checkouts.ts'
-import { unseen } from './statement-tracing.ts'
+import { unseen } from '../connection/statement-tracing.ts'
+import type { BranchClient } from '../libraries/branch-clients.ts'
+import { bypassedPool } from '../libraries/custom-checkouts.ts'
 
 /** What operations get from a database: `sql` is the session of their branch. */
 interface SqlSession {

@@ -1,6 +1,6 @@
 import { groupOf, parseGroupId, type StoreFinding, type TransactionId } from '@verdict/protocol'
 import { testGroupPrefix, warnOnce } from '@verdict/protocol/internal'
-import type { Connector, PooledConnection } from './pool.ts'
+import type { Connector, PooledConnection } from '../connection/pool.ts'
 
 // A schema tool may drop Verdict's tables, because the service's schema does not mention them. An empty journal in their place would be taken for proof
 // that a transaction has not committed (rule R9). So a journal that is created again gets a new identity, and instances that started before cannot use it.

@@ -3,7 +3,7 @@ import type { CallKey, GroupId, ParticipantName } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import type { SqlPart } from '../journal/rows-by-key.ts'
 import { queueIndex } from '../journal/schema.ts'
-import { now } from '../journal/time.ts'
+import { now } from './time.ts'
 
 // The searches of `verdict_call`. They take no locks. Each reads a limited number of entries from an index that it names, in the order of that index, so its cost
 // depends neither on the size of the table nor on its statistics.

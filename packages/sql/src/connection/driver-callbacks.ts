@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks'
-import { loadedModules } from './loaded-modules.ts'
+import { loadedModules } from '../libraries/loaded-modules.ts'
 
 type Callback = (this: unknown, ...given: readonly unknown[]) => unknown
 

@@ -1,4 +1,4 @@
-import { within } from './deadline.ts'
+import { within } from '../connection/deadline.ts'
 
 export const endTimeoutMs = 30_000 // if server and standby take longer, recovery finds the result later
 

@@ -1,7 +1,7 @@
 import { NoSessionError } from '@verdict/participant'
 import { runningOperation, type SurroundingWork, surroundingWork } from '@verdict/participant/internal'
 import { warnOnce } from '@verdict/protocol/internal'
-import { isInTolerantCheckout } from './libraries/custom-checkouts.ts'
+import { isInTolerantCheckout } from '../libraries/custom-checkouts.ts'
 
 /** A database, and what happens to statements that its transactions send by other connections. */
 export interface GuardedDatabase {

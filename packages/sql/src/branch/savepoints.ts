@@ -1,6 +1,6 @@
 import { type CallbackSavepoint, currentCallbacks } from '@verdict/protocol/internal'
+import type { SharedSession } from '../clients/shared-session.ts'
 import { BranchMisuseError, parallelTransactions } from './branch-misuse.ts'
-import type { SharedSession } from './clients/shared-session.ts'
 import { differences } from './pool-differences.ts'
 
 /** Drizzle names savepoints by their depth alone. So the same name twice means two parallel transactions. */

@@ -1,7 +1,7 @@
 import { ResourceRefusal } from '@verdict/participant'
 import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
+import { reason } from './error-reason.ts'
 import { type Connector, Pool, type PooledConnection } from './pool.ts'
-import { reason } from './reason.ts'
 import { type ErrorMeanings, isStoreError } from './store-error.ts'
 
 /** Sessions that end branches. They wait for flushes only, and one flush serves all of them. */

@@ -1,0 +1,43 @@
+import { type GroupId, groupOf, type OldBranches, type StoreCondition, type TransactionId } from '@verdict/protocol'
+import { type ErrorMeanings, isStoreError } from '../connection/store-error.ts'
+
+/**
+ * Examines a server for an operator. One that does not reply is a finding, too.
+ * @param open opens a session for this alone: those of branches cannot be opened while the server is weak
+ */
+export async function examineOn<Connection extends { end(): Promise<void> }>(
+  open: () => Promise<Connection>,
+  examine: (connection: Connection) => Promise<StoreCondition>,
+  reasonOf: ErrorMeanings['reasonOf'],
+): Promise<StoreCondition> {
+  let connection: Connection | undefined
+  try {
+    connection = await open()
+    return await examine(connection)
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    const cure = 'Check that the server is running and that the service can reach it.'
+    return { findings: [{ severity: 'error', what: reasonOf(error).message, cure }] }
+  } finally {
+    await connection?.end()
+  }
+}
+
+/** A branch that has been prepared for long. */
+export interface OldBranch {
+  readonly id: TransactionId
+  /** What the database calls it. */
+  readonly name: string
+  readonly ageMs: number
+}
+
+/** Counts old branches by their groups. The oldest branch comes first. */
+export function countByGroup(branches: readonly OldBranch[]): readonly OldBranches[] {
+  const groups = new Map<GroupId, OldBranches>()
+  for (const { id, name, ageMs } of branches) {
+    const group = groupOf(id)
+    const known = groups.get(group) ?? { group, count: 0, oldestMs: Math.max(0, ageMs), name }
+    groups.set(group, { ...known, count: known.count + 1 })
+  }
+  return [...groups.values()]
+}
