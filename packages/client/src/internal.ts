@@ -8,7 +8,6 @@ export {
   openings,
   setRollbackOnly,
 } from './core/enlisted-branches.ts'
-export { branchForLastCall } from './core/last-call.ts'
-export { type BranchEnd, branchesLeft, branchesToEnd } from './core/read-only-branches.ts'
+export { type BranchEnd, branchesLeft, branchesToEnd, branchForLastCall } from './core/read-only-branches.ts'
 export { advanceResending, newResending, type Resending, type ResendTiming } from './core/resend.ts'
 export { connectCallPassing, type PassingOptions } from './outbox/relay.ts'

@@ -21,12 +21,12 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import { type Arguments, callsTo } from '@verdict/protocol/internal'
+import { plannedOperation } from './call-queue.ts'
 import { CostCounter } from './core/cost.ts'
 import { ClientError, tooManyBranches } from './core/errors.ts'
 import type { Plan } from './core/options.ts'
 import { whyAlwaysLogged } from './core/read-only-branches.ts'
 import { type Receipt, withReason } from './core/receipt.ts'
-import { plannedOperation } from './interactive-transaction.ts'
 import { deferringOperations, numberCalls } from './outbox/core/deferred-calls.ts'
 import { commitWithinLimit, findEarlierRun } from './requests/commit.ts'
 import type { ClientContext, Group } from './requests/group.ts'

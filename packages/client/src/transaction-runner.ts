@@ -1,7 +1,7 @@
 import type { KeptTransactionOptions, SubmitOptions, TransactionOptions } from './core/options.ts'
-import type { Registry, Transaction } from './interactive-transaction.ts'
 import type { PlannedCall, Submitted, ValuesOf } from './submit.ts'
 import type { Executed, Replayed } from './transaction.ts'
+import type { Registry, Transaction } from './transaction-api.ts'
 
 /** An object that can run transactions: a client, or a lease that the transactions then require. */
 export interface TransactionRunner<R extends Registry<R> = object> {

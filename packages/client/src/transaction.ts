@@ -22,7 +22,7 @@ import {
   whyLogged,
 } from './core/read-only-branches.ts'
 import { emptyReceipt, type Receipt, withReaders, withReason } from './core/receipt.ts'
-import { InteractiveTransaction, type Transaction } from './interactive-transaction.ts'
+import { InteractiveTransaction } from './interactive-transaction.ts'
 import {
   commitWithinLimit,
   type EarlierCommit,
@@ -32,6 +32,8 @@ import {
 } from './requests/commit.ts'
 import { type EndingTransaction, endReaders } from './requests/end-readers.ts'
 import type { ClientContext, Group } from './requests/group.ts'
+import type { Transaction } from './transaction-api.ts'
+import { TransactionState } from './transaction-state.ts'
 
 /** How often a run that met another run of its id reads the record, and the pause before each read. */
 const busyLooks = 5
@@ -83,27 +85,28 @@ async function runPlanned<T>(
   const before = kept ? await findEarlierRun(context, { id, wait, deadlineMs: endsAtMs, signal, costs }) : undefined
   if (before?.replayed) return replayed(before)
 
-  const interactive = new InteractiveTransaction(context, group, { id, begunAtMs, endsAtMs, signal, costs, holds })
+  const state = new TransactionState(context, { id, begunAtMs, endsAtMs, costs })
+  const interactive = new InteractiveTransaction(state, group, holds)
   let value: T
   try {
-    value = await interactive.run(work)
+    value = await interactive.run(work, signal)
   } catch (error) {
     if (!kept || !isTransactionAborted(error)) throw error
-    return replayed(await findOtherRun(context, interactive, { ...plan, before }, error))
+    return replayed(await findOtherRun(context, state.hasFoundOtherAttempt, { ...plan, before }, error))
   } finally {
-    costs.branches = interactive.branches.byParticipant.size
+    costs.branches = state.branches.byParticipant.size
   }
   try {
-    const called = calledBranches(interactive.branches)
+    const called = calledBranches(state.branches)
     costs.step('calls')
-    const steps = encodeLogOperations(interactive.logOperations.list)
+    const steps = encodeLogOperations(interactive.logOperations)
     if (called.length === 0 && steps.length === 0 && !kept) {
       await interactive.committed()
       return { outcome: 'committed', replayed: false, value, receipt: emptyReceipt(id, costs) }
     }
     const ending = { id, begunAtMs, endsAtMs, signal, costs, branchHere: interactive.branchHere }
     const use = { hasLogOperations: steps.length > 0, hasReadId: interactive.hasReadId }
-    const branches = await withoutReaders(context, interactive, called, use, ending)
+    const branches = await withoutReaders(state, interactive, called, use, ending)
     const readers = called.filter((branch) => !branches.includes(branch)).map(({ participant }) => participant)
     if (readers.length > 0 && branches.length === 0) {
       await interactive.committed()
@@ -112,23 +115,23 @@ async function runPlanned<T>(
     }
     const listed = steps.length === 0 ? branches : [...branches, logBranch('called', steps)]
     const list = sealOrGiveUp(interactive, listed)
-    const leave = acquireWaitLimit(context, interactive)
+    const leave = acquireWaitLimit(state, interactive)
     const how = { wait, begunAtMs, endsAtMs, signal, about, costs, before }
-    const { lastCall } = interactive.branches
+    const { lastCall } = state.branches
     const sealed = { id, list, ...(steps.length > 0 && { steps }), lastCall, ...how }
     const committed = await commitWithinLimit(context, group, sealed, leave).catch(async (error: unknown) => {
       if (wasNeverRequested(error)) throw interactive.giveUp(error)
       if (isCommittedWithHazards(error)) await interactive.committed()
-      if (isInDoubt(error)) interactive.over()
+      if (isInDoubt(error)) interactive.outcome = 'in-doubt'
       throw error
     })
     if (committed.replayed) return replayed(committed)
     await interactive.committed()
-    const why = whyLogged(id, interactive.branches, use) ?? severalWriters(branches, true)
+    const why = whyLogged(id, state.branches, use) ?? severalWriters(branches, true)
     const receipt = withReaders(withReason(committed.receipt, why), readers)
     return { outcome: 'committed', replayed: false, value, receipt }
   } finally {
-    interactive.forgetOpenings()
+    interactive.end()
   }
 }
 
@@ -137,18 +140,18 @@ async function runPlanned<T>(
  * @throws TransactionAborted if one of them cannot end, with all branches released: no commit was requested
  */
 async function withoutReaders(
-  context: ClientContext,
+  state: TransactionState,
   interactive: InteractiveTransaction,
   called: readonly CalledBranch[],
   use: TransactionUse,
   transaction: EndingTransaction,
 ): Promise<readonly CalledBranch[]> {
-  const readers = branchesToEnd(transaction.id, interactive.branches, use)
+  const readers = branchesToEnd(transaction.id, state.branches, use)
   if (readers.length === 0) return called
-  const leave = acquireWaitLimit(context, interactive) // among commits: calls that wait must not abort a transaction whose work is done
+  const leave = acquireWaitLimit(state, interactive) // among commits: calls that wait must not abort a transaction whose work is done
   let isAnswered = false
   try {
-    const ends = await endReaders(context, transaction, readers)
+    const ends = await endReaders(state.context, transaction, readers)
     isAnswered = true
     return branchesLeft(called, ends)
   } catch (error) {
@@ -164,7 +167,7 @@ async function withoutReaders(
  */
 async function findOtherRun(
   context: ClientContext,
-  { busy }: InteractiveTransaction,
+  busy: boolean,
   plan: Plan & Pick<SealedTransaction, 'before'>,
   failure: Error,
 ): Promise<EarlierCommit> {
@@ -199,10 +202,10 @@ function sealOrGiveUp(interactive: InteractiveTransaction, branches: readonly Li
  * Takes a place in `WaitLimit` for all called participants.
  * @throws TransactionAborted if too many requests wait, with the branches released
  */
-function acquireWaitLimit(context: ClientContext, interactive: InteractiveTransaction): (isAnswered: boolean) => void {
+function acquireWaitLimit(state: TransactionState, interactive: InteractiveTransaction): (isAnswered: boolean) => void {
   try {
-    return context.waitLimit.acquire(
-      [...interactive.branches.byParticipant.keys()].toSorted().join(', ') || 'the group',
+    return state.context.waitLimit.acquire(
+      [...state.branches.byParticipant.keys()].toSorted().join(', ') || 'the group',
     )
   } catch (error) {
     throw interactive.giveUp(error)

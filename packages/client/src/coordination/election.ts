@@ -1,7 +1,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { describeValue, faultInOptions, type Key, makeKey, type Viewed } from '@verdict/protocol'
 import { ClientError } from '../core/errors.ts'
-import type { Registry } from '../interactive-transaction.ts'
+import type { Registry } from '../transaction-api.ts'
 import { type ClaimOptions, claimOptions, readClaimOptions } from './claim.ts'
 import { Codec } from './codec.ts'
 import { KeyWatch, type View, type Watch, type WatchOptions } from './key-watch.ts'

@@ -1,4 +1,10 @@
-import { type CalledBranch, type ParticipantName, parseId, type TransactionId } from '@verdict/protocol'
+import {
+  type CalledBranch,
+  maxCallsPerBranch,
+  type ParticipantName,
+  parseId,
+  type TransactionId,
+} from '@verdict/protocol'
 import type { EnlistedBranches, OpenedBranch } from './enlisted-branches.ts'
 
 /** The reply of a branch that was to end if it had only read: `read-only` if it has ended, `written` if it is still open. */
@@ -70,4 +76,18 @@ export function branchesLeft(
   ends: ReadonlyMap<ParticipantName, BranchEnd>,
 ): readonly CalledBranch[] {
   return called.filter(({ participant }) => ends.get(participant) !== 'read-only')
+}
+
+/**
+ * The branch whose last call can travel with the commit request: the only one, if its participant commits it in one phase and knows such calls (rule R9).
+ * That saves a message and its reply.
+ */
+export function branchForLastCall(
+  id: TransactionId,
+  { byParticipant }: EnlistedBranches,
+  hasLogOperations: boolean,
+): OpenedBranch | undefined {
+  const [only, ...others] = byParticipant.values()
+  if (only === undefined || others.length > 0 || whyAlwaysLogged(id, hasLogOperations) !== undefined) return undefined
+  return only.takesLastCall && only.sent < maxCallsPerBranch ? only : undefined
 }

@@ -1,0 +1,270 @@
+import {
+  cutReason,
+  deferOperation,
+  encodePayload,
+  forbidNested,
+  type InstanceId,
+  type LocalWork,
+  maxLabelLength,
+  type Operation,
+  outsideOperations,
+  type ParticipantName,
+  participantName,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+  withHandledRejection,
+} from '@verdict/protocol'
+import { currentContext } from '@verdict/protocol/internal'
+import { OwnBranches } from './context/own-branches.ts'
+import { type CallOutcome, otherRun } from './core/answer.ts'
+import { type BranchReport, beginCall, noteAnswer, type Opening, setRollbackOnly } from './core/enlisted-branches.ts'
+import { ClientError } from './core/errors.ts'
+import { budgetOf } from './core/options.ts'
+import { callInBranch, callOperation } from './requests/call.ts'
+import type { TransactionState } from './transaction-state.ts'
+
+/** A call of an operation. */
+export interface QueuedCall {
+  readonly participant: ParticipantName
+  readonly name: string
+  readonly input?: unknown
+  /** The operation, if its input is already encoded. */
+  readonly encoded?: Operation
+  /** The instance in this process, if no other instance can run the call. */
+  readonly here?: InstanceId
+  /** For a call that holds a branch open: resolves when the operation has begun. */
+  readonly begun?: Promise<unknown>
+}
+
+/** Code in `tx.local` of one participant that waits for a call to another. */
+interface WaitEdge {
+  readonly waiter: ParticipantName
+  readonly target: ParticipantName
+}
+
+/** A call that has no reply yet. */
+interface PendingCall {
+  readonly label: string
+  readonly sinceMs: number
+  /** Whether NATS has reported no responders for the last attempt. */
+  hasNoResponders: boolean
+}
+
+/** Sends the calls of an interactive transaction. Calls to one participant run in order, and calls to different participants run concurrently. */
+export class CallQueue {
+  /** The branches in which the callback uses this process's databases directly. Calls to their participants run in them. */
+  readonly own: OwnBranches = new OwnBranches((participant, work, begun) => this.#holdOpen(participant, work, begun))
+  readonly #state: TransactionState
+  /** For each participant, a promise that resolves when its latest call has ended. It never rejects. */
+  readonly #tails = new Map<ParticipantName, Promise<unknown>>()
+  /** At most one for each participant. */
+  readonly #pendingCalls = new Map<ParticipantName, PendingCall>()
+  readonly #waits = new Set<WaitEdge>()
+  #callCount = 0
+
+  constructor(state: TransactionState) {
+    this.#state = state
+  }
+
+  /** Makes a call after the earlier calls to its participant. If it fails, the transaction can only roll back. */
+  call(call: QueuedCall): Promise<unknown> {
+    // A call that runs in the caller's own branch is rolled back with a savepoint of that branch.
+    if (this.own.at(call.participant) === undefined) this.#state.callbacks.noteCall()
+    const scope = currentContext().operation
+    const waiter = scope?.localTo === this.#state.plan.id ? participantName(scope.participant) : undefined
+    return this.enqueue(call.participant, (previous) => this.#callAfter(previous, call, waiter))
+  }
+
+  /**
+   * Adds a task to the queue of a participant. The task must await `previous` before it acts. Its rejection is marked as handled, because the
+   * transaction reports it as well, and Node would otherwise end the process if the caller did not await it.
+   */
+  enqueue<T>(participant: ParticipantName, task: (previous: Promise<unknown> | undefined) => Promise<T>): Promise<T> {
+    this.#callCount += 1
+    const ended = Promise.withResolvers<void>()
+    const previous = this.#tails.get(participant)
+    this.#tails.set(participant, ended.promise)
+    return withHandledRejection(task(previous), ended.resolve) // code that awaits the call runs first, and may make another one
+  }
+
+  /** Resolves when all calls have ended, including those that code which was not awaited makes in the meantime. */
+  async drained(): Promise<void> {
+    for (let count = -1; count !== this.#callCount; ) {
+      count = this.#callCount
+      await Promise.all(this.#tails.values())
+    }
+  }
+
+  /** Returns the abort reason for a pending call whose reply arrived but could not be decoded, if there is one. */
+  undecodableReply(): Reason | undefined {
+    const reasons = [...this.#pendingCalls].map(([participant, { sinceMs }]) =>
+      this.#state.context.inbox.garbledSince(
+        sinceMs,
+        (by) => by.kind === 'participant' && by.participant === participant,
+      ),
+    )
+    return reasons.find((reason) => reason !== undefined)
+  }
+
+  /** Returns the abort reason for a spent budget, which names the calls that have no reply. */
+  budgetSpent(): Reason {
+    const { begunAtMs, endsAtMs } = this.#state.plan
+    const calls = [...this.#pendingCalls.values()].map(({ label }) => label)
+    const before = calls.length === 0 ? 'the transaction callback had returned' : `${calls.join(', ')} answered`
+    const absent = [...this.#pendingCalls]
+      .filter(([, call]) => call.hasNoResponders)
+      .map(([participant]) => participant)
+    const advice =
+      absent.length === 0
+        ? ' Increase budgetMs, or do less in one transaction.'
+        : ` No instance of ${absent.join(', ')} was connected. Check that its service runs, under this name and in the same namespace.`
+    // A problem with the connection is appended to the reason later, instead of the advice.
+    const hasConnectionProblem = this.#state.context.world.bus.trouble?.(begunAtMs) !== undefined
+    const message = `${budgetOf(endsAtMs - begunAtMs)} was spent before ${before}.${hasConnectionProblem ? '' : advice}`
+    return cutReason({ code: reasonCodes.budgetSpent, message, retryable: true })
+  }
+
+  /** Makes the call that holds one of the caller's own branches open. See `HoldBranch`. */
+  #holdOpen(
+    participant: ParticipantName,
+    { operation, key, instance }: LocalWork,
+    begun: Promise<unknown>,
+  ): Promise<unknown> {
+    const call = Promise.withResolvers<unknown>()
+    void this.enqueue(participant, (previous) => {
+      call.resolve(this.#callAfter(previous, { participant, name: operation, input: key, here: instance, begun }))
+      return Promise.race([begun, call.promise])
+    })
+    return withHandledRejection(call.promise)
+  }
+
+  /** @param waiter the participant whose `tx.local` callback makes the call, if any */
+  async #callAfter(
+    previous: Promise<unknown> | undefined,
+    call: QueuedCall,
+    waiter?: ParticipantName,
+  ): Promise<unknown> {
+    const edge = waiter && { waiter, target: call.participant }
+    try {
+      const operation = call.encoded ?? plannedOperation(call.participant, call.name, call.input, this.#state.plan.id)
+      if (edge !== undefined) this.#addWait(edge)
+      await previous
+      this.#state.checkNotAborted()
+      return await outsideOperations(() => this.#callNow(call, operation))
+    } catch (error) {
+      this.#state.context.instrumentation.metrics.refused(error)
+      throw this.#state.fail(error)
+    } finally {
+      if (edge !== undefined) this.#waits.delete(edge)
+    }
+  }
+
+  /** @throws ClientError `bad-option` if the edge would close a cycle, in which no call could ever run */
+  #addWait(edge: WaitEdge): void {
+    const leadsToWaiter = (from: ParticipantName, visited: readonly ParticipantName[] = []): boolean =>
+      from === edge.waiter ||
+      [...this.#waits].some(
+        ({ waiter, target }) =>
+          waiter === from && !visited.includes(target) && leadsToWaiter(target, [...visited, from]),
+      )
+    if (leadsToWaiter(edge.target)) {
+      throw new ClientError(
+        'bad-option',
+        `${edge.target} was called inside the tx.local callback of ${edge.waiter}, but the call would wait for that callback to finish. Use the context that the callback receives, or make the call after tx.local returns.`,
+      )
+    }
+    this.#waits.add(edge)
+  }
+
+  async #callNow(call: QueuedCall, operation: Operation): Promise<unknown> {
+    const state = this.#state
+    const { participant } = call
+    const own = this.own.at(participant)
+    const result =
+      own === undefined
+        ? await this.#send(call, operation)
+        : await Promise.race([
+            callInBranch(state.context, state.plan.id, participant, own, operation),
+            state.interrupted.promise,
+          ])
+    switch (result.kind) {
+      case 'value':
+        return result.value
+      case 'busy':
+        state.hasFoundOtherAttempt = true
+        setRollbackOnly(state.branches, { ...otherRun, participant })
+        break
+      case 'failed':
+        setRollbackOnly(state.branches, result.reason)
+    }
+    const reason = state.branches.rollbackReason ?? otherRun
+    throw state.abortError(state.phase !== 'running' && operation.name !== deferOperation ? unawaited(reason) : reason)
+  }
+
+  async #send({ participant, here, begun }: QueuedCall, operation: Operation): Promise<CallOutcome> {
+    const { context, plan, nonce, branches, requests } = this.#state
+    // The callback may use this database directly later, which it can do only if the branch is in this process.
+    const own = branches.byParticipant.has(participant) ? undefined : context.ambientInstance(participant)
+    const { branch, n } = beginCall(branches, participant, here ?? own?.instance)
+    const onOpening = (opening: Opening, report: BranchReport): void => {
+      noteAnswer(branch, opening, report)
+      context.heldOpenings.add(opening.token)
+    }
+    const sinceMs = context.world.clock.nowMs()
+    const pending: PendingCall = { label: `${participant}.${operation.name}`, sinceMs, hasNoResponders: false }
+    this.#pendingCalls.set(participant, pending)
+    const onReply = (): void => {
+      if (this.#pendingCalls.get(participant) === pending) this.#pendingCalls.delete(participant)
+    }
+    begun?.then(onReply, () => undefined)
+    const { capacity } = this.own
+    return await callOperation(context, {
+      id: plan.id,
+      nonce,
+      branch,
+      n,
+      operation,
+      begunAtMs: plan.begunAtMs,
+      endsAtMs: plan.endsAtMs,
+      signal: requests.signal,
+      costs: plan.costs,
+      onOpening,
+      onHearing: (hasNoResponders) => {
+        pending.hasNoResponders = hasNoResponders
+      },
+      begun,
+      ...(here === undefined &&
+        capacity !== undefined && { capacity, giveUp: (reason) => this.#state.interrupt(reason) }),
+    }).finally(onReply)
+  }
+}
+
+/**
+ * Checks a call and encodes its input.
+ * @param id the transaction that makes the call, if there is one yet
+ * @throws ProtocolError when the input cannot be encoded, ClientError `bad-option`, NestedCallError
+ */
+export function plannedOperation(
+  participant: ParticipantName,
+  name: string,
+  input: unknown,
+  id?: TransactionId,
+): Operation {
+  const what = `${participant}.${name}`
+  forbidNested(`A call of ${what}`, id)
+  if (name.length > maxLabelLength) {
+    throw new ClientError(
+      'bad-option',
+      `${what} is not a valid operation name: expected at most ${maxLabelLength} characters (not configurable).`,
+      'maxLabelLength',
+    )
+  }
+  return { name, args: encodePayload(input, `The arguments of ${what}`) }
+}
+
+/** Adds how to await a call: this reason ends the process if the caller has not awaited it. */
+function unawaited(reason: Reason): Reason {
+  const advice = 'The transaction callback did not await this call. Use for … of, or Promise.all with map, not forEach.'
+  return { ...reason, message: `${reason.message} ${advice}` }
+}

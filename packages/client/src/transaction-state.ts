@@ -1,0 +1,102 @@
+import {
+  cutReason,
+  describeError,
+  makeToken,
+  type Nonce,
+  type Reason,
+  reasonCodes,
+  startStackAtCaller,
+  type TransactionId,
+} from '@verdict/protocol'
+import { CommitCallbacks } from '@verdict/protocol/internal'
+import type { CostCounter } from './core/cost.ts'
+import { type EnlistedBranches, newEnlistedBranches, setRollbackOnly } from './core/enlisted-branches.ts'
+import { appendToMessage, ClientError, TransactionAborted } from './core/errors.ts'
+import type { ClientContext } from './requests/group.ts'
+
+/**
+ * How far an interactive transaction has come on its way to the commit request. A failure leaves the phase as it is, and sets
+ * `branches.rollbackReason`. In any phase, nothing can join once `branches.sealed` is set.
+ *
+ * - `running`: the callback has not returned yet.
+ * - `draining`: the callback has returned, and the transaction waits for its calls. Code that was not awaited can still make calls and queries.
+ * - `ending`: the deferred calls are being stored, so no more can be deferred. After that the local branches end, and the list is sealed.
+ */
+export type Phase = 'running' | 'draining' | 'ending'
+
+/** What is fixed when an attempt of a transaction begins. */
+export interface TransactionPlan {
+  readonly id: TransactionId
+  readonly begunAtMs: number
+  readonly endsAtMs: number
+  readonly costs: CostCounter
+}
+
+/** Advice for a callback that has caught the error of a call. */
+const caughtErrorAdvice =
+  'A call that fails aborts the whole transaction, even if its error is caught. To continue without that part, make the operation return a value instead of ' +
+  'refusing, or call it afterwards in a separate transaction.'
+
+/** The state that the parts of an interactive transaction share, and the ways in which they make it fail. */
+export class TransactionState {
+  /** Only `InteractiveTransaction` changes it. */
+  phase: Phase = 'running'
+  /** Whether a call found another attempt with the same id in progress. */
+  hasFoundOtherAttempt = false
+  readonly context: ClientContext
+  readonly plan: TransactionPlan
+  readonly nonce: Nonce
+  readonly branches: EnlistedBranches = newEnlistedBranches()
+  /** The deferred calls and `afterCommit` callbacks. */
+  readonly callbacks: CommitCallbacks = new CommitCallbacks()
+  /** Stops the requests that still wait for a reply. */
+  readonly requests: AbortController = new AbortController()
+  /** Rejects when the transaction is interrupted or given up. */
+  readonly interrupted: PromiseWithResolvers<never> = Promise.withResolvers()
+
+  constructor(context: ClientContext, plan: TransactionPlan) {
+    this.context = context
+    this.plan = plan
+    this.nonce = makeToken(context.world.random.bytes(12))
+    this.interrupted.promise.catch(() => undefined)
+  }
+
+  /** @throws TransactionAborted if something has failed, although the callback continues */
+  checkNotAborted(): void {
+    const reason = this.branches.rollbackReason
+    if (reason === undefined) return
+    const error = this.abortError(reason)
+    if (reason.participant !== undefined && this.phase === 'running') appendToMessage(error, caughtErrorAdvice)
+    throw error
+  }
+
+  /**
+   * Makes the transaction roll back, and returns the error for the caller to throw. If the transaction has already ended, this emits a warning, because
+   * neither the transaction nor a caller that did not await the call would report the failure.
+   */
+  fail(error: unknown): unknown {
+    startStackAtCaller(error)
+    if (error instanceof ClientError && error.code === 'transaction-over')
+      process.emitWarning(`${this.plan.id}: ${error.message}`, { code: 'VERDICT_LOST_CALL' })
+    setRollbackOnly(this.branches, reasonOf(error))
+    return error
+  }
+
+  /** Makes the transaction roll back at once, without waiting for its callback. */
+  interrupt(reason: Reason): void {
+    setRollbackOnly(this.branches, reason)
+    this.requests.abort()
+    this.interrupted.reject(this.abortError(reason))
+  }
+
+  abortError(reason: Reason, cause?: unknown): TransactionAborted {
+    return new TransactionAborted(this.plan.id, reason, false, cause === undefined ? undefined : { cause })
+  }
+}
+
+/** Returns the abort reason for an error that the transaction callback threw. */
+export function reasonOf(error: unknown): Reason {
+  const message = `The transaction callback threw: ${describeError(error)}`
+  const retryable = error instanceof ClientError && error.retryable
+  return cutReason({ code: reasonCodes.clientAborted, message, retryable })
+}
