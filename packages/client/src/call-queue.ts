@@ -99,7 +99,7 @@ export class CallQueue {
   /** Returns the abort reason for a pending call whose reply arrived but could not be decoded, if there is one. */
   undecodableReply(): Reason | undefined {
     const reasons = [...this.#pendingCalls].map(([participant, { sinceMs }]) =>
-      this.#state.context.inbox.garbledSince(
+      this.#state.context.inbox.undecodableSince(
         sinceMs,
         (by) => by.kind === 'participant' && by.participant === participant,
       ),
@@ -230,7 +230,7 @@ export class CallQueue {
       signal: requests.signal,
       costs: plan.costs,
       onOpening,
-      onHearing: (hasNoResponders) => {
+      onResponderStatus: (hasNoResponders) => {
         pending.hasNoResponders = hasNoResponders
       },
       begun,

@@ -32,7 +32,7 @@ type Expected<P, Api, Served = OperationsOf<P>> = {
   }
 }
 
-/** `unknown` if the served operation fits the promised one. Otherwise a sentence, which the compiler shows in its error. */
+/** `unknown` if the served operation fits the promised one. Otherwise a message, which the compiler shows in its error. */
 type Mismatch<Served extends OperationContract, Promised extends OperationContract> = [InputOf<Promised>] extends [
   InputOf<Served>,
 ]

@@ -28,7 +28,7 @@ const givenUp: Reason = {
 }
 
 /**
- * Settles a transaction in doubt with the group, or with the participant of a one-phase commit. Both make sure that it never commits if it has not.
+ * Requests the outcome of a transaction in doubt from the group, or from the participant of a one-phase commit. Both make sure that it never commits if it has not.
  * The group aborts it only when the budget of this request is nearly spent, so that it can be decided by itself.
  * @throws InDoubt when the outcome is still not known; CommittedWithHazards; ClientError `bad-option` for an inconsistent doubt
  */
@@ -44,7 +44,7 @@ export async function findOutcome(
     const found =
       lone === undefined
         ? await findRecorded(context, group, { id, list: logged }, request)
-        : await ask(context, group, { id, list: lone }, request)
+        : await requestOutcome(context, group, { id, list: lone }, request)
     if (found !== undefined) return { outcome: 'committed', receipt: found.receipt }
   } catch (error) {
     if (!isTransactionAborted(error)) throw error
@@ -83,19 +83,19 @@ async function findRecorded(
     if (found.replayed) return found
     if (list === undefined || signal?.aborted) return undefined
     if (clock.nowMs() + pauseMs >= deadlineMs - graceMs)
-      return await ask(context, group, { id, list, abort: givenUp }, request)
+      return await requestOutcome(context, group, { id, list, abort: givenUp }, request)
     await pause(clock, pauseMs, signal)
   }
 }
 
 /** Requests the outcome. Without operations a participant runs no part of a one-shot transaction, and replies with what it has recorded. */
-function ask(
+function requestOutcome(
   context: ClientContext,
   group: Group,
-  asked: Pick<SealedTransaction, 'id' | 'list' | 'abort'>,
+  query: Pick<SealedTransaction, 'id' | 'list' | 'abort'>,
   { deadlineMs, signal }: OutcomeRequest,
 ): Promise<Committed> {
   const costs = new CostCounter(() => context.world.clock.nowMs())
   const times = { begunAtMs: context.world.clock.nowMs(), endsAtMs: deadlineMs - graceMs }
-  return commit(context, group, { ...asked, wait: 'decided', ...times, signal, costs })
+  return commit(context, group, { ...query, wait: 'decided', ...times, signal, costs })
 }

@@ -26,12 +26,12 @@ export interface Attempts {
   readonly endsAtMs: number
   readonly signal: AbortSignal | undefined
   /** Whether the transaction has an idempotency key. It has one attempt then. */
-  readonly kept: boolean
+  readonly hasIdempotencyKey: boolean
 }
 
 /**
- * Pause before another attempt, or undefined if there is none. `fraction` is a random number from [0, 1), so that transactions that met once do not
- * meet again.
+ * Pause before another attempt, or undefined if there is none. `fraction` is a random number from [0, 1), so that transactions that collided once do not
+ * collide again.
  */
 export function pauseBefore(
   { policy, endsAtMs }: Pick<Attempts, 'policy' | 'endsAtMs'>,
@@ -63,7 +63,7 @@ export async function runWithRetries<T>(
       const waitMs = pauseBefore(attempts, error.reason, made, clock.nowMs(), random.fraction())
       if (waitMs === undefined) {
         const { code, retryable } = error.reason
-        if (attempts.policy === 'never' && !attempts.kept && retryable && contention.has(code))
+        if (attempts.policy === 'never' && !attempts.hasIdempotencyKey && retryable && contention.has(code))
           appendToMessage(error, "Set the option retry: 'contention' to retry such transactions automatically.")
         throw error
       }

@@ -120,7 +120,7 @@ async function submitPlanned<const C extends readonly PlannedCall[]>(
   plan: Plan,
   costs: CostCounter,
 ): Promise<Submitted<ValuesOf<C>>> {
-  const { id, kept, begunAtMs, budgetMs, wait, signal, ordered, isolation, holds, about } = plan
+  const { id, hasIdempotencyKey, begunAtMs, budgetMs, wait, signal, ordered, isolation, holds, about } = plan
   const deferred = plan.after.map(({ participant, operation: { name, args } }) => ({
     participant,
     call: { operation: name, input: args },
@@ -135,7 +135,9 @@ async function submitPlanned<const C extends readonly PlannedCall[]>(
       operations: operationsHash(operations),
     })),
   )
-  const before = kept ? await findEarlierRun(context, { id, wait, deadlineMs: endsAtMs, signal, costs }) : undefined
+  const before = hasIdempotencyKey
+    ? await findEarlierRun(context, { id, wait, deadlineMs: endsAtMs, signal, costs })
+    : undefined
   if (before?.replayed) {
     // With other leases the branch list differs, although the calls are the same.
     if (holds.length === 0 && before.digest !== digestOf(id, list)) warnOfOthers(id)
@@ -165,22 +167,22 @@ interface PlannedBranch {
   readonly participant: ParticipantName
   readonly operations: Operation[]
   /** For each operation its index among all calls. */
-  readonly places: number[]
+  readonly callIndexes: number[]
 }
 
 /**
  * Returns the branches of the calls, and that of the log if there are log operations, in the order of the list.
- * @param deferring the operations by which participants keep deferred calls. They run last, and have no value.
+ * @param deferring the operations by which participants store deferred calls. They run last, and have no value.
  */
 function planBranches(
   calls: readonly PlannedCall[],
-  steps: readonly Operation[],
+  logOperations: readonly Operation[],
   deferring: ReadonlyMap<ParticipantName, readonly Operation[]>,
 ): PlannedBranch[] {
   if (calls.length === 0) throw new ClientError('no-operations', 'Nothing was submitted: expected at least one call.')
   const branches = new Map<ParticipantName, PlannedBranch>()
-  const add = (participant: ParticipantName, operation: Operation, place?: number): void => {
-    const branch = branches.get(participant) ?? { participant, operations: [], places: [] }
+  const add = (participant: ParticipantName, operation: Operation, index?: number): void => {
+    const branch = branches.get(participant) ?? { participant, operations: [], callIndexes: [] }
     if (branch.operations.length >= maxOperationsPerBranch) {
       throw new ClientError(
         'too-many-calls',
@@ -191,12 +193,12 @@ function planBranches(
     if (!branches.has(participant) && branches.size >= maxBranches) throw tooManyBranches(participant, maxBranches)
     branches.set(participant, branch)
     branch.operations.push(operation)
-    if (place !== undefined) branch.places.push(place)
+    if (index !== undefined) branch.callIndexes.push(index)
   }
-  for (const [place, { participant, operation }] of calls.entries()) add(participant, operation, place)
+  for (const [index, { participant, operation }] of calls.entries()) add(participant, operation, index)
   for (const [participant, operations] of deferring) for (const operation of operations) add(participant, operation)
   const all = [...branches.values()].flatMap(({ operations }) => operations)
-  const bytes = [...steps, ...all].reduce((sum, { args }) => sum + args.length, 0)
+  const bytes = [...logOperations, ...all].reduce((sum, { args }) => sum + args.length, 0)
   if (bytes > maxOperationsBytes) {
     throw new ProtocolError(
       'payload-too-large',
@@ -204,8 +206,8 @@ function planBranches(
       { limit: 'maxOperationsBytes' },
     )
   }
-  if (steps.length > 0)
-    branches.set(logParticipant, { participant: logParticipant, operations: [...steps], places: [] })
+  if (logOperations.length > 0)
+    branches.set(logParticipant, { participant: logParticipant, operations: [...logOperations], callIndexes: [] })
   return [...branches.values()].toSorted((a, b) => (a.participant < b.participant ? -1 : 1))
 }
 
@@ -217,11 +219,11 @@ function readValues(
 ): unknown[] | undefined {
   const values: unknown[] = new Array(calls.length).fill(undefined)
   try {
-    branches.forEach(({ participant, operations, places }, position) => {
-      places.forEach((place, nth) => {
+    branches.forEach(({ participant, operations, callIndexes }, position) => {
+      callIndexes.forEach((index, nth) => {
         const payload = results[position]?.[nth]
         const name = operations[nth]?.name
-        if (payload !== undefined) values[place] = decodePayload(payload, `The value of ${participant}.${name}`)
+        if (payload !== undefined) values[index] = decodePayload(payload, `The value of ${participant}.${name}`)
       })
     })
   } catch (error) {

@@ -35,7 +35,7 @@ import type { ClientContext, Group } from './requests/group.ts'
 import type { Transaction } from './transaction-api.ts'
 import { TransactionState } from './transaction-state.ts'
 
-/** How often a run that met another run of its id reads the record, and the pause before each read. */
+/** How often an attempt that found another attempt with its id reads the record, and the pause before each read. */
 const busyLooks = 5
 
 const busyPauseMs = 200
@@ -80,9 +80,11 @@ async function runPlanned<T>(
   plan: Plan,
   costs: CostCounter,
 ): Promise<Executed<T> | Replayed> {
-  const { id, kept, begunAtMs, budgetMs, wait, signal, holds, about } = plan
+  const { id, hasIdempotencyKey, begunAtMs, budgetMs, wait, signal, holds, about } = plan
   const endsAtMs = begunAtMs + budgetMs
-  const before = kept ? await findEarlierRun(context, { id, wait, deadlineMs: endsAtMs, signal, costs }) : undefined
+  const before = hasIdempotencyKey
+    ? await findEarlierRun(context, { id, wait, deadlineMs: endsAtMs, signal, costs })
+    : undefined
   if (before?.replayed) return replayed(before)
 
   const state = new TransactionState(context, { id, begunAtMs, endsAtMs, costs })
@@ -91,7 +93,7 @@ async function runPlanned<T>(
   try {
     value = await interactive.run(work, signal)
   } catch (error) {
-    if (!kept || !isTransactionAborted(error)) throw error
+    if (!hasIdempotencyKey || !isTransactionAborted(error)) throw error
     return replayed(await findOtherRun(context, state.hasFoundOtherAttempt, { ...plan, before }, error))
   } finally {
     costs.branches = state.branches.byParticipant.size
@@ -99,13 +101,13 @@ async function runPlanned<T>(
   try {
     const called = calledBranches(state.branches)
     costs.step('calls')
-    const steps = encodeLogOperations(interactive.logOperations)
-    if (called.length === 0 && steps.length === 0 && !kept) {
+    const logOperations = encodeLogOperations(interactive.logOperations)
+    if (called.length === 0 && logOperations.length === 0 && !hasIdempotencyKey) {
       await interactive.committed()
       return { outcome: 'committed', replayed: false, value, receipt: emptyReceipt(id, costs) }
     }
     const ending = { id, begunAtMs, endsAtMs, signal, costs, branchHere: interactive.branchHere }
-    const use = { hasLogOperations: steps.length > 0, hasReadId: interactive.hasReadId }
+    const use = { hasLogOperations: logOperations.length > 0, hasReadId: interactive.hasReadId }
     const branches = await withoutReaders(state, interactive, called, use, ending)
     const readers = called.filter((branch) => !branches.includes(branch)).map(({ participant }) => participant)
     if (readers.length > 0 && branches.length === 0) {
@@ -113,12 +115,12 @@ async function runPlanned<T>(
       const receipt = { ...emptyReceipt(id, costs), digest: digestOf(id, sealList(called)) }
       return { outcome: 'committed', replayed: false, value, receipt: withReaders(receipt, readers) }
     }
-    const listed = steps.length === 0 ? branches : [...branches, logBranch('called', steps)]
+    const listed = logOperations.length === 0 ? branches : [...branches, logBranch('called', logOperations)]
     const list = sealOrGiveUp(interactive, listed)
     const leave = acquireWaitLimit(state, interactive)
     const how = { wait, begunAtMs, endsAtMs, signal, about, costs, before }
     const { lastCall } = state.branches
-    const sealed = { id, list, ...(steps.length > 0 && { steps }), lastCall, ...how }
+    const sealed = { id, list, ...(logOperations.length > 0 && { logOperations }), lastCall, ...how }
     const committed = await commitWithinLimit(context, group, sealed, leave).catch(async (error: unknown) => {
       if (wasNeverRequested(error)) throw interactive.giveUp(error)
       if (isCommittedWithHazards(error)) await interactive.committed()
@@ -187,7 +189,7 @@ async function findOtherRun(
 }
 
 /**
- * Seals the branch list. The log takes the place of one branch.
+ * Seals the branch list. The log counts as one branch.
  * @throws TransactionAborted if there are too many branches, which are released then
  */
 function sealOrGiveUp(interactive: InteractiveTransaction, branches: readonly ListedBranch[]): BranchList {
@@ -199,7 +201,7 @@ function sealOrGiveUp(interactive: InteractiveTransaction, branches: readonly Li
 }
 
 /**
- * Takes a place in `WaitLimit` for all called participants.
+ * Takes a slot in `WaitLimit` for all called participants.
  * @throws TransactionAborted if too many requests wait, with the branches released
  */
 function acquireWaitLimit(state: TransactionState, interactive: InteractiveTransaction): (isAnswered: boolean) => void {

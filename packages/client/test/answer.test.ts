@@ -63,7 +63,7 @@ describe('a reply to a commit request', () => {
 
   test('with an open hazard is no success; with resolved ones it is, and names them', () => {
     const open = { participant: 'orders' as ParticipantName, kind: 'effects-lost', note: 'gone' } as const
-    const resolved = { ...open, resolved: { by: 'alice', as: 'ops' as OwnerName, because: 'mended', atMs: 1 } }
+    const resolved = { ...open, resolved: { by: 'alice', as: 'ops' as OwnerName, because: 'repaired', atMs: 1 } }
     const committed = (hazards: readonly RecordedHazard[]) => read({ kind: 'committed', applied: true, hazards })
     expect(committed([resolved, open])).toMatchObject({ conclusion: { kind: 'hazards', hazards: [resolved, open] } })
     expect(committed([resolved])).toMatchObject({ conclusion: { kind: 'committed', hazards: [resolved] } })

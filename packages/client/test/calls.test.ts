@@ -7,7 +7,7 @@ import { type Inventory, type Payments, ScriptedPeers, value } from './scripted-
 const input = { account: 'ada', cents: 5 }
 
 /** A bus that delivers each message twice in one event-loop turn. */
-function hearingTwice(bus: Bus): Bus {
+function deliveringTwice(bus: Bus): Bus {
   return {
     maxPayloadBytes: bus.maxPayloadBytes,
     publish: (...args) => bus.publish(...args),
@@ -116,7 +116,7 @@ describe('calls', () => {
       return nth < 4 ? { kind: 'underway' } : { value: 'done' }
     })
     await peers.run((verdict) => verdict.transaction((tx) => tx.on<Payments>('payments').debit(input)))
-    const pausesMs = atMs.slice(1).map((each, place) => each - (atMs[place] ?? 0))
+    const pausesMs = atMs.slice(1).map((each, index) => each - (atMs[index] ?? 0))
     expect(pausesMs).toHaveLength(4)
     for (const pauseMs of pausesMs.slice(1)) expect(Math.round(pauseMs / 1_000)).toBe(1)
     expect(peers.calls.map(({ call }) => call.args)).toEqual([value(input), ...pausesMs.map(() => value(undefined))])
@@ -145,11 +145,11 @@ describe('calls', () => {
   test('with two replies in one event-loop turn keep their branch', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
-    const told = await peers.run(async (_, world) => {
-      await using verdict = await connect({ world: { ...world, bus: hearingTwice(world.bus) }, owner: 'checkout' })
+    const seen = await peers.run(async (_, world) => {
+      await using verdict = await connect({ world: { ...world, bus: deliveringTwice(world.bus) }, owner: 'checkout' })
       return await verdict.transaction((tx) => tx.on<Payments>('payments').debit(input))
     })
-    expect(told.outcome).toBe('committed')
+    expect(seen.outcome).toBe('committed')
     expect(peers.releases).toEqual([])
   })
 
@@ -170,22 +170,22 @@ describe('calls', () => {
         token: 'c'.repeat(20) as never,
         result: { kind: 'value', value: value('forged') },
       } as const
-      const tell = (from: string, message: object): void =>
+      const reply = (from: string, message: object): void =>
         bus().publish(`${inbox}.p.${from}`, encodePacket({ request, message: { ...forged, ...message } }))
-      tell('inventory', {})
-      tell('payments', { n: call.n + 1 })
-      tell('payments', { id: call.id.replace(/_o.*/, `_o${'a'.repeat(20)}`) })
-      if (call.n > 1) tell('payments', {})
+      reply('inventory', {})
+      reply('payments', { n: call.n + 1 })
+      reply('payments', { id: call.id.replace(/_o.*/, `_o${'a'.repeat(20)}`) })
+      if (call.n > 1) reply('payments', {})
       return 'silence'
     })
     const result = await peers.run(async (verdict) => {
-      const { value: told } = await verdict.transaction(async (tx) => [
+      const { value: seen } = await verdict.transaction(async (tx) => [
         await tx.on<Payments>('payments').debit(input),
         await tx.on<Payments>('payments').debit(input),
       ])
-      return { told, foreign: verdict.counters.foreign }
+      return { seen, foreign: verdict.counters.foreign }
     })
-    expect(result.told).toEqual([1, 2])
+    expect(result.seen).toEqual([1, 2])
     expect(result.foreign).toBe(7)
   })
 
@@ -215,8 +215,8 @@ describe('calls', () => {
     const error = await peers.runToError((verdict) =>
       verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { budgetMs: 1_000 }),
     )
-    const told = 'was spent before payments.debit answered. No instance of payments was connected. Check that'
-    expect(error).toMatchObject({ reason: { code: 'budget-spent', message: expect.stringContaining(told) } })
+    const seen = 'was spent before payments.debit answered. No instance of payments was connected. Check that'
+    expect(error).toMatchObject({ reason: { code: 'budget-spent', message: expect.stringContaining(seen) } })
   })
 
   test('to an instance that starts late and is slow are not reported as without an instance', async () => {
@@ -225,19 +225,19 @@ describe('calls', () => {
     const error = await peers.runToError((verdict) =>
       verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { budgetMs: 1_500 }),
     )
-    const told = 'was spent before payments.debit answered. Increase budgetMs'
-    expect(error).toMatchObject({ reason: { code: 'budget-spent', message: expect.stringContaining(told) } })
+    const seen = 'was spent before payments.debit answered. Increase budgetMs'
+    expect(error).toMatchObject({ reason: { code: 'budget-spent', message: expect.stringContaining(seen) } })
   })
 
   test('to an instance of an earlier version, which does not answer short requests, are not reported as without an instance', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => 'silence', 'payments', 'earlier')
-    const budgetsMs = Array.from({ length: 12 }, (_, place) => 400 + 50 * place)
+    const budgetsMs = Array.from({ length: 12 }, (_, index) => 400 + 50 * index)
     const run = async (verdict: Verdict, budgetMs: number): Promise<unknown> =>
       verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { budgetMs }).catch((error) => error)
     const errors = await peers.run((verdict) => Promise.all(budgetsMs.map((budgetMs) => run(verdict, budgetMs))))
-    const told = { reason: { message: expect.stringContaining('answered. Increase budgetMs') } }
-    expect(errors).toMatchObject(budgetsMs.map(() => told))
+    const seen = { reason: { message: expect.stringContaining('answered. Increase budgetMs') } }
+    expect(errors).toMatchObject(budgetsMs.map(() => seen))
   })
 
   test('without an instance for a moment are sent again until one is running', async () => {

@@ -44,7 +44,7 @@ describe('a commit', () => {
   test.each([
     { kind: 'pending' },
     { kind: 'refused', reason: { code: 'overloaded', message: 'Too much.', retryable: true } },
-  ] as const)('that is answered %j is asked for again', async (answer) => {
+  ] as const)('that is answered %j is requested again', async (answer) => {
     const peers = newPeers()
     peers.participant('payments')
     peers.onCommit = (_, nth) => (nth === 0 ? answer : { kind: 'committed', applied: true, hazards: [] })
@@ -157,7 +157,7 @@ describe('a commit', () => {
     peers.onCommit = (commit, nth) => {
       if (nth > 0) return { kind: 'committed', applied: true, hazards: [] }
       const { world } = peers.groupProcess
-      const said = {
+      const scripted = {
         type: 'decided',
         id: commit.id,
         digest: commit.digest,
@@ -165,10 +165,10 @@ describe('a commit', () => {
         answer: aborted,
       } as const
       const stranger = 'main_aaaaaaaaaaaaa' as never
-      peers.reply(world, said, peers.lastRequest, peers.lastInbox, stranger)
-      peers.reply(world, { ...said, digest: 'b'.repeat(26) as never })
-      peers.reply(world, { ...said, id: said.id.replace(/_o.*/, `_o${'a'.repeat(20)}`) as TransactionId })
-      peers.say(world, said, { kind: 'participant', participant: 'payments' as never })
+      peers.reply(world, scripted, peers.lastRequest, peers.lastInbox, stranger)
+      peers.reply(world, { ...scripted, digest: 'b'.repeat(26) as never })
+      peers.reply(world, { ...scripted, id: scripted.id.replace(/_o.*/, `_o${'a'.repeat(20)}`) as TransactionId })
+      peers.publish(world, scripted, { kind: 'participant', participant: 'payments' as never })
       return 'silence'
     }
     const counters = await peers.run(async (verdict) => {

@@ -9,7 +9,7 @@ test('a client sends hello until the leader of its group replies', async () => {
   const peers = new ScriptedPeers()
   peers.onHello = (nth) => nth > 2
   await peers.run((verdict) => verdict.newId())
-  expect(peers.asked.map(({ type }) => type)).toEqual(['hello', 'hello', 'hello', 'hello'])
+  expect(peers.requests.map(({ type }) => type)).toEqual(['hello', 'hello', 'hello', 'hello'])
 })
 
 const silence =
@@ -17,7 +17,7 @@ const silence =
 
 test.each([
   [
-    'a reason of its own',
+    'a custom reason',
     () => new Error('enough'),
     { message: 'enough', cause: { message: expect.stringMatching(silence) } },
   ],
@@ -74,8 +74,8 @@ test('a group without a reply for 3 s causes a warning, and one that elects its 
     })
     client.start()
     await peers.simulation.runUntil(() => warn.mock.calls.length > 0, { withinMs: 3_100 })
-    const told = expect.stringContaining('No leader of the group main replied within 3 s')
-    expect(warn.mock.calls).toEqual([[told, { code: 'VERDICT_NO_LEADER' }]])
+    const seen = expect.stringContaining('No leader of the group main replied within 3 s')
+    expect(warn.mock.calls).toEqual([[seen, { code: 'VERDICT_NO_LEADER' }]])
     client.crash()
   } finally {
     warn.mockRestore()
@@ -134,7 +134,7 @@ test('a look returns what is recorded, and changes nothing', async () => {
     expect(await verdict.look(id)).toEqual({ kind: 'none', id })
     await expect(verdict.look('order-7')).rejects.toMatchObject({ code: 'bad-id' })
   })
-  expect(peers.asked.map(({ type }) => type)).toEqual(['hello', 'look', 'look'])
+  expect(peers.requests.map(({ type }) => type)).toEqual(['hello', 'look', 'look'])
 })
 
 test('a look without a reply is in doubt', async () => {

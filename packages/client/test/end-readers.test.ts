@@ -37,10 +37,10 @@ async function callBoth(tx: Transaction): Promise<void> {
 }
 
 describe('a transaction of which one branch has written', () => {
-  test('ends the others first, and says so', async () => {
+  test('ends the read-only branches first, and lists them in the receipt', async () => {
     const peers = readerAndWriter()
     const { receipt } = await peers.run((verdict) => verdict.transaction(callBoth))
-    expect(peers.finishes).toMatchObject([{ participant: 'inventory', finish: { calls: 1 } }])
+    expect(peers.endRequests).toMatchObject([{ participant: 'inventory', finish: { calls: 1 } }])
     expect(peers.alones[0]?.alone.list).toMatchObject([{ participant: 'payments' }])
     expect(peers.commits).toEqual([])
     expect(receipt).toMatchObject({ participants: ['payments', 'inventory'], readOnly: ['inventory'] })
@@ -51,19 +51,19 @@ describe('a transaction of which one branch has written', () => {
 
   test('requests no commit before each of them has replied', async () => {
     const peers = readerAndWriter()
-    peers.onFinish = (_, nth) => (nth === 0 ? 'silence' : { kind: 'read-only' })
-    let asked = -1
+    peers.onEndReadOnly = (_, nth) => (nth === 0 ? 'silence' : { kind: 'read-only' })
+    let requests = -1
     peers.onAlone = () => {
-      asked = peers.finishes.length
+      requests = peers.endRequests.length
       return { kind: 'committed' }
     }
     await peers.run((verdict) => verdict.transaction(callBoth))
-    expect(asked).toBe(2)
+    expect(requests).toBe(2)
   })
 
   test('is logged if one of them has written after all', async () => {
     const peers = readerAndWriter()
-    peers.onFinish = () => ({ kind: 'written' })
+    peers.onEndReadOnly = () => ({ kind: 'written' })
     const { receipt } = await peers.run((verdict) => verdict.transaction(callBoth))
     expect(receipt.path).toBe('logged')
     expect(peers.commits[0]?.list).toMatchObject([{ participant: 'inventory' }, { participant: 'payments' }])
@@ -73,7 +73,7 @@ describe('a transaction of which one branch has written', () => {
   test('is aborted, and releases all branches, if one of them is gone', async () => {
     const peers = readerAndWriter()
     const reason = { code: 'unknown-branch', message: 'It ended.', retryable: true }
-    peers.onFinish = () => ({ kind: 'refused', reason })
+    peers.onEndReadOnly = () => ({ kind: 'refused', reason })
     const error = await peers.runToError((verdict) => verdict.transaction(callBoth))
     expect(error).toBeInstanceOf(TransactionAborted)
     expect(error).toMatchObject({ reason: { ...reason, participant: 'inventory' }, recorded: false, retryable: true })
@@ -85,7 +85,7 @@ describe('a transaction of which one branch has written', () => {
   test('is aborted if the caller cancels it meanwhile', async () => {
     const peers = readerAndWriter()
     const controller = new AbortController()
-    peers.onFinish = () => {
+    peers.onEndReadOnly = () => {
       controller.abort()
       return 'silence'
     }
@@ -96,7 +96,7 @@ describe('a transaction of which one branch has written', () => {
   })
 })
 
-test('a transaction whose work is done ends its readers, though as many calls wait for them as may', async () => {
+test('a transaction whose work is done ends its readers, though the limit of waiting calls is reached', async () => {
   const peers = new ScriptedPeers()
   peers.participant('inventory', (_, nth) => (nth === 0 ? answering(false)() : 'silence'))
   peers.participant('payments', answering(true))
@@ -123,7 +123,7 @@ test('a transaction whose work is done ends its readers, though as many calls wa
   expect(receipt.path).toBe('lone')
 })
 
-test('a single participant decides, and the group has no record, even if the function has read the id', async () => {
+test('a single participant decides, and the group has no record, even if the callback has read the id', async () => {
   const peers = readerAndWriter()
   const { receipt } = await peers.run((verdict) =>
     verdict.transaction(async (tx) => {
@@ -154,7 +154,7 @@ describe('a receipt of the log says why no participant decided', () => {
       (verdict) => verdict.transaction(callBoth, { id: verdict.newId() }),
     ],
     [
-      'an id that the function has read',
+      'an id that the callback has read',
       'its callback read tx.id',
       (verdict) => verdict.transaction((tx) => callBoth(tx).then(() => tx.id)),
     ],
@@ -209,7 +209,7 @@ describe('the branches that end before the commit', () => {
     const names = (mark: IdKind, used: Partial<typeof use> = {}): readonly string[] =>
       branchesToEnd(idOf(mark), branches(written), { ...use, ...used }).map(({ participant }) => participant)
     expect(names('once')).toEqual(expected)
-    // The log decides in any case under an idempotency key, with leases or settings, and if the function knew the id.
+    // The log decides in any case under an idempotency key, with leases or settings, and if the callback knew the id.
     expect([names('kept'), names('once', { hasLogOperations: true }), names('once', { hasReadId: true })]).toEqual([
       [],
       [],

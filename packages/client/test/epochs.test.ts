@@ -28,7 +28,7 @@ function staged(): ScriptedPeers {
   return peers
 }
 
-test('a client whose group was created anew is told once to start again', async () => {
+test('a client whose group was created anew warns once that it must be restarted', async () => {
   const peers = staged()
   const warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
   const anew = groupId(groupName('main'), makeIncarnation(new Uint8Array(8).fill(9)))
@@ -42,7 +42,7 @@ test('a client whose group was created anew is told once to start again', async 
   warned.mockRestore()
 })
 
-const hellos = (peers: ScriptedPeers): number => peers.asked.filter(({ type }) => type === 'hello').length
+const hellos = (peers: ScriptedPeers): number => peers.requests.filter(({ type }) => type === 'hello').length
 
 describe('R11: the epoch of an id', () => {
   test('is not old, however long the client was idle', async () => {
@@ -70,14 +70,14 @@ describe('R11: the epoch of an id', () => {
   test('is requested once for all waiting transactions', async () => {
     const peers = staged()
     peers.onHello = (nth) => nth === 0
-    const asked = await peers.run(async (verdict, world) => {
+    const requests = await peers.run(async (verdict, world) => {
       await pass(world, 5 * minuteMs)
       peers.onHello = () => true
       const before = hellos(peers)
       await Promise.all(Array.from({ length: 20 }, () => epochOfRun(verdict)))
       return hellos(peers) - before
     })
-    expect(asked).toBe(1)
+    expect(requests).toBe(1)
   })
 
   test('is the known one if no reply has a newer one in time: at worst the id expires early', async () => {
@@ -94,7 +94,7 @@ describe('R11: the epoch of an id', () => {
 
   test('is taken from the reply to a look as well, and then not requested', async () => {
     const peers = staged()
-    const asked = await peers.run(async (verdict, world) => {
+    const requests = await peers.run(async (verdict, world) => {
       for (let epoch = 6; epoch <= 20; epoch += 1) {
         await pass(world, minuteMs / 4)
         peers.epoch = epoch as Epoch
@@ -103,7 +103,7 @@ describe('R11: the epoch of an id', () => {
       }
       return hellos(peers)
     })
-    expect(asked).toBe(1)
+    expect(requests).toBe(1)
   })
 })
 
@@ -157,7 +157,7 @@ describe('R11: expired', () => {
   })
 
   test.each(['once', 'kept'] as const)(
-    'after it was asked for under an id used %s is in doubt for good',
+    'after it was requested under an id used %s is in doubt for good',
     async (mark) => {
       const peers = staged()
       peers.onCommit = () => ({ kind: 'expired' })

@@ -19,10 +19,10 @@ const errors = [
 
 test('each error of a transaction is recognised by its code, whichever copy of the package made it', () => {
   const guards = [isTransactionAborted, isInDoubt, isCommittedWithHazards]
-  errors.forEach((error, place) => {
+  errors.forEach((error, index) => {
     const foreign = Object.assign(new Error(error.message), { code: error.code })
-    expect(guards.map((guard) => guard(error))).toEqual(guards.map((_, other) => other === place))
-    expect(guards.map((guard) => guard(foreign))).toEqual(guards.map((_, other) => other === place))
+    expect(guards.map((guard) => guard(error))).toEqual(guards.map((_, other) => other === index))
+    expect(guards.map((guard) => guard(foreign))).toEqual(guards.map((_, other) => other === index))
   })
   expect(guards.map((guard) => guard({ code: 'in-doubt' }))).toEqual([false, false, false])
 })
@@ -34,7 +34,7 @@ test.each([
   [{ code: 'lock-timeout', retryable: true }, 503],
   [{ code: 'operation-failed' }, 500],
   [{ code: 'resource-refused' }, 500],
-])('a web server that an abort with %j reaches answers %i', (given, status) => {
+])('an abort with %j has the HTTP status %i', (given, status) => {
   expect(new TransactionAborted(id, { ...reason, ...given }, true).status).toBe(status)
 })
 
@@ -65,7 +65,7 @@ test('the HTTP reply to a request in doubt advises to look first, and names no s
   })
 })
 
-test('a text that customers are not shown is told of, with the cure', () => {
+test('the error explains how to show a text that is hidden from customers', () => {
   const thrownBy = (cause: object, message = reason.message) =>
     new TransactionAborted(id, { ...reason, message, code: 'client-aborted' }, false, { cause }).message
   expect(thrownBy({ status: 404 })).toMatch(/ has nothing\. This text is hidden .*set expose = true/)

@@ -12,7 +12,7 @@ const reason: Reason = {
 }
 
 /** Runs a payment with a new idempotency key. */
-function payKept(verdict: Parameters<Parameters<ScriptedPeers['run']>[0]>[0], options = {}) {
+function payWithKey(verdict: Parameters<Parameters<ScriptedPeers['run']>[0]>[0], options = {}) {
   return verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { id: verdict.newId(), ...options })
 }
 
@@ -20,9 +20,9 @@ describe('a run with an idempotency key', () => {
   test('reads the record first, and runs if there is none', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
-    const result = await peers.run((verdict) => payKept(verdict))
+    const result = await peers.run((verdict) => payWithKey(verdict))
     expect(result).toMatchObject({ outcome: 'committed', replayed: false, value: 'done' })
-    expect(peers.asked.map(({ type }) => type)).toEqual(['hello', 'look', 'commit'])
+    expect(peers.requests.map(({ type }) => type)).toEqual(['hello', 'look', 'commit'])
     expect(parseId(result.receipt.id).mark).toBe('kept')
   })
 
@@ -30,7 +30,7 @@ describe('a run with an idempotency key', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onLook = () => recorded('committed')
-    const result = await peers.run((verdict) => payKept(verdict))
+    const result = await peers.run((verdict) => payWithKey(verdict))
     expect(result).toMatchObject({
       outcome: 'committed',
       replayed: true,
@@ -42,19 +42,19 @@ describe('a run with an idempotency key', () => {
   test('that was committed before waits until all branches have applied it, if the caller waits for that', async () => {
     const peers = new ScriptedPeers()
     peers.onLook = (_, nth) => recorded('committed', { settled: nth === 3 })
-    const result = await peers.run((verdict) => payKept(verdict, { wait: 'applied' }))
+    const result = await peers.run((verdict) => payWithKey(verdict, { wait: 'applied' }))
     expect(result).toMatchObject({ replayed: true, receipt: { applied: true } })
-    expect(peers.asked.filter(({ type }) => type === 'look')).toHaveLength(4)
+    expect(peers.requests.filter(({ type }) => type === 'look')).toHaveLength(4)
   })
 
   test.each([
     ['there is no reply any more', 'silence'],
     ['its record is forgotten', { kind: 'expired' }],
     ['it stays unapplied', recorded('committed', { settled: false })],
-  ] as const)('that was committed is told so also when %s while it waits', async (_, later) => {
+  ] as const)('that was committed reports the commit even when %s while it waits', async (_, later) => {
     const peers = new ScriptedPeers()
     peers.onLook = (__, nth) => (nth === 0 ? recorded('committed', { settled: false }) : later)
-    const result = await peers.run((verdict) => payKept(verdict, { wait: 'applied', budgetMs: 2_000 }))
+    const result = await peers.run((verdict) => payWithKey(verdict, { wait: 'applied', budgetMs: 2_000 }))
     expect(result).toMatchObject({ replayed: true, receipt: { applied: false } })
   })
 
@@ -62,7 +62,7 @@ describe('a run with an idempotency key', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onLook = () => recorded('aborted', { reason })
-    const error = await peers.runToError(payKept)
+    const error = await peers.runToError(payWithKey)
     expect(error).toBeInstanceOf(TransactionAborted)
     expect(error).toMatchObject({ reason, recorded: true })
     expect([...peers.calls, ...peers.commits]).toEqual([])
@@ -72,7 +72,7 @@ describe('a run with an idempotency key', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onLook = () => ({ kind: 'expired' })
-    const error = await peers.runToError(payKept)
+    const error = await peers.runToError(payWithKey)
     expect(error).toBeInstanceOf(InDoubt)
     expect(error).toMatchObject({ expired: true, retryable: false })
     expect([...peers.calls, ...peers.commits]).toEqual([])
@@ -82,20 +82,20 @@ describe('a run with an idempotency key', () => {
     const peers = new ScriptedPeers()
     const hazards = [{ participant: 'payments' as never, kind: 'effects-lost' as const, note: 'lost' }]
     peers.onLook = () => recorded('committed', { hazards })
-    expect(await peers.runToError(payKept)).toMatchObject({ code: 'committed-with-hazards', hazards })
+    expect(await peers.runToError(payWithKey)).toMatchObject({ code: 'committed-with-hazards', hazards })
   })
 
   test('runs nothing until the record is read', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onLook = () => 'silence'
-    const error = await peers.runToError((verdict) => payKept(verdict, { budgetMs: 2_000 }))
+    const error = await peers.runToError((verdict) => payWithKey(verdict, { budgetMs: 2_000 }))
     expect(error).toBeInstanceOf(InDoubt)
     expect(error).toMatchObject({ expired: false, retryable: true })
     expect([...peers.calls, ...peers.commits]).toEqual([])
   })
 
-  test('that failed waits for the group as long as its budget lasts, before it says so', async () => {
+  test('that failed waits for the group as long as its budget lasts, before it reports the failure', async () => {
     const peers = new ScriptedPeers()
     peers.onLook = (_, nth) => (nth > 0 && peers.simulation.nowMs < 20_000 ? 'silence' : { kind: 'none' })
     const error = await peers.runToError((verdict) =>
@@ -110,7 +110,7 @@ describe('a run with an idempotency key', () => {
     peers.participant('payments')
     peers.onCommit = () => ({ kind: 'conflict', recorded: 'b'.repeat(26) as never, outcome: 'committed' })
     peers.onLook = (_, nth) => (nth === 0 ? { kind: 'none' } : recorded('committed'))
-    const result = await peers.run((verdict) => payKept(verdict))
+    const result = await peers.run((verdict) => payWithKey(verdict))
     expect(result).toMatchObject({ replayed: true })
     expect(result).not.toHaveProperty('value')
   })
@@ -120,24 +120,24 @@ describe('a run with an idempotency key', () => {
     peers.participant('payments')
     peers.onCommit = () => ({ kind: 'conflict', recorded: 'b'.repeat(26) as never, outcome: 'aborted' })
     peers.onLook = (_, nth) => (nth === 0 ? { kind: 'none' } : recorded('aborted', { reason }))
-    expect(await peers.runToError(payKept)).toMatchObject({ code: 'transaction-aborted', reason, recorded: true })
+    expect(await peers.runToError(payWithKey)).toMatchObject({ code: 'transaction-aborted', reason, recorded: true })
   })
 
-  test('whose call meets another run reads the record again until that is decided', async () => {
+  test('whose call finds another run reads the record again until that is decided', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => ({ kind: 'busy' }))
     peers.onLook = (_, nth) => (nth < 3 ? { kind: 'none' } : recorded('committed'))
-    expect(await peers.run((verdict) => payKept(verdict))).toMatchObject({ replayed: true })
+    expect(await peers.run((verdict) => payWithKey(verdict))).toMatchObject({ replayed: true })
     expect(peers.commits).toEqual([])
   })
 
-  test('whose call meets another run that stays undecided is in doubt, and never aborted', async () => {
+  test('whose call finds another run that stays undecided is in doubt, and never aborted', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => ({ kind: 'busy' }))
-    const error = await peers.runToError(payKept)
+    const error = await peers.runToError(payWithKey)
     expect(error).toBeInstanceOf(InDoubt)
     expect(error).toMatchObject({ retryable: true, expired: false })
-    expect(peers.asked.filter(({ type }) => type === 'look').length).toBeLessThan(10)
+    expect(peers.requests.filter(({ type }) => type === 'look').length).toBeLessThan(10)
   })
 
   test('whose caller cancels during another run is in doubt: under a new id it could take effect twice', async () => {
@@ -164,7 +164,7 @@ describe('a run with an idempotency key', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => ({ kind: 'refused', reason }))
     peers.onLook = (_, nth) => (nth === 0 ? { kind: 'none' } : recorded('committed'))
-    expect(await peers.run((verdict) => payKept(verdict))).toMatchObject({ replayed: true })
+    expect(await peers.run((verdict) => payWithKey(verdict))).toMatchObject({ replayed: true })
   })
 
   test('that fails by itself may be run again under the same id', async () => {
@@ -185,7 +185,7 @@ describe('a run with an idempotency key', () => {
   test('that fails by itself names the id to run again', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => ({ kind: 'refused', reason }))
-    expect(String(await peers.runToError(payKept))).toContain('Retry only with the same id')
+    expect(String(await peers.runToError(payWithKey))).toContain('Retry only with the same id')
     expect(String(await peers.runToError((verdict) => verdict.transaction((tx) => tx.abort())))).not.toContain(
       'same id',
     )
@@ -195,7 +195,7 @@ describe('a run with an idempotency key', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onCommit = () => 'silence'
-    const error = await peers.runToError((verdict) => payKept(verdict, { budgetMs: 100 }))
+    const error = await peers.runToError((verdict) => payWithKey(verdict, { budgetMs: 100 }))
     expect(error).toMatchObject({ code: 'in-doubt', retryable: true, id: peers.commits[0]?.id })
   })
 })
@@ -220,7 +220,7 @@ describe('an id', () => {
       }
       await expect(verdict.transaction(() => 1, { id: 'order-7' })).rejects.toMatchObject({ code: 'bad-id' })
     })
-    expect(peers.asked.map(({ type }) => type)).toEqual(['hello'])
+    expect(peers.requests.map(({ type }) => type)).toEqual(['hello'])
   })
 
   test('has the newest epoch that the group has sent', async () => {
@@ -228,16 +228,16 @@ describe('an id', () => {
     peers.participant('payments')
     const epochs = await peers.run(async (verdict, { clock }) => {
       const epoch = () => parseId(verdict.newId()).epoch
-      const told = [epoch()]
+      const epochs = [epoch()]
       peers.epoch = 8 as Epoch
-      await payKept(verdict)
-      told.push(epoch())
+      await payWithKey(verdict)
+      epochs.push(epoch())
       peers.epoch = 6 as Epoch
-      await payKept(verdict)
-      told.push(epoch())
+      await payWithKey(verdict)
+      epochs.push(epoch())
       peers.epoch = 9 as Epoch
       await new Promise<void>((resolve) => clock.after(61_000, resolve))
-      return [...told, epoch()]
+      return [...epochs, epoch()]
     })
     expect(epochs).toEqual([5, 8, 8, 9])
   })

@@ -17,7 +17,7 @@ beforeEach(() => {
 afterEach(() => vi.restoreAllMocks())
 
 /** Replies with a message of a later version, or a damaged one. */
-function misspeak(
+function sendUndecodable(
   peers: ScriptedPeers,
   { inbox, request }: ScriptedPeers['lastCall'],
   damage: 'version' | 'checksum',
@@ -32,7 +32,7 @@ describe('a reply that cannot be read', () => {
   test('ends a call at once, and names its participant', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => {
-      misspeak(peers, peers.lastCall, 'version')
+      sendUndecodable(peers, peers.lastCall, 'version')
       return 'silence'
     })
     const error = await peers.runToError(pay)
@@ -47,7 +47,7 @@ describe('a reply that cannot be read', () => {
   test('is requested again if it was damaged, and named if every one is', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => {
-      misspeak(peers, peers.lastCall, 'checksum')
+      sendUndecodable(peers, peers.lastCall, 'checksum')
       return 'silence'
     })
     const error = await peers.runToError(pay)
@@ -59,7 +59,7 @@ describe('a reply that cannot be read', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onAlone = () => {
-      misspeak(peers, peers.lastAlone, 'version')
+      sendUndecodable(peers, peers.lastAlone, 'version')
       return 'silence'
     }
     const error = await peers.runToError(pay)
@@ -74,8 +74,8 @@ describe('a reply that cannot be read', () => {
     peers.participant('payments')
     peers.participant('inventory')
     peers.onCommit = () => {
-      const asked = { inbox: peers.lastInbox, request: peers.lastRequest }
-      misspeak(peers, asked, 'version', { kind: 'replica', group, replica: 'n1' })
+      const requests = { inbox: peers.lastInbox, request: peers.lastRequest }
+      sendUndecodable(peers, requests, 'version', { kind: 'replica', group, replica: 'n1' })
       return 'silence'
     }
     const error = await peers.runToError((verdict) =>
@@ -87,11 +87,11 @@ describe('a reply that cannot be read', () => {
     expect(error).toMatchObject({ code: 'in-doubt', message: expect.stringMatching(/n1 answered, and the answer/) })
   })
 
-  test('is not given as the reason for a function that takes too long', async () => {
+  test('is not given as the reason for a callback that takes too long', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', (_, nth) => {
       if (nth > 0) return { value: 'done' }
-      misspeak(peers, peers.lastCall, 'checksum')
+      sendUndecodable(peers, peers.lastCall, 'checksum')
       return 'silence'
     })
     const error = await peers.runToError((verdict) =>
@@ -109,7 +109,7 @@ describe('a reply that cannot be read', () => {
     recorded.follow(peers.simulation)
     peers.participant('payments', (_, nth) => {
       if (nth > 2) return { value: 'done' }
-      misspeak(peers, peers.lastCall, 'checksum')
+      sendUndecodable(peers, peers.lastCall, 'checksum')
       return 'silence'
     })
     await peers.run(pay)

@@ -25,16 +25,16 @@ describe('a transaction of one branch', () => {
     const payments = peers.participant('payments')
     const took = { runMs: 0.5, commitMs: 2 }
     peers.onAlone = () => ({ kind: 'committed', took })
-    const { value: told, receipt } = await peers.run((verdict) => pay(verdict))
-    expect(told).toBe('done')
-    const [asked] = peers.alones
+    const { value: returned, receipt } = await peers.run((verdict) => pay(verdict))
+    expect(returned).toBe('done')
+    const [requests] = peers.alones
     const { instance } = payments
-    expect(asked?.subject).toBe(`verdict.v1.call.payments.${instance}.checkout`)
-    expect(asked?.alone).toMatchObject({ list: [{ participant: 'payments', instance, calls: 1 }], again: false })
-    expect(asked?.alone.digest).toBe(asked && digestOf(asked.alone.id, asked.alone.list))
+    expect(requests?.subject).toBe(`verdict.v1.call.payments.${instance}.checkout`)
+    expect(requests?.alone).toMatchObject({ list: [{ participant: 'payments', instance, calls: 1 }], again: false })
+    expect(requests?.alone.digest).toBe(requests && digestOf(requests.alone.id, requests.alone.list))
     expect(receipt).toMatchObject({ path: 'lone', participants: ['payments'], applied: true })
     expect(receipt.cost).toMatchObject({ messages: 4, hops: 2, flushes: 1, logEntries: 0 })
-    expect(peers.asked.map(({ type }) => type)).toEqual(['hello'])
+    expect(peers.requests.map(({ type }) => type)).toEqual(['hello'])
   })
 
   test('as a one-shot goes to any instance with its operations, and returns their values', async () => {
@@ -109,12 +109,12 @@ describe('a transaction of one branch', () => {
     const peers = new ScriptedPeers()
     const payments = peers.participant('payments')
     peers.participant('payments', undefined, 'another')
-    let unheard = 0
-    const told = await peers.run(async (_, world) => {
+    let hasNoResponders = 0
+    const returned = await peers.run(async (_, world) => {
       const publish: Bus['publish'] = (subject, payload, options) => {
-        const isMoving = subject.includes(payments.instance) && unheard < 4
+        const isMoving = subject.includes(payments.instance) && hasNoResponders < 4
         if (!isMoving) return world.bus.publish(subject, payload, options)
-        unheard += 1
+        hasNoResponders += 1
         world.clock.after(1, () => options?.onNoResponders?.())
       }
       const bus: Bus = {
@@ -129,14 +129,14 @@ describe('a transaction of one branch', () => {
       await using verdict = await connect({ world: { ...world, bus }, owner: 'checkout' })
       return await pay(verdict)
     })
-    expect(told.outcome).toBe('committed')
-    expect(unheard).toBe(4)
+    expect(returned.outcome).toBe('committed')
+    expect(hasNoResponders).toBe(4)
     expect(peers.alones.map(({ subject }) => subject)).toEqual([
       `verdict.v1.call.payments.${payments.instance}.checkout`,
     ])
   })
 
-  test('without a reply is in doubt, never aborted, and has the doubt to ask with', async () => {
+  test('without a reply is in doubt, never aborted, and has a doubt for verdict.outcome', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onAlone = () => 'silence'
@@ -176,14 +176,14 @@ describe('a transaction of one branch', () => {
     peers.onAlone = ({ id, digest }, nth) => {
       const { world } = peers.groupProcess
       if (nth > 0) return { kind: 'committed' }
-      const said = { type: 'loneDecided', id, digest, instance: 'b'.repeat(20) as never } as const
+      const scripted = { type: 'loneDecided', id, digest, instance: 'b'.repeat(20) as never } as const
       const answer = { kind: 'aborted', reason: insufficient } as const
-      peers.reply(world, { ...said, answer }, peers.lastAlone.request, peers.lastAlone.inbox)
+      peers.reply(world, { ...scripted, answer }, peers.lastAlone.request, peers.lastAlone.inbox)
       peers.lastInbox = peers.lastAlone.inbox
       peers.lastRequest = peers.lastAlone.request
       const by = { kind: 'participant', participant: 'payments' as never } as const
-      peers.say(world, { ...said, answer, digest: 'b'.repeat(26) as never }, by)
-      peers.say(world, { ...said, answer }, { ...by, participant: 'inventory' as never })
+      peers.publish(world, { ...scripted, answer, digest: 'b'.repeat(26) as never }, by)
+      peers.publish(world, { ...scripted, answer }, { ...by, participant: 'inventory' as never })
       return 'silence'
     }
     const counters = await peers.run(async (verdict) => {
@@ -202,7 +202,7 @@ describe('a deferred call of a participant that takes part alone', () => {
       return await tx.on<Payments>('payments').debit(input)
     }, options)
 
-  test('travels with the request, and costs no message', async () => {
+  test('is sent with the commit request, and costs no message', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', knowing)
     const { receipt } = await peers.run((verdict) => payLater(verdict))
@@ -244,7 +244,7 @@ describe('a deferred call of a participant that takes part alone', () => {
     expect(peers.commits).toMatchObject([{ list: [{ calls: 1 }, { calls: 2 }] }])
   })
 
-  test('is not kept once the budget is spent', async () => {
+  test('is not stored once the budget is spent', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', knowing)
     peers.onAlone = ({ lastCall }) => (lastCall ? { kind: 'busy' } : { kind: 'aborted', reason: insufficient })
@@ -254,7 +254,7 @@ describe('a deferred call of a participant that takes part alone', () => {
 })
 
 describe('a transaction in doubt', () => {
-  test('is settled with the doubt of the error, also after that was stored as text', async () => {
+  test('gets its outcome from the doubt of the error, even after the doubt was stored as text', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     let silent = true
@@ -317,8 +317,8 @@ describe('a transaction in doubt', () => {
       return await verdict.outcome(JSON.parse(JSON.stringify(doubt)))
     })
     expect(outcome).toMatchObject({ outcome: 'aborted' })
-    const [asked] = peers.commits
-    expect(peers.aborts).toMatchObject([{ id: asked?.id, digest: asked?.digest, list: asked?.list }])
+    const [requests] = peers.commits
+    expect(peers.aborts).toMatchObject([{ id: requests?.id, digest: requests?.digest, list: requests?.list }])
   })
 
   test('is consistent: a branch of another transaction is refused before anything is sent', async () => {
@@ -331,13 +331,13 @@ describe('a transaction in doubt', () => {
       )
       const [one, two] = doubts.map((doubt) => JSON.parse(JSON.stringify(doubt)) as Doubt)
       if (one === undefined || two?.lone === undefined) throw new Error('they are not in doubt')
-      const asked = peers.alones.length
+      const requests = peers.alones.length
       await expect(verdict.outcome({ id: one.id, lone: two.lone })).rejects.toMatchObject({ code: 'bad-option' })
-      expect(peers.alones).toHaveLength(asked)
+      expect(peers.alones).toHaveLength(requests)
     })
   })
 
-  test('of 0.1.0, whose branch has no digest, is settled as before', async () => {
+  test('of 0.1.0, whose branch has no digest, still gets its outcome', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     let silent = true

@@ -20,7 +20,7 @@ test('a request without a NATS permission fails with that, even if it was sent a
     { onAnswer: nothing, onLateAnswer: nothing },
     instrumentation as never,
   )
-  const asking = request<object>(world, inbox, {
+  const pending = request<object>(world, inbox, {
     subject: 'group',
     message: () => ({ type: 'stay', session: 5 }) as never,
     from: () => true,
@@ -31,5 +31,5 @@ test('a request without a NATS permission fails with that, even if it was sent a
   })
   while (published.length < 2) await new Promise((resolve) => setTimeout(resolve, 1))
   published[0]?.onRefused?.(new Error('Permissions Violation'))
-  expect(await asking).toMatchObject({ why: 'unreachable', garbled: { message: 'Permissions Violation' } })
+  expect(await pending).toMatchObject({ why: 'unreachable', unusableReply: { message: 'Permissions Violation' } })
 })

@@ -3,7 +3,7 @@ import { advanceResending, newResending, type ResendEvent, type Resending, resen
 
 const timing = { resendMs: 100, maxResendMs: 400, unreachableMs: 10, unreachableTimeoutMs: 50 }
 
-function tell(state: Resending, kind: ResendEvent['kind'], nowMs: number, spread = 0) {
+function advance(state: Resending, kind: ResendEvent['kind'], nowMs: number, spread = 0) {
   return advanceResending(state, { kind }, nowMs, spread, timing)
 }
 
@@ -12,8 +12,8 @@ describe('a request', () => {
     const state = newResending(10_000)
     const sentAtMs: number[] = []
     for (let nowMs = 0; sentAtMs.length < 6; nowMs = resendWakeAtMs(state)) {
-      const effects = tell(state, sentAtMs.length === 0 ? 'begun' : 'woke', nowMs)
-      expect(effects).toEqual([{ kind: 'send', unheard: false }])
+      const effects = advance(state, sentAtMs.length === 0 ? 'begun' : 'woke', nowMs)
+      expect(effects).toEqual([{ kind: 'send', hasNoResponders: false }])
       sentAtMs.push(nowMs)
     }
     expect(sentAtMs).toEqual([0, 100, 300, 700, 1_100, 1_500])
@@ -21,112 +21,113 @@ describe('a request', () => {
 
   test('has its pauses stretched by up to a half', () => {
     const state = newResending(10_000)
-    tell(state, 'begun', 0, 0.999)
+    advance(state, 'begun', 0, 0.999)
     expect(resendWakeAtMs(state)).toBeCloseTo(149.95)
   })
 
   test('is not sent before its time', () => {
     const state = newResending(10_000)
-    tell(state, 'begun', 0)
-    expect(tell(state, 'woke', 99)).toEqual([])
+    advance(state, 'begun', 0)
+    expect(advance(state, 'woke', 99)).toEqual([])
   })
 
   test('is sent again soon after no responders, and given up if there are none for long', () => {
     const state = newResending(10_000)
-    tell(state, 'begun', 0)
-    expect(tell(state, 'unreachable', 1)).toEqual([])
+    advance(state, 'begun', 0)
+    expect(advance(state, 'unreachable', 1)).toEqual([])
     expect(resendWakeAtMs(state)).toBe(11)
-    expect(tell(state, 'woke', 11)).toEqual([{ kind: 'send', unheard: true }])
-    expect(tell(state, 'unreachable', 12)).toEqual([])
+    expect(advance(state, 'woke', 11)).toEqual([{ kind: 'send', hasNoResponders: true }])
+    expect(advance(state, 'unreachable', 12)).toEqual([])
     expect(resendWakeAtMs(state)).toBe(32)
-    expect(tell(state, 'woke', 32)).toEqual([{ kind: 'send', unheard: true }])
-    expect(tell(state, 'unreachable', 51)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
+    expect(advance(state, 'woke', 32)).toEqual([{ kind: 'send', hasNoResponders: true }])
+    expect(advance(state, 'unreachable', 51)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
   })
 
   test('is sent for the last time just before the time-out, however long the pause would be', () => {
     const state = newResending(10_000)
-    tell(state, 'begun', 0)
-    tell(state, 'unreachable', 1)
+    advance(state, 'begun', 0)
+    advance(state, 'unreachable', 1)
     for (const nowMs of [11, 31]) {
-      tell(state, 'woke', nowMs)
-      tell(state, 'unreachable', nowMs)
+      advance(state, 'woke', nowMs)
+      advance(state, 'unreachable', nowMs)
     }
     expect(resendWakeAtMs(state)).toBe(51)
-    tell(state, 'woke', 51)
-    expect(tell(state, 'unreachable', 51)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
+    advance(state, 'woke', 51)
+    expect(advance(state, 'unreachable', 51)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
   })
 
   test('counts a duplicate report of no responders once', () => {
     const state = newResending(10_000)
-    tell(state, 'begun', 0)
-    tell(state, 'unreachable', 1)
-    tell(state, 'unreachable', 90)
+    advance(state, 'begun', 0)
+    advance(state, 'unreachable', 1)
+    advance(state, 'unreachable', 90)
     expect(state.over).toBe(false)
   })
 
   test('starts the time-out anew once an instance may have received it', () => {
     const state = newResending(10_000)
-    tell(state, 'begun', 0)
-    tell(state, 'unreachable', 1)
-    tell(state, 'woke', 11)
-    tell(state, 'woke', 211)
-    expect(tell(state, 'unreachable', 212)).toEqual([])
+    advance(state, 'begun', 0)
+    advance(state, 'unreachable', 1)
+    advance(state, 'woke', 11)
+    advance(state, 'woke', 211)
+    expect(advance(state, 'unreachable', 212)).toEqual([])
     expect(state.over).toBe(false)
   })
 
   test('with the reply "retry" is sent again after the first pause, not after the present one', () => {
     const state = newResending(10_000)
-    for (const nowMs of [0, 100, 300]) tell(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
-    tell(state, 'postponed', 310)
+    for (const nowMs of [0, 100, 300]) advance(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
+    advance(state, 'postponed', 310)
     expect(resendWakeAtMs(state)).toBe(410)
   })
 
   test('is sent again soon after the connection is restored, however long the pause was', () => {
     const state = newResending(10_000)
-    for (const nowMs of [0, 100, 300]) tell(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
-    tell(state, 'regained', 310)
+    for (const nowMs of [0, 100, 300]) advance(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
+    advance(state, 'reconnected', 310)
     expect(resendWakeAtMs(state)).toBe(310)
   })
 
   test('is sent once more after the process was suspended, though its deadline has passed', () => {
     const state = newResending(10_000)
-    tell(state, 'begun', 0)
-    expect(tell(state, 'stoodStill', 60_000)).toEqual([{ kind: 'send', unheard: false }])
-    expect(tell(state, 'woke', 61_999)).toMatchObject([{ kind: 'send' }])
-    expect(tell(state, 'woke', 62_000)).toEqual([{ kind: 'giveUp', why: 'no-answer' }])
+    advance(state, 'begun', 0)
+    expect(advance(state, 'resumed', 60_000)).toEqual([{ kind: 'send', hasNoResponders: false }])
+    expect(advance(state, 'woke', 61_999)).toMatchObject([{ kind: 'send' }])
+    expect(advance(state, 'woke', 62_000)).toEqual([{ kind: 'giveUp', why: 'no-answer' }])
   })
 
   test('that is being processed is repeated after a whole pause, and a brief one after a short pause', () => {
     const state = newResending(10_000)
-    for (const nowMs of [0, 100]) tell(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
-    tell(state, 'brief', 100)
+    for (const nowMs of [0, 100]) advance(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
+    advance(state, 'brief', 100)
     expect(resendWakeAtMs(state)).toBe(300)
-    tell(state, 'underway', 110)
+    advance(state, 'underway', 110)
     expect(resendWakeAtMs(state)).toBe(310)
   })
 
   test('that is brief counts as without responders only if the attempt before did', () => {
     const state = newResending(10_000)
-    tell(state, 'begun', 0)
-    tell(state, 'woke', 100)
-    tell(state, 'brief', 100)
-    tell(state, 'unreachable', 101)
-    expect(state.unheard).toBe(false)
-    tell(state, 'woke', 300)
-    tell(state, 'unreachable', 301)
-    tell(state, 'woke', 320)
-    tell(state, 'brief', 320)
-    tell(state, 'unreachable', 321)
-    expect(state.unheard).toBe(true)
-    tell(state, 'woke', 351)
-    expect(tell(state, 'unreachable', 352)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
+    advance(state, 'begun', 0)
+    advance(state, 'woke', 100)
+    advance(state, 'brief', 100)
+    advance(state, 'unreachable', 101)
+    expect(state.hasNoResponders).toBe(false)
+    advance(state, 'woke', 300)
+    advance(state, 'unreachable', 301)
+    advance(state, 'woke', 320)
+    advance(state, 'brief', 320)
+    advance(state, 'unreachable', 321)
+    expect(state.hasNoResponders).toBe(true)
+    advance(state, 'woke', 351)
+    expect(advance(state, 'unreachable', 352)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
   })
 
   test('is given up at its deadline, and nothing moves it after that', () => {
     const state = newResending(50)
-    tell(state, 'begun', 0)
+    advance(state, 'begun', 0)
     expect(resendWakeAtMs(state)).toBe(50)
-    expect(tell(state, 'woke', 50)).toEqual([{ kind: 'giveUp', why: 'no-answer' }])
-    for (const kind of ['begun', 'unreachable', 'postponed', 'woke'] as const) expect(tell(state, kind, 60)).toEqual([])
+    expect(advance(state, 'woke', 50)).toEqual([{ kind: 'giveUp', why: 'no-answer' }])
+    for (const kind of ['begun', 'unreachable', 'postponed', 'woke'] as const)
+      expect(advance(state, kind, 60)).toEqual([])
   })
 })

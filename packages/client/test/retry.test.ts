@@ -60,7 +60,7 @@ function twoCalls(verdict: Verdict): PlannedCall<string>[] {
 }
 
 describe('a transaction with a policy', () => {
-  test('runs its function again under a new id, with the age of the first attempt, within one budget', async () => {
+  test('runs its callback again under a new id, with the age of the first attempt, within one budget', async () => {
     const peers = new ScriptedPeers()
     peers.participant('stock')
     peers.participant('payments', (_, nth) => (nth < 2 ? refusal(locked) : { value: 'done' }))
@@ -154,7 +154,7 @@ describe('a transaction with a policy', () => {
 })
 
 test('the error of a lost lock recommends a policy, if one is possible', async () => {
-  const told = async (reason: Reason, run: (verdict: Verdict) => Promise<unknown>): Promise<unknown> => {
+  const messageFor = async (reason: Reason, run: (verdict: Verdict) => Promise<unknown>): Promise<unknown> => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => refusal(reason))
     return peers.run((verdict) =>
@@ -163,10 +163,12 @@ test('the error of a lost lock recommends a policy, if one is possible', async (
   }
   const pay = (tx: Transaction): Promise<string> => tx.on<Payments>('payments').debit(input)
   const advice = "Waited too long. Set the option retry: 'contention' to retry such transactions automatically."
-  expect(await told(locked, (verdict) => verdict.transaction(pay))).toContain(advice)
-  expect(await told(locked, (verdict) => verdict.transaction(pay, { id: verdict.newId() }))).not.toContain('retry')
+  expect(await messageFor(locked, (verdict) => verdict.transaction(pay))).toContain(advice)
+  expect(await messageFor(locked, (verdict) => verdict.transaction(pay, { id: verdict.newId() }))).not.toContain(
+    'retry',
+  )
   const unreachable = { ...locked, code: reasonCodes.unreachable }
-  expect(await told(unreachable, (verdict) => verdict.transaction(pay))).not.toContain('retry')
+  expect(await messageFor(unreachable, (verdict) => verdict.transaction(pay))).not.toContain('retry')
 })
 
 test('a one-shot sends the options of its run', async () => {

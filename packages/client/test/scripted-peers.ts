@@ -40,16 +40,16 @@ export const group: GroupId = groupId(groupName('main'), makeIncarnation(new Uin
 /** Long enough for every budget of these tests. */
 const withinMs = 600_000
 
-type Say<T> = T | 'silence'
+type Scripted<T> = T | 'silence'
 
 /** A scripted group and scripted participants, which a real client talks to in virtual time. */
 export class ScriptedPeers {
   readonly simulation: Simulation = new Simulation({ seed: 11 })
   /** Requests to the group, in order. */
-  readonly asked: Message[] = []
+  readonly requests: Message[] = []
   readonly calls: { readonly participant: string; readonly subject: string; readonly call: Call }[] = []
   readonly alones: { readonly participant: string; readonly subject: string; readonly alone: Alone }[] = []
-  readonly finishes: { readonly participant: string; readonly finish: Finish }[] = []
+  readonly endRequests: { readonly participant: string; readonly finish: Finish }[] = []
   /** The tokens of all openings. */
   readonly opened = new Set<Token>()
   readonly releases: { readonly participant: string; readonly release: Release }[] = []
@@ -60,24 +60,24 @@ export class ScriptedPeers {
 
   // The script. A test may replace each function.
   onHello: (nth: number) => boolean = () => true
-  onCommit: (commit: Commit, nth: number) => Say<Decided['answer']> = () => ({
+  onCommit: (commit: Commit, nth: number) => Scripted<Decided['answer']> = () => ({
     kind: 'committed',
     applied: true,
     hazards: [],
   })
-  onAbort: (abort: Abort, nth: number) => Say<Decided['answer']> = () => 'silence'
-  onAlone: (alone: Alone, nth: number) => Say<LoneDecided['answer']> = () => ({ kind: 'committed' })
-  onFinish: (finish: Finish, nth: number) => Say<Finished['answer']> = () => ({ kind: 'read-only' })
+  onAbort: (abort: Abort, nth: number) => Scripted<Decided['answer']> = () => 'silence'
+  onAlone: (alone: Alone, nth: number) => Scripted<LoneDecided['answer']> = () => ({ kind: 'committed' })
+  onEndReadOnly: (finish: Finish, nth: number) => Scripted<Finished['answer']> = () => ({ kind: 'read-only' })
   onLook: (
     id: string,
     nth: number,
-  ) => Say<Omit<Extract<Found, { kind: 'recorded' }>, 'id'> | { kind: 'none' | 'expired' }> = () => ({
+  ) => Scripted<Omit<Extract<Found, { kind: 'recorded' }>, 'id'> | { kind: 'none' | 'expired' }> = () => ({
     kind: 'none',
   })
 
   readonly groupProcess = this.simulation.process('group', (world) => {
     const listen = (subject: string): void => {
-      world.bus.subscribe(subject, (message) => this.ask(world, message))
+      world.bus.subscribe(subject, (message) => this.receiveRequest(world, message))
     }
     listen(names.hello(groupName('main'), '*'))
     listen(names.group(group, '*'))
@@ -90,11 +90,11 @@ export class ScriptedPeers {
   }
 
   get commits(): Commit[] {
-    return this.asked.filter((message) => message.type === 'commit')
+    return this.requests.filter((message) => message.type === 'commit')
   }
 
   get aborts(): Abort[] {
-    return this.asked.filter((message) => message.type === 'abort')
+    return this.requests.filter((message) => message.type === 'abort')
   }
 
   /**
@@ -103,7 +103,7 @@ export class ScriptedPeers {
    */
   participant(
     name: string,
-    script: (call: Call, nth: number) => Say<CallResult['result'] | { value: unknown }> | 'lost' = () => ({
+    script: (call: Call, nth: number) => Scripted<CallResult['result'] | { value: unknown }> | 'lost' = () => ({
       value: 'done',
     }),
     instanceName: string = name,
@@ -120,7 +120,7 @@ export class ScriptedPeers {
         const { request, message } = decodePacket(payload)
         if (message.type === 'release') this.releases.push({ participant: name, release: message })
         if (message.type === 'finish') {
-          const answer = this.onFinish(message, this.finishes.push({ participant: name, finish: message }) - 1)
+          const answer = this.onEndReadOnly(message, this.endRequests.push({ participant: name, finish: message }) - 1)
           if (answer === 'silence') return
           const { id, token } = message
           const finished: Answer = { type: 'finished', id, token, instance: own, answer }
@@ -140,13 +140,14 @@ export class ScriptedPeers {
         if (message.type !== 'call') return
         this.lastCall = { inbox: replyTo ?? '', request }
         this.calls.push({ participant: name, subject, call: message })
-        const said = script(message, received++)
-        if (said === 'silence') return
+        const scripted = script(message, received++)
+        if (scripted === 'silence') return
         const token = branches.get(message.id) ?? makeToken<Token>(world.random.bytes(12))
         branches.set(message.id, token)
         this.opened.add(token)
-        if (said === 'lost') return
-        const result = 'kind' in said ? said : { kind: 'value' as const, value: encodePayload(said.value, 'it') }
+        if (scripted === 'lost') return
+        const result =
+          'kind' in scripted ? scripted : { kind: 'value' as const, value: encodePayload(scripted.value, 'it') }
         const answer: Answer = { type: 'result', id: message.id, n: message.n, instance: own, token, result }
         const to = answerSubject(replyTo ?? '', { kind: 'participant', participant })
         world.bus.publish(to, encodePacket({ request, message: answer }))
@@ -155,8 +156,8 @@ export class ScriptedPeers {
       world.bus.subscribe(names.call(participant, own, '*'), handle)
       if (release === 'earlier') return
       world.bus.subscribe(names.takenCall(participant, '*'), (message) => {
-        const asked = decodePacket(message.payload).message
-        if ('id' in asked && branches.has(asked.id)) handle(message)
+        const requests = decodePacket(message.payload).message
+        if ('id' in requests && branches.has(requests.id)) handle(message)
       })
     })
     process.start()
@@ -206,10 +207,10 @@ export class ScriptedPeers {
   /** The number of the last request to the group. */
   lastRequest = 0
 
-  private ask(world: SimulatedWorld, { payload, replyTo = '' }: BusMessage): void {
+  private receiveRequest(world: SimulatedWorld, { payload, replyTo = '' }: BusMessage): void {
     const { request, message } = decodePacket(payload)
-    const nth = this.asked.filter(({ type }) => type === message.type).length
-    this.asked.push(message)
+    const nth = this.requests.filter(({ type }) => type === message.type).length
+    this.requests.push(message)
     this.lastInbox = replyTo
     this.lastRequest = request
     const answer = this.answer(message, nth)
@@ -217,7 +218,7 @@ export class ScriptedPeers {
   }
 
   /** Sends a reply to the client in the name of any sender. */
-  say(world: SimulatedWorld, message: Answer, as: Answerer): void {
+  publish(world: SimulatedWorld, message: Answer, as: Answerer): void {
     world.bus.publish(answerSubject(this.lastInbox, as), encodePacket({ request: this.lastRequest, message }))
   }
 

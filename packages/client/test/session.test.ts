@@ -27,7 +27,7 @@ function fakeGroup(clock: Clock = systemClock) {
   }): Answer | undefined => {
     const session = 5 as Revision
     if (message.type === 'await')
-      return message.now ? { type: 'awaited', place, token: 7 as Revision, is: 'held' } : undefined
+      return message.now ? { type: 'awaited', place: key, token: 7 as Revision, is: 'held' } : undefined
     if (message.type === 'enter') return { type: 'entered', session }
     if (message.releases !== undefined) return { type: 'stayed', session, isOver: false, released: true }
     if (message.type === 'stay') return { type: 'stayed', session, isOver: false }
@@ -54,7 +54,7 @@ function fakeGroup(clock: Clock = systemClock) {
       if (answer) setImmediate(() => receivers.get(request)?.onReply({} as never, answer))
     },
     close: (request: number) => receivers.delete(request),
-    garbledSince: () => undefined,
+    undecodableSince: () => undefined,
   }
   const world = { clock, random: systemRandom, bus: { flush: () => Promise.resolve() } }
   const context = { world, inbox, subjects: { group: () => 'group' }, owner: 'shop' } as unknown as ClientContext
@@ -62,7 +62,7 @@ function fakeGroup(clock: Clock = systemClock) {
   return { state, context, group }
 }
 
-const place = makeKey('lock', 'stock')
+const key = makeKey('lock', 'stock')
 const times = 50
 const hurried: Clock = {
   ...systemClock,
@@ -97,35 +97,35 @@ function clockOfTurns(): Clock & Disposable & { pass(ms: number): Promise<void> 
 async function holding(clock?: Clock) {
   const { state, context, group } = fakeGroup(clock)
   const session = await Session.create(context, group, 2_000, new AbortController().signal)
-  session.addClaim(1 as Revision, { place: makeKey('service', 'other'), lost: () => undefined })
-  const token = tokenOf(await session.request({ kind: 'claim', place, permits: 1 })) ?? (0 as Revision)
-  session.addClaim(token, { place, lost: () => undefined })
+  session.addClaim(1 as Revision, { key: makeKey('service', 'other'), lost: () => undefined })
+  const token = tokenOf(await session.request({ kind: 'claim', place: key, permits: 1 })) ?? (0 as Revision)
+  session.addClaim(token, { key, lost: () => undefined })
   return { state, context, session, token }
 }
 
 test('a lock is released although the client had too many open requests at that time', async () => {
   const { state, session, token } = await holding()
   state.isFull = true
-  const releasing = session.release(place, token)
+  const releasing = session.release(key, token)
   while (state.refusals === 0) await pause(1)
   state.isFull = false
   await releasing
   await session.end('the test is over').catch(() => undefined)
-  expect(state.sent).toContainEqual({ type: 'stay', session: session.id, releases: [{ place, token }] })
+  expect(state.sent).toContainEqual({ type: 'stay', session: session.id, releases: [{ place: key, token }] })
 })
 
 test('R19: a release is repeated until it is recorded, and its holder continues as soon as NATS has the message', async () => {
   const { state, session, token } = await holding()
   state.isDeaf = true
   const recorded = Promise.withResolvers<void>()
-  await session.release(place, token, recorded.resolve)
-  const told = (): number => state.sent.filter(({ releases }) => releases !== undefined).length
-  const toldBefore = told()
-  while (told() === toldBefore) await pause(10)
+  await session.release(key, token, recorded.resolve)
+  const releasesSent = (): number => state.sent.filter(({ releases }) => releases !== undefined).length
+  const sentBefore = releasesSent()
+  while (releasesSent() === sentBefore) await pause(10)
   state.isDeaf = false
   await recorded.promise
   await session.end('the test is over').catch(() => undefined)
-  expect(toldBefore).toBe(1)
+  expect(sentBefore).toBe(1)
 })
 
 test('a session without claims does not end while a release is still sent', async () => {
@@ -133,11 +133,11 @@ test('a session without claims does not end while a release is still sent', asyn
   const { state, context, group } = fakeGroup(clock)
   const ttlMs = 2_000
   const session = await Session.create(context, group, ttlMs, new AbortController().signal)
-  const token = tokenOf(await session.request({ kind: 'claim', place, permits: 1 })) ?? (0 as Revision)
-  session.addClaim(token, { place, lost: () => undefined })
+  const token = tokenOf(await session.request({ kind: 'claim', place: key, permits: 1 })) ?? (0 as Revision)
+  session.addClaim(token, { key, lost: () => undefined })
   state.isDeaf = true
   const recorded = Promise.withResolvers<void>()
-  await session.release(place, token, recorded.resolve)
+  await session.release(key, token, recorded.resolve)
   await clock.pass(ttlMs / 2) // longer than a third of the time to live, after which an idle session ends
   state.isDeaf = false
   await recorded.promise
@@ -185,7 +185,7 @@ test('R18: a request after a refused one does not get the result of the refused 
     else answerAs(request, { type: 'acted', session, n: message.n, done: log.done })
   }
   const session = await Session.create(context, group, 2_000, new AbortController().signal)
-  await expect(session.request({ kind: 'claim', place, permits: 1 })).rejects.toThrow('Too old.')
+  await expect(session.request({ kind: 'claim', place: key, permits: 1 })).rejects.toThrow('Too old.')
   isRefusing = false
   const claimed = await session.request({ kind: 'claim', place: makeKey('lock', 'other'), permits: 1 })
   session.end('the test is over').catch(() => undefined)
@@ -193,7 +193,7 @@ test('R18: a request after a refused one does not get the result of the refused 
   expect(tokenOf(claimed)).not.toBe(101)
 })
 
-const wanted: ClaimRequest = { place, permits: 1, waitMs: 60_000, signal: undefined, isQuick: false, isEarly: false }
+const wanted: ClaimRequest = { key, permits: 1, waitMs: 60_000, signal: undefined, isQuick: false, isEarly: false }
 
 test('a claim with an aborted signal sends nothing', async () => {
   const { state, context, group } = fakeGroup()
@@ -210,7 +210,7 @@ test('a claim that is cancelled while the request before it runs is not made', a
   const { state, session } = await holding()
   const acts = (): number => state.sent.filter(({ type }) => type === 'act').length
   const before = acts()
-  const first = session.request({ kind: 'claim', place, permits: 1 })
+  const first = session.request({ kind: 'claim', place: key, permits: 1 })
   while (acts() === before) await pause(1)
   const [giving, other] = [new AbortController(), makeKey('lock', 'other')]
   const second = session.request({ kind: 'claim', place: other, permits: 1 }, giving.signal)
@@ -232,22 +232,22 @@ test('a lock that is granted after its signal was aborted is released', async ()
   await expect(claiming).rejects.toThrow('enough')
   expect(state.sent).toContainEqual(expect.objectContaining({ type: 'await', now: true }))
   await sessions.close(new Error('the test is over'))
-  expect(state.sent).toContainEqual(expect.objectContaining({ releases: [{ place, token: 7 }] }))
+  expect(state.sent).toContainEqual(expect.objectContaining({ releases: [{ place: key, token: 7 }] }))
 })
 
 test('R19: a client that claims a key again does not queue behind its own lost release', async () => {
   const { state, session, token } = await holding()
   const recorded = Promise.withResolvers<void>()
   state.isDeaf = true
-  await session.release(place, token, recorded.resolve)
+  await session.release(key, token, recorded.resolve)
   state.isDeaf = false
-  await session.request({ kind: 'claim', place, permits: 1 })
+  await session.request({ kind: 'claim', place: key, permits: 1 })
   await recorded.promise
   await session.end('the test is over').catch(() => undefined)
   const deeds = state.sent.findLast(({ type }) => type === 'act')?.deeds
   expect(deeds).toEqual([
-    { kind: 'release', place, token },
-    { kind: 'claim', place, permits: 1 },
+    { kind: 'release', place: key, token },
+    { kind: 'claim', place: key, permits: 1 },
   ])
 })
 

@@ -16,7 +16,7 @@ function startCalls() {
       givenUp.push(name)
       reasons.push(reason)
     })
-  const reply = () => limit.heard('stock' as ParticipantName)
+  const reply = () => limit.noteReply('stock' as ParticipantName)
   return { call, reply, givenUp, reasons, after: (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms }) }
 }
 

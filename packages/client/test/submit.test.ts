@@ -117,7 +117,7 @@ describe('a one-shot', () => {
       expect(() => verdict.call('payments')['store']?.('x'.repeat(70_000))).toThrow('the limit is 65536')
       expect(() => verdict.call('Payments')).toThrow('cannot be the name')
     })
-    expect(peers.asked.map(({ type }) => type)).toEqual(['hello'])
+    expect(peers.requests.map(({ type }) => type)).toEqual(['hello'])
   })
 })
 
@@ -133,9 +133,9 @@ test('the compiler knows names, inputs and values from the type of the participa
     verdict.call<Payments>('payments').debit({ account: 'ada' })
     const once = await verdict.transaction((tx) => tx.on<Payments>('payments').audit())
     expectTypeOf(once.value).toEqualTypeOf<number>()
-    const kept = await verdict.transaction((tx) => tx.on<Payments>('payments').audit(), { id: verdict.newId() })
-    expectTypeOf(kept.value).toEqualTypeOf<number | undefined>()
-    if (!kept.replayed) expectTypeOf(kept.value).toEqualTypeOf<number>()
+    const withKey = await verdict.transaction((tx) => tx.on<Payments>('payments').audit(), { id: verdict.newId() })
+    expectTypeOf(withKey.value).toEqualTypeOf<number | undefined>()
+    if (!withKey.replayed) expectTypeOf(withKey.value).toEqualTypeOf<number>()
   }
   expect(check).toBeTypeOf('function')
 })

@@ -97,7 +97,7 @@ describe('the span of a transaction', () => {
     expect(recorded.named('coordinator/commit').attributes).toMatchObject({ 'verdict.outcome': 'committed' })
   })
 
-  test("is a child of the caller's span, and parent of the spans of the caller's function", async () => {
+  test("is a child of the caller's span, and parent of the spans of the callback", async () => {
     const peers = newPeers()
     peers.participant('payments')
     const tracer = trace.getTracer('checkout')
@@ -175,7 +175,7 @@ describe('the span of a transaction', () => {
     expect(commit.attributes).not.toHaveProperty('error.type')
   })
 
-  test('keeps what the function of the caller threw', async () => {
+  test('keeps what the callback threw', async () => {
     const peers = newPeers()
     const thrown = new TypeError('tea is not a number')
     await peers.runToError((verdict) => verdict.transaction(() => Promise.reject(thrown)))
@@ -208,18 +208,18 @@ describe('the span of a transaction', () => {
   test('waits for the branches as an unsampled part of its commit, whatever else ended meanwhile', async () => {
     const peers = newPeers()
     peers.participant('payments')
-    let asked: readonly [request: number, inbox: string] = [0, '']
+    let requests: readonly [request: number, inbox: string] = [0, '']
     peers.onCommit = (_, nth) => {
       if (nth > 0) return { kind: 'committed', applied: true, hazards: [] }
-      asked = [peers.lastRequest, peers.lastInbox]
+      requests = [peers.lastRequest, peers.lastInbox]
       return 'silence'
     }
     await peers.run(async (verdict, world) => {
       const both = [debit(verdict), debit(verdict)]
       await Promise.race(both)
-      const [{ id, digest } = expect.fail('no commit was asked for')] = peers.commits
+      const [{ id, digest } = expect.fail('no commit was requested')] = peers.commits
       const answer = { kind: 'committed', applied: false, hazards: [] } as const
-      peers.reply(world, { type: 'decided', id, digest, epoch: peers.epoch, answer }, ...asked)
+      peers.reply(world, { type: 'decided', id, digest, epoch: peers.epoch, answer }, ...requests)
       await Promise.all(both)
     })
     const [first, , again] = peers.commits
@@ -250,7 +250,7 @@ test('a look links to the trace of the transaction that it found, and has its ow
   expect(look.links.map((link) => link.context.traceId)).toEqual(['0af7651916cd43dd8448eb211c80319c'])
   expect(look.attributes['verdict.outcome']).toBe('committed')
   expect(parentOf(look)).toBe(idOf(recorded.named('transaction')))
-  expect(peers.asked.find((asked) => asked.type === 'look')).toMatchObject({
+  expect(peers.requests.find((requests) => requests.type === 'look')).toMatchObject({
     trace: { traceparent: traceparentOf('coordinator/look') },
   })
 })

@@ -101,7 +101,7 @@ describe('a transaction whose calls succeed', () => {
     expect(peers.commits).toEqual([])
   })
 
-  test('waits for calls that its function did not await', async () => {
+  test('waits for calls that its callback did not await', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     await peers.run((verdict) =>
@@ -156,7 +156,7 @@ describe('a transaction that gives up before the commit request', () => {
     expect([...peers.commits, ...peers.aborts]).toEqual([])
   })
 
-  test('can only roll back although its function catches the refusal', async () => {
+  test('can only roll back although its callback catches the refusal', async () => {
     const peers = new ScriptedPeers()
     peers.participant('inventory')
     peers.participant('payments', () => ({ kind: 'refused', reason: insufficient }))
@@ -178,7 +178,7 @@ describe('a transaction that gives up before the commit request', () => {
     expect(peers.commits).toEqual([])
   })
 
-  test('can only roll back although its function did not await the failed call', async () => {
+  test('can only roll back although its callback did not await the failed call', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => ({ kind: 'refused', reason: insufficient }))
     const error = await peers.runToError((verdict) =>
@@ -208,7 +208,7 @@ describe('a transaction that gives up before the commit request', () => {
     expect(peers.commits).toEqual([])
   })
 
-  test('because its function threw carries that error', async () => {
+  test('because its callback threw carries that error', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     const cause = new RangeError('a bug')
@@ -224,7 +224,7 @@ describe('a transaction that gives up before the commit request', () => {
     expect([...peers.commits, ...peers.aborts]).toEqual([])
   })
 
-  test('because its function called abort', async () => {
+  test('because its callback called abort', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     const error = await peers.runToError((verdict) =>
@@ -238,7 +238,7 @@ describe('a transaction that gives up before the commit request', () => {
     expect(peers.commits).toEqual([])
   })
 
-  test('because its function does not end, though it makes no call', async () => {
+  test('because its callback does not end, though it makes no call', async () => {
     const peers = new ScriptedPeers()
     const error = await peers.runToError((verdict) =>
       verdict.transaction(() => new Promise(() => undefined), { budgetMs: 500 }),
@@ -295,7 +295,7 @@ describe('a transaction that gives up before the commit request', () => {
     expect(error).toBeInstanceOf(ClientError)
     expect(error).toMatchObject({ code: 'transaction-over' })
     expect(peers.calls).toHaveLength(1)
-    const told = expect.stringMatching(/payments was called after .* without this call/)
-    expect(warn.mock.calls).toEqual([[told, { code: 'VERDICT_LOST_CALL' }]])
+    const seen = expect.stringMatching(/payments was called after .* without this call/)
+    expect(warn.mock.calls).toEqual([[seen, { code: 'VERDICT_LOST_CALL' }]])
   })
 })

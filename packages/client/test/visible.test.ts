@@ -9,7 +9,7 @@ type Answer = Decided['answer']
 const input = { account: 'ada', cents: 5 }
 const committed = (applied: boolean): Answer => ({ kind: 'committed', applied, hazards: [] })
 /** The branches are still applying the commit when the transaction is decided. */
-const whenAskedAgain =
+const onRepeatedRequest =
   (answer: Answer | 'silence') =>
   (_: Commit, nth: number): Answer | 'silence' =>
     nth === 0 ? committed(false) : answer
@@ -45,7 +45,7 @@ async function timed<T>(
 describe('a transaction without the option wait', () => {
   test('returns once every branch has applied it', async () => {
     const peers = newPeers()
-    peers.onCommit = whenAskedAgain(committed(true))
+    peers.onCommit = onRepeatedRequest(committed(true))
     const { result, tookMs } = await timed(peers, (verdict) => transfer(verdict))
     expect(result.receipt.applied).toBe(true)
     expect(peers.commits.map(({ wait }) => wait)).toEqual(['decided', 'applied'])
@@ -71,11 +71,11 @@ describe('a transaction without the option wait', () => {
     ['a branch does not keep up', committed(false)],
     ['its record is gone', { kind: 'expired' }],
     ['the group is overloaded', { kind: 'refused', reason: { code: 'overloaded', message: 'No.', retryable: true } }],
-    ['another list is told of', { kind: 'conflict', recorded: 'a'.repeat(26) as never, outcome: 'committed' }],
-    ['an abort is told', { kind: 'aborted', reason: { code: 'no', message: 'No.', retryable: false } }],
+    ['the reply names another list', { kind: 'conflict', recorded: 'a'.repeat(26) as never, outcome: 'committed' }],
+    ['the reply is an abort', { kind: 'aborted', reason: { code: 'no', message: 'No.', retryable: false } }],
   ])('is committed, and no later than the limit, when %s', async (_, later) => {
     const peers = newPeers()
-    peers.onCommit = whenAskedAgain(later)
+    peers.onCommit = onRepeatedRequest(later)
     const { result, tookMs } = await timed(peers, (verdict) => transfer(verdict))
     expect(result).toMatchObject({ outcome: 'committed', receipt: { path: 'logged', applied: false } })
     expect(tookMs).toBeLessThan(visibleWithinMs + 50)
@@ -94,7 +94,7 @@ describe('a transaction without the option wait', () => {
     expect(cancelled.tookMs).toBeLessThan(100)
 
     const late = newPeers()
-    late.onCommit = whenAskedAgain('silence')
+    late.onCommit = onRepeatedRequest('silence')
     const { result, tookMs } = await timed(late, (verdict) => transfer(verdict, { budgetMs: 200 }))
     expect(result.receipt.applied).toBe(false)
     expect(tookMs).toBeLessThan(250)
@@ -103,7 +103,7 @@ describe('a transaction without the option wait', () => {
   test('reports what a branch could not apply', async () => {
     const peers = newPeers()
     const hazards = [{ participant: 'payments' as never, kind: 'effects-lost', note: 'It is gone.' } as const]
-    peers.onCommit = whenAskedAgain({ kind: 'committed', applied: false, hazards })
+    peers.onCommit = onRepeatedRequest({ kind: 'committed', applied: false, hazards })
     expect(await peers.runToError((verdict) => transfer(verdict))).toMatchObject({
       code: 'committed-with-hazards',
       hazards,
@@ -121,7 +121,7 @@ describe('a transaction without the option wait', () => {
 
 test("wait: 'decided' sends one request, and returns at once", async () => {
   const peers = newPeers()
-  peers.onCommit = whenAskedAgain('silence')
+  peers.onCommit = onRepeatedRequest('silence')
   const { result, tookMs } = await timed(peers, (verdict) => transfer(verdict, { wait: 'decided' }))
   expect(result.receipt.applied).toBe(false)
   expect(peers.commits).toHaveLength(1)

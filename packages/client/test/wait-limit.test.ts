@@ -10,10 +10,10 @@ function crowdAt(): { readonly waitLimit: WaitLimit; readonly clock: { ms: numbe
 }
 
 /** How many more requests may wait. */
-function places(waitLimit: WaitLimit, whom: string): number {
+function freeSlots(waitLimit: WaitLimit, target: string): number {
   for (let joined = 0; ; joined += 1) {
     try {
-      waitLimit.acquire(whom)
+      waitLimit.acquire(target)
     } catch (error) {
       expect(error).toMatchObject({ code: 'overloaded', retryable: true })
       return joined
@@ -24,7 +24,7 @@ function places(waitLimit: WaitLimit, whom: string): number {
 describe('requests that wait for one participant', () => {
   test('are limited, and leave room for those of other participants', () => {
     const { waitLimit } = crowdAt()
-    expect([places(waitLimit, 'a'), places(waitLimit, 'a'), places(waitLimit, 'b')]).toEqual([
+    expect([freeSlots(waitLimit, 'a'), freeSlots(waitLimit, 'a'), freeSlots(waitLimit, 'b')]).toEqual([
       maxWaitingForOne,
       0,
       maxWaitingForOne,
@@ -39,9 +39,9 @@ describe('requests that wait for one participant', () => {
     clock.ms = silentMs + 1
     expect(() => waitLimit.acquire('a')).toThrow('33 transactions of this client are already waiting for a,')
     for (const one of leave.splice(0, 2)) one(false)
-    expect(places(waitLimit, 'a')).toBe(1)
+    expect(freeSlots(waitLimit, 'a')).toBe(1)
     leave.shift()?.(true)
-    expect(places(waitLimit, 'a')).toBe(maxWaitingForOne - maxWaitingForSilent + 1)
+    expect(freeSlots(waitLimit, 'a')).toBe(maxWaitingForOne - maxWaitingForSilent + 1)
   })
 
   test('are forgotten when the last one ends', () => {
@@ -49,7 +49,7 @@ describe('requests that wait for one participant', () => {
     const leave = waitLimit.acquire('a')
     clock.ms = 2 * silentMs
     leave(false)
-    expect(places(waitLimit, 'a')).toBe(maxWaitingForOne)
+    expect(freeSlots(waitLimit, 'a')).toBe(maxWaitingForOne)
   })
 })
 

@@ -17,7 +17,7 @@ import { longPollTiming, requestFromLeader } from '../requests/leader-request.ts
 import type { HeldClaim, NotDone } from './session.ts'
 import type { SessionManager } from './session-manager.ts'
 
-/** How a lock or an office is claimed. */
+/** Options for acquiring a lock or a leadership. */
 export interface ClaimOptions {
   /**
    * Cancels the wait. If you pass it to `lead`, it also aborts the leadership's `signal`.
@@ -46,7 +46,7 @@ export interface ClaimOptions {
 
 /** A claim to be made, with all defaults filled in. */
 export interface ClaimRequest {
-  readonly place: Key
+  readonly key: Key
   readonly permits: number
   readonly value?: Payload | undefined
   readonly waitMs: number
@@ -82,19 +82,19 @@ function bad(name: string, found: unknown, expected: string): ClientError {
   return new ClientError('bad-option', `${name} is ${describeValue(found)}: expected ${expected}.`)
 }
 
-/** How long the group is asked at least, even with `waitMs: 0`: a session and a claim take two log entries. */
+/** The minimum wait for the group, even with `waitMs: 0`: a session and a claim take two log entries. */
 const minRequestMs = 2_000
 
 /**
- * Claims a key and waits until the claim holds it. `toldLost` is called if the lease is lost later.
+ * Claims a key and waits until the claim holds it. `onLost` is called if the lease is lost later.
  * @throws LeaseUnavailable when others held the key until the time was over, the reason of the signal, ClientError
  */
 export async function claim(
   sessions: SessionManager,
   wanted: ClaimRequest,
-  toldLost: (why: string) => void,
+  onLost: (why: string) => void,
 ): Promise<HeldClaim> {
-  const { place, permits, value, waitMs, signal, isQuick } = wanted
+  const { key, permits, value, waitMs, signal, isQuick } = wanted
   const { clock } = sessions.context.world
   signal?.throwIfAborted()
   const [late, silent] = [new AbortController(), new AbortController()]
@@ -105,8 +105,8 @@ export async function claim(
   const given = [sessions.closing, ...(signal === undefined ? [] : [signal])]
   const ended = anySignal(silent.signal, ...given)
   const outOfTime = anySignal(late.signal, ...given)
-  const deed: SessionOperation = {
-    ...{ kind: 'claim', place, permits },
+  const operation: SessionOperation = {
+    ...{ kind: 'claim', place: key, permits },
     ...(value && { value }),
     ...(isQuick && { quick: true }),
   }
@@ -114,29 +114,29 @@ export async function claim(
   try {
     do {
       const session = sessions.live ?? (await raceAbort(ended.signal, sessions.current()))
-      const acting = session?.request(deed, ended.signal)
+      const acting = session?.request(operation, ended.signal)
       const done = acting && (await raceAbort(ended.signal, acting))
       if (done === undefined || typeof done === 'string') {
         // The group may make the claim all the same: it is released then.
         if (session !== undefined && acting !== undefined)
-          runInBackground(sessions, async () => await release(sessions, { session, place }, await acting))
+          runInBackground(sessions, async () => await release(sessions, { session, key }, await acting))
         continue
       }
       const { token, refused, holds } = done
       if (token === undefined || session === undefined) throw refusal(refused)
-      const queued = new QueuedClaim(toldLost)
-      session.addClaim(token, { place, lost: (why) => queued.lost(why) })
+      const queued = new QueuedClaim(onLost)
+      session.addClaim(token, { key, lost: (why) => queued.lost(why) })
       const waited = holds ? held : await waitUntilHeld(sessions, wanted, token, outOfTime.signal, queued.gone.signal)
       if (waited.is === 'held' && !session.isOver() && !given.some(({ aborted }) => aborted)) {
         queued.isHeld = true
-        return { session, place, token }
+        return { session, key, token }
       }
-      runInBackground(sessions, () => sessions.releaseClaim({ session, place, token }))
+      runInBackground(sessions, () => sessions.releaseClaim({ session, key, token }))
       behind = waited.behind
     } while (!ended.signal.aborted && !late.signal.aborted)
     for (const one of given) one.throwIfAborted()
-    if (behind !== undefined) throw new LeaseUnavailable(...namesOf(place), waitMs, behind)
-    const message = `The group did not reply, so it is not known whether the ${namesOf(place).join(' ')} is free. It was not acquired. Try again.`
+    if (behind !== undefined) throw new LeaseUnavailable(...namesOf(key), waitMs, behind)
+    const message = `The group did not reply, so it is not known whether the ${namesOf(key).join(' ')} is free. It was not acquired. Try again.`
     throw new ClientError('unanswered', message)
   } finally {
     for (const timer of timers) timer.cancel()
@@ -151,7 +151,7 @@ function runInBackground(sessions: SessionManager, work: () => Promise<void>): v
 
 async function release(
   sessions: SessionManager,
-  of: Pick<HeldClaim, 'session' | 'place'>,
+  of: Pick<HeldClaim, 'session' | 'key'>,
   made: SessionResult | NotDone,
 ): Promise<void> {
   if (typeof made === 'object' && made.token !== undefined) await sessions.releaseClaim({ ...of, token: made.token })
@@ -161,14 +161,14 @@ async function release(
 class QueuedClaim {
   isHeld = false
   readonly gone: AbortController = new AbortController()
-  readonly #toldLost: (why: string) => void
+  readonly #onLost: (why: string) => void
 
-  constructor(toldLost: (why: string) => void) {
-    this.#toldLost = toldLost
+  constructor(onLost: (why: string) => void) {
+    this.#onLost = onLost
   }
 
   lost(why: string): void {
-    if (this.isHeld) this.#toldLost(why)
+    if (this.isHeld) this.#onLost(why)
     else this.gone.abort()
   }
 }
@@ -182,14 +182,14 @@ const held: ClaimStatus = { is: 'held' }
 
 async function waitUntilHeld(
   { context, group }: SessionManager,
-  { place, isEarly }: ClaimRequest,
+  { key, isEarly }: ClaimRequest,
   token: Revision,
   outOfTime: AbortSignal,
   gone: AbortSignal,
 ): Promise<ClaimStatus> {
-  const question: Await = { type: 'await', place, token, ...(isEarly && { early: true }) }
+  const question: Await = { type: 'await', place: key, token, ...(isEarly && { early: true }) }
   const read = (answer: Answer): Awaited | undefined =>
-    answer.type === 'awaited' && answer.place === place && answer.token === token ? answer : undefined
+    answer.type === 'awaited' && answer.place === key && answer.token === token ? answer : undefined
   const { signal, dispose } = anySignal(outOfTime, gone)
   const waited = await requestFromLeader(context, group, {
     message: question,
@@ -199,15 +199,15 @@ async function waitUntilHeld(
   }).finally(dispose)
   if (waited.kind === 'answered') return waited.value
   if (gone.aborted) return { is: 'gone' }
-  // Asks once more when the time is over: the claim may hold by now, and else the reply says who is ahead.
+  // Sends one more request when the time is over: the claim may hold by now, and else the reply names the claims that are ahead.
   const deadlineMs = context.world.clock.nowMs() + minRequestMs
-  const told = await requestFromLeader(context, group, {
+  const response = await requestFromLeader(context, group, {
     message: { ...question, now: true },
     read,
     deadlineMs,
     signal: gone,
   })
-  return told.kind === 'answered' ? told.value : { is: 'waiting' }
+  return response.kind === 'answered' ? response.value : { is: 'waiting' }
 }
 
 function refusal(refused: { readonly code: string; readonly message: string } | undefined): Error {
@@ -215,7 +215,7 @@ function refusal(refused: { readonly code: string; readonly message: string } | 
   return new ClientError(refused.code === 'overloaded' ? refused.code : 'bad-option', refused.message)
 }
 
-export function namesOf(place: Key): [kind: string, name: string] {
-  const { kind, name } = parseKey(place)
+export function namesOf(key: Key): [kind: string, name: string] {
+  const { kind, name } = parseKey(key)
   return [kind, name]
 }

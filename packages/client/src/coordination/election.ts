@@ -31,9 +31,9 @@ export interface Election<V, R extends Registry<R> = object> {
   readonly name: string
   /**
    * Waits until this process is the leader, then runs the callback. If leadership is lost while the callback runs, its result is discarded, and the
-   * process rejoins the election after the callback has finished. The callback therefore never runs twice at the same time in one process.
+   * process rejoins the election after the callback has ended. The callback therefore never runs twice at the same time in one process.
    */
-  lead<T>(work: (office: Lease<R>) => Promise<T> | T, options?: LeadOptions<V>): Promise<T>
+  lead<T>(work: (leadership: Lease<R>) => Promise<T> | T, options?: LeadOptions<V>): Promise<T>
   /** Returns the current leader's `value` and `token`. */
   leader(): Promise<Leading<V> | undefined>
   /** Watches the election and reports changes of leader. */
@@ -45,7 +45,7 @@ const leadOptions = { ...claimOptions, value: true }
 export class GroupElection<V, R extends Registry<R>> implements Election<V, R> {
   readonly name: string
   readonly #sessions: SessionManager
-  readonly #place: Key
+  readonly #key: Key
   readonly #codec: Codec<V>
   readonly #runUnder: RunUnder<R>
 
@@ -55,14 +55,14 @@ export class GroupElection<V, R extends Registry<R>> implements Election<V, R> {
     schema: StandardSchemaV1<unknown, V> | undefined,
     runUnder: RunUnder<R>,
   ) {
-    this.#place = makeKey('election', name)
+    this.#key = makeKey('election', name)
     this.name = name
     this.#sessions = sessions
     this.#codec = new Codec(`the election ${name}`, schema)
     this.#runUnder = runUnder
   }
 
-  async lead<T>(work: (office: Lease<R>) => Promise<T> | T, options: LeadOptions<V> = {}): Promise<T> {
+  async lead<T>(work: (leadership: Lease<R>) => Promise<T> | T, options: LeadOptions<V> = {}): Promise<T> {
     const fault = faultInOptions('lead', options, leadOptions)
     if (fault !== undefined) throw new ClientError('bad-option', fault)
     if (typeof work !== 'function')
@@ -71,42 +71,45 @@ export class GroupElection<V, R extends Registry<R>> implements Election<V, R> {
         `lead was given ${describeValue(work)}: expected a function that does the work.`,
       )
     const value = await this.#codec.encode(options.value)
-    const wanted = { place: this.#place, permits: 1, value, ...readClaimOptions(options, Infinity) }
+    const wanted = { key: this.#key, permits: 1, value, ...readClaimOptions(options, Infinity) }
     for (;;) {
-      const office = await acquireLease(this.#sessions, wanted, this.#runUnder, options.signal)
-      const done = await this.#sessions.keepAliveDuring(() => runWhileLeading(office, work))
+      const leadership = await acquireLease(this.#sessions, wanted, this.#runUnder, options.signal)
+      const done = await this.#sessions.keepAliveDuring(() => runWhileLeading(leadership, work))
       if (done !== undefined) return await done.result
     }
   }
 
   async leader(): Promise<Leading<V> | undefined> {
-    return (await this.#read(await readKey(this.#sessions, this.#place, 'leader'))).value
+    return (await this.#read(await readKey(this.#sessions, this.#key, 'leader'))).value
   }
 
   async watch(options: WatchOptions = {}): Promise<Watch<Leading<V> | undefined>> {
-    return await KeyWatch.start(this.#sessions, this.#place, (viewed) => this.#read(viewed), options)
+    return await KeyWatch.start(this.#sessions, this.#key, (viewed) => this.#read(viewed), options)
   }
 
   async #read({ occupants }: Viewed): Promise<View<Leading<V> | undefined>> {
     const [first] = occupants
-    if (first?.value === undefined) return { value: undefined, key: '' }
-    return { value: { value: await this.#codec.decode(first.value), token: first.mark }, key: String(first.mark) }
+    if (first?.value === undefined) return { value: undefined, fingerprint: '' }
+    return {
+      value: { value: await this.#codec.decode(first.value), token: first.mark },
+      fingerprint: String(first.mark),
+    }
   }
 }
 
 /** Returns the result of the work if the leadership was held until the end of the work, or until the work released it; else undefined. */
 async function runWhileLeading<T, R extends Registry<R>>(
-  office: HeldLease<R>,
-  work: (office: Lease<R>) => Promise<T> | T,
+  leadership: HeldLease<R>,
+  work: (leadership: Lease<R>) => Promise<T> | T,
 ): Promise<{ readonly result: Promise<T> } | undefined> {
-  const result = (async () => await work(office))()
+  const result = (async () => await work(leadership))()
   await result.catch(() => undefined)
   try {
-    if (!office.wasReleased) office.throwIfLost()
+    if (!leadership.wasReleased) leadership.throwIfLost()
     return { result }
   } catch {
     return undefined
   } finally {
-    await office[Symbol.asyncDispose]()
+    await leadership[Symbol.asyncDispose]()
   }
 }

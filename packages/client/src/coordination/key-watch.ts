@@ -25,8 +25,8 @@ export interface WatchOptions {
 /** What a watch shows of a key. */
 export interface View<T> {
   readonly value: T
-  /** Two views with the same text show the same. */
-  readonly key: string
+  /** Two views with the same fingerprint have the same value. */
+  readonly fingerprint: string
 }
 
 /** Pause after a request that could not be sent. */
@@ -35,7 +35,7 @@ const pauseMs = 1_000
 /** Long-polls a key, from its first view on. If a value cannot be decoded, the process is warned once, and the watch keeps the value before it. */
 export class KeyWatch<T> implements Watch<T> {
   readonly #sessions: SessionManager
-  readonly #place: Key
+  readonly #key: Key
   readonly #read: (viewed: Viewed) => Promise<View<T>>
   readonly #end = new AbortController()
   readonly #signal: AbortSignal
@@ -50,24 +50,24 @@ export class KeyWatch<T> implements Watch<T> {
    */
   static async start<T>(
     sessions: SessionManager,
-    place: Key,
+    key: Key,
     read: (viewed: Viewed) => Promise<View<T>>,
     options: WatchOptions,
   ): Promise<KeyWatch<T>> {
-    const viewed = await readKey(sessions, place, 'watch', options)
-    return new KeyWatch(sessions, place, read, await read(viewed), viewed.version, options.signal)
+    const viewed = await readKey(sessions, key, 'watch', options)
+    return new KeyWatch(sessions, key, read, await read(viewed), viewed.version, options.signal)
   }
 
   private constructor(
     sessions: SessionManager,
-    place: Key,
+    key: Key,
     read: (viewed: Viewed) => Promise<View<T>>,
     view: View<T>,
     version: Revision,
     signal: AbortSignal | undefined,
   ) {
     this.#sessions = sessions
-    this.#place = place
+    this.#key = key
     this.#read = read
     this.#view = view
     const ended = anySignal(this.#end.signal, sessions.closing, signal)
@@ -105,7 +105,7 @@ export class KeyWatch<T> implements Watch<T> {
     let known = from
     while (!this.#signal.aborted) {
       try {
-        const viewed = await requestKey(context, group, this.#place, { known, signal: this.#signal })
+        const viewed = await requestKey(context, group, this.#key, { known, signal: this.#signal })
         if (viewed === undefined) continue
         known = viewed.version
         await this.#take(viewed)
@@ -120,7 +120,7 @@ export class KeyWatch<T> implements Watch<T> {
   async #take(viewed: Viewed): Promise<void> {
     try {
       const next = await this.#read(viewed)
-      if (next.key !== this.#view.key) this.#show(next)
+      if (next.fingerprint !== this.#view.fingerprint) this.#show(next)
     } catch (error) {
       const why = messageOf(error)
       process.emitWarning(`${why} The watch keeps the previous value.`, { code: 'VERDICT_UNREADABLE_VALUE' })

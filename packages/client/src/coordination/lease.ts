@@ -55,7 +55,7 @@ export class HeldLease<R extends Registry<R>> implements Lease<R> {
     runUnder: RunUnder<R>,
     until: AbortSignal | undefined,
   ) {
-    const [kind, name] = namesOf(holding.place)
+    const [kind, name] = namesOf(holding.key)
     this.kind = kind as Lease['kind']
     this.name = name
     this.token = holding.token
@@ -105,16 +105,16 @@ export async function acquireLease<R extends Registry<R>>(
   until?: AbortSignal,
 ): Promise<HeldLease<R>> {
   const lost = new AbortController()
-  const [kind, name] = namesOf(wanted.place)
+  const [kind, name] = namesOf(wanted.key)
   let ended: ReturnType<typeof sessions.context.instrumentation.leaseAcquired> | undefined
-  // One place ends all leases of a client. Binding runs the listeners of each signal in the context of its holder.
-  const toldLost = AsyncResource.bind((why: string): void => {
+  // The session ends all leases of a client from one context. Binding runs the listeners of each signal in the context of its holder.
+  const onLost = AsyncResource.bind((why: string): void => {
     const error = new LeaseLost({ kind, name }, why)
     ended?.(error)
     lost.abort(error)
   })
-  const holding = await sessions.keepAliveDuring(() => claim(sessions, wanted, toldLost))
-  ended = sessions.context.instrumentation.leaseAcquired(holding.place, holding.token)
+  const holding = await sessions.keepAliveDuring(() => claim(sessions, wanted, onLost))
+  ended = sessions.context.instrumentation.leaseAcquired(holding.key, holding.token)
   // A held lease keeps the process alive.
   lost.signal.addEventListener('abort', sessions.keepProcessAlive())
   return new HeldLease(sessions, holding, lost, ended, runUnder, until)

@@ -20,18 +20,18 @@ export interface KeyRequest {
 export async function requestKey(
   context: ClientContext,
   group: Group,
-  place: Key,
+  key: Key,
   { known, deadlineMs, signal }: KeyRequest,
 ): Promise<Viewed | undefined> {
   await group.requireFormat()
-  const asked = await requestFromLeader(context, group, {
-    message: { type: 'view', place, ...(known !== undefined && { known }) },
-    read: (answer: Answer) => (answer.type === 'viewed' && answer.place === place ? answer : undefined),
+  const response = await requestFromLeader(context, group, {
+    message: { type: 'view', place: key, ...(known !== undefined && { known }) },
+    read: (answer: Answer) => (answer.type === 'viewed' && answer.place === key ? answer : undefined),
     ...(known !== undefined && { timing: longPollTiming }),
     ...(deadlineMs !== undefined && { deadlineMs }),
     signal,
   })
-  return asked.kind === 'answered' ? asked.value : undefined
+  return response.kind === 'answered' ? response.value : undefined
 }
 
 /** How long a read waits for a reply: the default budget of a transaction. */
@@ -44,7 +44,7 @@ const readTimeoutMs = 10_000
  */
 export async function readKey(
   sessions: SessionManager,
-  place: Key,
+  key: Key,
   method: string,
   options: { readonly signal?: AbortSignal } = {},
 ): Promise<Viewed> {
@@ -60,11 +60,11 @@ export async function readKey(
   const deadlineMs = context.world.clock.nowMs() + readTimeoutMs
   const ended = anySignal(closing, signal)
   const viewed = await sessions
-    .keepAliveDuring(() => requestKey(context, group, place, { deadlineMs, signal: ended.signal }))
+    .keepAliveDuring(() => requestKey(context, group, key, { deadlineMs, signal: ended.signal }))
     .finally(ended.dispose)
   if (viewed !== undefined) return viewed
   signal?.throwIfAborted()
   closing.throwIfAborted()
-  const message = `The group did not reply within ${readTimeoutMs} ms (a fixed time limit) with the value of the ${namesOf(place).join(' ')}. Nothing was changed: try again.`
+  const message = `The group did not reply within ${readTimeoutMs} ms (a fixed time limit) with the value of the ${namesOf(key).join(' ')}. Nothing was changed: try again.`
   throw new ClientError('unanswered', message)
 }

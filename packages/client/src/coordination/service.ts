@@ -37,28 +37,28 @@ const pauseMs = 500
 export class GroupService<V> implements Service<V> {
   readonly name: string
   readonly #sessions: SessionManager
-  readonly #place: Key
+  readonly #key: Key
   readonly #codec: Codec<V>
 
   constructor(sessions: SessionManager, name: string, schema: StandardSchemaV1<unknown, V> | undefined) {
-    this.#place = makeKey('service', name)
+    this.#key = makeKey('service', name)
     this.name = name
     this.#sessions = sessions
     this.#codec = new Codec(`the service ${name}`, schema)
   }
 
   async register(value: V): Promise<Registration<V>> {
-    const registered = new ServiceRegistration(this.#sessions, this.#place, this.#codec)
+    const registered = new ServiceRegistration(this.#sessions, this.#key, this.#codec)
     await this.#sessions.keepAliveDuring(() => registered.begin(value))
     return registered
   }
 
   async instances(): Promise<ReadonlyMap<number, V>> {
-    return (await this.#read(await readKey(this.#sessions, this.#place, 'instances'))).value
+    return (await this.#read(await readKey(this.#sessions, this.#key, 'instances'))).value
   }
 
   async watch(options: WatchOptions = {}): Promise<Watch<ReadonlyMap<number, V>>> {
-    return await KeyWatch.start(this.#sessions, this.#place, (viewed) => this.#read(viewed), options)
+    return await KeyWatch.start(this.#sessions, this.#key, (viewed) => this.#read(viewed), options)
   }
 
   async #read({ version, occupants }: Viewed): Promise<View<ReadonlyMap<number, V>>> {
@@ -73,21 +73,21 @@ export class GroupService<V> implements Service<V> {
         process.emitWarning(`${why} The instance is omitted from the list.`, { code: 'VERDICT_UNREADABLE_VALUE' })
       }
     }
-    return { value: instances, key: String(version) }
+    return { value: instances, fingerprint: String(version) }
   }
 }
 
 class ServiceRegistration<V> implements Registration<V> {
   readonly #sessions: SessionManager
-  readonly #place: Key
+  readonly #key: Key
   readonly #codec: Codec<V>
   readonly #end = new AbortController()
   #value: Payload | undefined
   #holding: HeldClaim | undefined
 
-  constructor(sessions: SessionManager, place: Key, codec: Codec<V>) {
+  constructor(sessions: SessionManager, key: Key, codec: Codec<V>) {
     this.#sessions = sessions
-    this.#place = place
+    this.#key = key
     this.#codec = codec
   }
 
@@ -100,16 +100,16 @@ class ServiceRegistration<V> implements Registration<V> {
     if (this.#end.signal.aborted)
       throw new ClientError(
         'closed',
-        `This instance is no longer registered with the ${namesOf(this.#place).join(' ')}. Register it again.`,
+        `This instance is no longer registered with the ${namesOf(this.#key).join(' ')}. Register it again.`,
       )
     this.#value = await this.#codec.encode(value)
     // If the instance is being registered again just now, that uses the new value.
     if (this.#holding !== undefined) await this.#publish(this.#holding, this.#value)
   }
 
-  async #publish({ session, place, token }: HeldClaim, value: Payload): Promise<void> {
-    const deed = { kind: 'tell', place, token, value } as const
-    const done = await this.#sessions.keepAliveDuring(() => session.request(deed))
+  async #publish({ session, key, token }: HeldClaim, value: Payload): Promise<void> {
+    const operation = { kind: 'tell', place: key, token, value } as const
+    const done = await this.#sessions.keepAliveDuring(() => session.request(operation))
     if (typeof done === 'object' && done.refused !== undefined)
       throw new ClientError('overloaded', done.refused.message)
   }
@@ -125,7 +125,7 @@ class ServiceRegistration<V> implements Registration<V> {
   async #claim(): Promise<void> {
     const value = this.#value
     const wanted = {
-      ...{ place: this.#place, permits: maxPermits, value, waitMs: Infinity },
+      ...{ key: this.#key, permits: maxPermits, value, waitMs: Infinity },
       ...{ signal: this.#end.signal, isQuick: false, isEarly: true },
     }
     const holding = await claim(this.#sessions, wanted, () => void this.#registerAgain())

@@ -41,8 +41,8 @@ export class SessionManager {
   }
 
   /** Releases a claim, and keeps the process alive until the log has recorded that. */
-  async releaseClaim({ session, place, token }: HeldClaim): Promise<void> {
-    await session.release(place, token, (recorded) => {
+  async releaseClaim({ session, key, token }: HeldClaim): Promise<void> {
+    await session.release(key, token, (recorded) => {
       this.#releases.add(recorded)
       void this.keepAliveDuring(() => recorded).finally(() => this.#releases.delete(recorded))
     })
@@ -53,7 +53,7 @@ export class SessionManager {
     return this.#current?.isOver() === false ? this.#current : undefined
   }
 
-  /** Asks the group which claims still exist, so that holders of lost ones are told before the caller. */
+  /** Asks the group which claims still exist, so that holders of lost ones are notified before the caller. */
   async checkClaims(): Promise<void> {
     await this.keepAliveDuring(async () => await this.live?.keepAlive()).catch(() => undefined)
   }

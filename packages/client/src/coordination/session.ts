@@ -28,12 +28,12 @@ const keepAlivesPerTtl = 3
 /** Pause before a request is retried for which the client had no room. */
 const againMs = 200
 
-/** How long the client tells the group that a session has ended. Without a reply the session expires by itself. */
+/** How long the client keeps reporting the end of a session. Without a reply the session expires by itself. */
 const leavingMs = 2_000
 
 /** Listener of one claim of a session. */
 export interface ClaimListener {
-  readonly place: Key
+  readonly key: Key
   /** The claim is gone, or may be. */
   lost(why: string): void
 }
@@ -41,7 +41,7 @@ export interface ClaimListener {
 /** A claim that holds its key. */
 export interface HeldClaim {
   readonly session: Session
-  readonly place: Key
+  readonly key: Key
   readonly token: Revision
 }
 
@@ -49,12 +49,12 @@ export interface HeldClaim {
 export type NotDone = 'unsent' | 'unknown'
 
 /** Whether a release could not be sent at all. */
-interface Telling {
+interface ReleaseAttempt {
   isUnsent: boolean
 }
 
 interface PendingRequest {
-  readonly deed: SessionOperation
+  readonly operation: SessionOperation
   readonly done: (done: SessionResult | NotDone) => void
   readonly failed: (error: unknown) => void
   /** If it is aborted before the request is sent, the request is dropped. */
@@ -126,11 +126,11 @@ export class Session {
    * Sends a request of the session, in one message with all others that are pending. The group runs it once. It is dropped if `until` is aborted
    * before it is sent.
    */
-  request(deed: SessionOperation, until?: AbortSignal): Promise<SessionResult | NotDone> {
+  request(operation: SessionOperation, until?: AbortSignal): Promise<SessionResult | NotDone> {
     if (this.isOver()) return Promise.resolve('unsent')
     const { promise, resolve, reject } = Promise.withResolvers<SessionResult | NotDone>()
-    if (deed.kind === 'claim') this.#releaseBefore(deed.place)
-    this.#pending.push({ deed, done: resolve, failed: reject, until })
+    if (operation.kind === 'claim') this.#releaseBefore(operation.place)
+    this.#pending.push({ operation, done: resolve, failed: reject, until })
     if (!this.#isSending) {
       this.#isSending = true
       void this.#sendPending()
@@ -138,7 +138,7 @@ export class Session {
     return promise
   }
 
-  /** Registers a claim, whose listener is told when it is lost. */
+  /** Registers a claim, whose listener is called when it is lost. */
   addClaim(token: Revision, claimed: ClaimListener): void {
     this.#claimed.set(token, claimed)
   }
@@ -147,44 +147,48 @@ export class Session {
    * Releases a claim. Resolves when NATS has the message: a later claim of the key queues behind it, unless the message is lost. `recorded` gets a
    * promise that settles when the log has the release, or the session is over; until then the message is sent again.
    */
-  async release(place: Key, token: Revision, recorded: (done: Promise<void>) => void = () => undefined): Promise<void> {
+  async release(key: Key, token: Revision, recorded: (done: Promise<void>) => void = () => undefined): Promise<void> {
     const { bus, clock } = this.#context.world
     const sinceMs = clock.nowMs()
     this.#claimed.delete(token)
-    const telling: Telling = { isUnsent: false }
-    this.#releasing.set(token, place)
-    const done = this.#release(place, token, telling).finally(() => this.#releasing.delete(token))
+    const attempt: ReleaseAttempt = { isUnsent: false }
+    this.#releasing.set(token, key)
+    const done = this.#release(key, token, attempt).finally(() => this.#releasing.delete(token))
     recorded(done)
-    const isHeard = bus.flush().then(
-      () => !telling.isUnsent && bus.trouble?.(sinceMs) === undefined,
+    const isDelivered = bus.flush().then(
+      () => !attempt.isUnsent && bus.trouble?.(sinceMs) === undefined,
       () => false,
     )
-    if (!(await Promise.race([isHeard, done]))) await done
+    if (!(await Promise.race([isDelivered, done]))) await done
   }
 
   /** Sends pending releases of a key before a new claim of it: a leader may have lost them, and the claim would queue behind itself. */
   #releaseBefore(claimed: Key): void {
     const ignored = (): void => undefined
-    for (const [token, place] of this.#releasing) {
-      if (place !== claimed) continue
+    for (const [token, key] of this.#releasing) {
+      if (key !== claimed) continue
       this.#releasing.set(token, undefined)
-      this.#pending.push({ deed: { kind: 'release', place, token }, done: ignored, failed: ignored })
+      this.#pending.push({ operation: { kind: 'release', place: key, token }, done: ignored, failed: ignored })
     }
   }
 
-  async #release(place: Key, token: Revision, telling: Telling): Promise<void> {
+  async #release(key: Key, token: Revision, attempt: ReleaseAttempt): Promise<void> {
     const read = (answer: Answer): Stayed | undefined =>
       answer.type === 'stayed' && answer.session === this.id ? answer : undefined
     while (!this.isOver()) {
       try {
-        const message = { type: 'stay', session: this.id, releases: [{ place, token }] } as const
-        const asked = await requestFromLeader(this.#context, this.#group, { message, read, signal: this.#over.signal })
+        const message = { type: 'stay', session: this.id, releases: [{ place: key, token }] } as const
+        const response = await requestFromLeader(this.#context, this.#group, {
+          message,
+          read,
+          signal: this.#over.signal,
+        })
         // Leaders of early versions with format 3 ignore releases in a keep-alive, and know them as requests alone.
-        if (asked.kind === 'answered' && !asked.value.isOver && !asked.value.released)
-          await this.request({ kind: 'release', place, token })
+        if (response.kind === 'answered' && !response.value.isOver && !response.value.released)
+          await this.request({ kind: 'release', place: key, token })
         return
       } catch {
-        telling.isUnsent = true
+        attempt.isUnsent = true
         await pause(this.#context.world.clock, againMs, this.#over.signal)
       }
     }
@@ -196,7 +200,7 @@ export class Session {
     await this.endAtGroup()
   }
 
-  /** Tells the group that the session is over, unless it has confirmed that: other processes wait for the claims. */
+  /** Notifies the group that the session is over, unless it has confirmed that: other processes wait for the claims. */
   async endAtGroup(): Promise<void> {
     if (!this.#isKnownOver) await this.#requestEnd()
   }
@@ -211,7 +215,7 @@ export class Session {
       const taken = this.#take()
       if (taken.length === 0) continue
       try {
-        const done = await this.#send(taken.map(({ deed }) => deed))
+        const done = await this.#send(taken.map(({ operation }) => operation))
         if (done === undefined)
           this.#markEnded('the group ended the session of this client because no keep-alive arrived in time')
         for (const [position, due] of taken.entries()) due.done(done?.[position] ?? 'unknown')
@@ -229,26 +233,26 @@ export class Session {
     for (const { until, done } of this.#pending) if (until?.aborted) done('unsent')
     this.#pending = this.#pending.filter(({ until }) => !until?.aborted)
     let bytes = 0
-    const end = this.#pending.findIndex(({ deed }, position) => {
-      bytes += bytesOf(deed)
+    const end = this.#pending.findIndex(({ operation }, position) => {
+      bytes += bytesOf(operation)
       return position >= maxClaimsPerRequest || (position > 0 && bytes > maxStepsBytes)
     })
     return this.#pending.splice(0, end === -1 ? this.#pending.length : end)
   }
 
-  async #send(deeds: readonly SessionOperation[]): Promise<readonly SessionResult[] | undefined> {
+  async #send(operations: readonly SessionOperation[]): Promise<readonly SessionResult[] | undefined> {
     const sent = readClocks(this.#context)
     const n = this.#last + 1
     const read = (answer: Answer): { readonly done: readonly SessionResult[] | undefined } | undefined => {
       if (answer.type === 'acted' && answer.session === this.id && answer.n === n) return answer
       return this.#isEnd(answer) ? { done: undefined } : undefined
     }
-    const message = { type: 'act', session: this.id, n, deeds } as const
-    const asked = await requestFromLeader(this.#context, this.#group, { message, read, signal: this.#over.signal })
-    if (asked.kind !== 'answered') return undefined
+    const message = { type: 'act', session: this.id, n, deeds: operations } as const
+    const response = await requestFromLeader(this.#context, this.#group, { message, read, signal: this.#over.signal })
+    if (response.kind !== 'answered') return undefined
     this.#last = n
     this.#confirm(sent)
-    return asked.value.done
+    return response.value.done
   }
 
   #isEnd(answer: Answer): boolean {
@@ -259,10 +263,10 @@ export class Session {
     if (sent.nowMs > this.#confirmedAt.nowMs) this.#confirmedAt = sent
   }
 
-  #arm(leastMs = 0): void {
+  #arm(minMs = 0): void {
     if (this.#over.signal.aborted) return
     this.#timer?.cancel()
-    const dueMs = Math.max(leastMs, this.#ttlMs / keepAlivesPerTtl - this.#ageMs)
+    const dueMs = Math.max(minMs, this.#ttlMs / keepAlivesPerTtl - this.#ageMs)
     // The session belongs to the whole process, not to the request that created it.
     this.#timer = inRootContext(() => this.#context.world.clock.after(dueMs, () => this.#renew()))
   }
@@ -322,12 +326,12 @@ export class Session {
   }
 
   async #requestEnd(): Promise<void> {
-    const told = await requestFromLeader(this.#context, this.#group, {
+    const response = await requestFromLeader(this.#context, this.#group, {
       message: { type: 'stay', session: this.id, leaves: true },
       read: (answer) => (this.#isEnd(answer) ? answer : undefined),
       deadlineMs: this.#context.world.clock.nowMs() + leavingMs,
     })
-    this.#isKnownOver ||= told.kind === 'answered'
+    this.#isKnownOver ||= response.kind === 'answered'
   }
 }
 

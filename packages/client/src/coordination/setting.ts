@@ -68,7 +68,7 @@ const maxAttempts = 100
 
 export class GroupSetting<V> implements Setting<V> {
   readonly name: string
-  readonly place: Key
+  readonly key: Key
   readonly codec: Codec<V>
   readonly #sessions: SessionManager
   readonly #begin: () => void
@@ -79,7 +79,7 @@ export class GroupSetting<V> implements Setting<V> {
     schema: StandardSchemaV1<unknown, V> | undefined,
     begin: () => void,
   ) {
-    this.place = makeKey('setting', name)
+    this.key = makeKey('setting', name)
     this.name = name
     this.codec = new Codec(`the setting ${name}`, schema)
     this.#sessions = sessions
@@ -87,7 +87,7 @@ export class GroupSetting<V> implements Setting<V> {
   }
 
   async get(options: WatchOptions = {}): Promise<Versioned<V> | undefined> {
-    return (await this.#view(await readKey(this.#sessions, this.place, 'get', options))).value
+    return (await this.#view(await readKey(this.#sessions, this.key, 'get', options))).value
   }
 
   async set(value: V, options: SetOptions = {}): Promise<number> {
@@ -138,29 +138,29 @@ export class GroupSetting<V> implements Setting<V> {
   }
 
   async watch(options: WatchOptions = {}): Promise<Watch<Versioned<V> | undefined>> {
-    return await KeyWatch.start(this.#sessions, this.place, (viewed) => this.#view(viewed), options)
+    return await KeyWatch.start(this.#sessions, this.key, (viewed) => this.#view(viewed), options)
   }
 
   async #change(value: Payload | undefined, options: SetOptions): Promise<number> {
     const expect = expectedRevision(value === undefined ? 'delete' : 'set', options)
     this.#begin()
-    const deed: SessionOperation = {
+    const operation: SessionOperation = {
       kind: 'set',
-      place: this.place,
+      place: this.key,
       ...(value && { value }),
       ...(expect !== undefined && { expect }),
     }
-    const { revision, refused } = await this.#sessions.keepAliveDuring(() => this.#request(deed))
+    const { revision, refused } = await this.#sessions.keepAliveDuring(() => this.#request(operation))
     if (revision !== undefined) return revision
     if (refused?.code === reasonCodes.settingChanged) throw new SettingChanged(this.name)
     throw new ClientError('overloaded', refused?.message ?? 'Nothing was changed.')
   }
 
   /** @throws ClientError `unanswered` if nothing was sent, SettingInDoubt if the change may have taken effect */
-  async #request(deed: SessionOperation): Promise<SessionResult> {
+  async #request(operation: SessionOperation): Promise<SessionResult> {
     for (;;) {
       const session = this.#sessions.live ?? (await this.#liveSession())
-      const done = await session.request(deed)
+      const done = await session.request(operation)
       if (done === 'unknown') throw new SettingInDoubt(this.name)
       if (done !== 'unsent') return done
     }
@@ -186,8 +186,8 @@ export class GroupSetting<V> implements Setting<V> {
 
   async #view(viewed: Viewed): Promise<View<Versioned<V> | undefined>> {
     const { revision, value } = settingRead(viewed)
-    if (value === undefined) return { value: undefined, key: '' }
-    return { value: { value: await this.codec.decode(value), revision }, key: String(revision) }
+    if (value === undefined) return { value: undefined, fingerprint: '' }
+    return { value: { value: await this.codec.decode(value), revision }, fingerprint: String(revision) }
   }
 }
 

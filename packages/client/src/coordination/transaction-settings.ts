@@ -24,9 +24,9 @@ export class TransactionSettings {
 
   get<V>(setting: Setting<V>): Promise<V | undefined> {
     return this.#enqueue(async () => {
-      const { place, codec } = groupSetting<V>(setting)
-      if (!this.logOperations.knows(place)) this.logOperations.read(place, await this.#read(place))
-      const value = this.logOperations.valueOf(place)
+      const { key, codec } = groupSetting<V>(setting)
+      if (!this.logOperations.knows(key)) this.logOperations.read(key, await this.#read(key))
+      const value = this.logOperations.valueOf(key)
       return value && (await codec.decode(value))
     })
   }
@@ -35,7 +35,7 @@ export class TransactionSettings {
     const read = async (): Promise<Parameters<LogOperations['change']>> => {
       const own = groupSetting<V>(setting)
       const expected = expectedRevision('set', options)
-      return [own.place, await own.encode(value), expected]
+      return [own.key, await own.encode(value), expected]
     }
     // The value is encoded now, because the caller may change it while earlier log operations run.
     const change = read()
@@ -45,7 +45,7 @@ export class TransactionSettings {
 
   delete<V>(setting: Setting<V>, options: SetOptions): Promise<void> {
     return this.#enqueue(() => {
-      this.logOperations.change(groupSetting<V>(setting).place, undefined, expectedRevision('delete', options))
+      this.logOperations.change(groupSetting<V>(setting).key, undefined, expectedRevision('delete', options))
     })
   }
 

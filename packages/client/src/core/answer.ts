@@ -189,6 +189,6 @@ function wholeResults(
 ): readonly (readonly Payload[])[] | undefined {
   if (results === undefined || results === 'pending' || operations === undefined) return undefined
   const whole =
-    results.length === operations.length && operations.every((own, place) => results[place]?.length === own.length)
+    results.length === operations.length && operations.every((own, index) => results[index]?.length === own.length)
   return whole ? results : undefined
 }

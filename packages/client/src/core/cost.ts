@@ -53,7 +53,7 @@ export function readOnlyCost(took: CommitCost | undefined): OutcomeCost {
 export class CostCounter {
   /** Number of participants, once it is known. */
   branches: number | undefined
-  /** Messages in series between the end of the function and the request for the commit. */
+  /** Messages in series between the end of the callback and the request for the commit. */
   hopsBefore = 0
   readonly #nowMs: () => number
   readonly #begunMs: number
@@ -89,9 +89,9 @@ export class CostCounter {
   cost(spent: OutcomeCost): Cost {
     const nowMs = this.#decidedMs ?? this.#nowMs()
     const { hops, flushes, logEntries } = spent
-    const told = spent.steps.reduce((sum, { ms }) => sum + ms, 0)
+    const reportedMs = spent.steps.reduce((sum, { ms }) => sum + ms, 0)
     // Participants and the group measure with their own clocks, so the rest may come out slightly negative.
-    const rest: Step = { name: 'on the way', ms: Math.max(0, nowMs - this.#steppedMs - told) }
+    const rest: Step = { name: 'on the way', ms: Math.max(0, nowMs - this.#steppedMs - reportedMs) }
     const messages = this.#messages + spent.messages
     return {
       messages,

@@ -35,33 +35,33 @@ export class LogOperations {
   }
 
   /** Whether the transaction has read or changed the setting, and so knows its value. */
-  knows(place: Key): boolean {
-    return this.#known.has(place)
+  knows(key: Key): boolean {
+    return this.#known.has(key)
   }
 
-  valueOf(place: Key): Payload | undefined {
-    return this.#known.get(place)
+  valueOf(key: Key): Payload | undefined {
+    return this.#known.get(key)
   }
 
   /** Records a read setting. The transaction commits only if the setting still has this revision. */
-  read(place: Key, { revision, value }: SettingRead): void {
-    if (!this.#read.has(place)) this.#read.set(place, revision)
-    if (!this.#known.has(place)) this.#known.set(place, value)
+  read(key: Key, { revision, value }: SettingRead): void {
+    if (!this.#read.has(key)) this.#read.set(key, revision)
+    if (!this.#known.has(key)) this.#known.set(key, value)
     this.#check()
   }
 
   /** Sets a value, or deletes it if `value` is undefined. `expected` is the revision that the setting must have before, if the caller gave one. */
-  change(place: Key, value: Payload | undefined, expected?: Revision): void {
-    this.#changed.set(place, value === undefined ? { kind: 'drop', place } : { kind: 'put', place, value })
-    this.#known.set(place, value)
-    if (expected !== undefined && this.#read.has(place))
-      this.#others.push({ kind: 'expect', place, revision: expected })
-    else if (expected !== undefined) this.#read.set(place, expected)
+  change(key: Key, value: Payload | undefined, expected?: Revision): void {
+    this.#changed.set(key, value === undefined ? { kind: 'drop', place: key } : { kind: 'put', place: key, value })
+    this.#known.set(key, value)
+    if (expected !== undefined && this.#read.has(key))
+      this.#others.push({ kind: 'expect', place: key, revision: expected })
+    else if (expected !== undefined) this.#read.set(key, expected)
     this.#check()
   }
 
   get list(): readonly LogOperation[] {
-    const expected = [...this.#read].map(([place, revision]): LogOperation => ({ kind: 'expect', place, revision }))
+    const expected = [...this.#read].map(([key, revision]): LogOperation => ({ kind: 'expect', place: key, revision }))
     return [...this.#holds, ...expected, ...this.#others, ...this.#changed.values()]
   }
 

@@ -14,7 +14,7 @@ import { type PlannedOperation, warnOnce } from '@verdict/protocol/internal'
 import { ClientError } from './errors.ts'
 import type { LeaseRef } from './lease-ref.ts'
 
-/** Short enough for a user who waits, and locks are not held for minutes. */
+/** The default budget is short enough for a waiting user, and keeps locks from being held for minutes. */
 const defaultBudgetMs = 10_000
 
 /**
@@ -123,7 +123,7 @@ export interface SubmitOptions {
 export interface Plan {
   readonly id: TransactionId
   /** Whether the id is an idempotency key of the caller. */
-  readonly kept: boolean
+  readonly hasIdempotencyKey: boolean
   readonly budgetMs: number
   readonly wait: Wait
   readonly signal: AbortSignal | undefined
@@ -137,7 +137,7 @@ export interface Plan {
   readonly about: string | undefined
 }
 
-type Checked = Omit<Plan, 'id' | 'kept' | 'begunAtMs'>
+type Checked = Omit<Plan, 'id' | 'hasIdempotencyKey' | 'begunAtMs'>
 
 const transactionOptions: OptionNames<TransactionOptions | KeptTransactionOptions> = {
   budgetMs: true,
@@ -166,15 +166,15 @@ const isolationOfDatabase =
   'transaction has no option isolation, so it is ignored. Each branch uses the isolation level of its database. Set default_transaction_isolation for the role of each service, or lock the rows that you read.'
 
 /** @throws ClientError `bad-option` */
-export function checkOptions(method: Method, options: TransactionOptions & SubmitOptions, mostMs: number): Checked {
+export function checkOptions(method: Method, options: TransactionOptions & SubmitOptions, maxMs: number): Checked {
   const fault = faultInOptions(method, options, known[method])
   if (fault !== undefined) throw new ClientError('bad-option', fault)
   const { budgetMs, wait, signal, retry = 'never', ordered = false, isolation, under, after = [], about } = options
   const bad = (name: string, found: unknown, expected: string): ClientError =>
     new ClientError('bad-option', `${name} is ${describeValue(found)}: expected ${expected}.`)
-  const budget = budgetMs ?? Math.min(defaultBudgetMs, mostMs)
-  if (!Number.isInteger(budget) || budget < 1 || budget > mostMs) {
-    throw bad('budgetMs', budgetMs, `whole milliseconds from 1 to ${mostMs}, the most that this group allows`)
+  const budget = budgetMs ?? Math.min(defaultBudgetMs, maxMs)
+  if (!Number.isInteger(budget) || budget < 1 || budget > maxMs) {
+    throw bad('budgetMs', budgetMs, `whole milliseconds from 1 to ${maxMs}, the most that this group allows`)
   }
   if (wait !== undefined && wait !== 'visible' && wait !== 'decided' && wait !== 'applied')
     throw bad('wait', wait, "'visible', 'decided' or 'applied'")

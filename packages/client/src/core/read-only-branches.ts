@@ -14,14 +14,14 @@ export type BranchEnd = 'read-only' | 'written'
 export interface TransactionUse {
   /** Whether it depends on leases or settings, or changes settings. */
   readonly hasLogOperations: boolean
-  /** Whether its function has read `tx.id` before it returned. */
+  /** Whether its callback has read `tx.id` before it returned. */
   readonly hasReadId: boolean
 }
 
 /**
  * Why the log has to decide a transaction, in words. Undefined if one branch may do so, once the others have ended (rule R9).
  *
- * A function that reads `tx.id` knows the id before the outcome. If its process dies, another one can only look the id up, and would take a missing record
+ * A callback that reads `tx.id` knows the id before the outcome. If its process dies, another one can only look the id up, and would take a missing record
  * for a transaction that never committed. In all other cases the id comes with the outcome: in a receipt, whose `path` says where the outcome is kept, or in
  * a doubt, which names the participant to be asked. Operations get the id as well, but no participant knows whether it is the only one.
  *
@@ -79,7 +79,7 @@ export function branchesLeft(
 }
 
 /**
- * The branch whose last call can travel with the commit request: the only one, if its participant commits it in one phase and knows such calls (rule R9).
+ * The branch whose last call can be sent with the commit request: the only one, if its participant commits it in one phase and knows such calls (rule R9).
  * That saves a message and its reply.
  */
 export function branchForLastCall(

@@ -13,7 +13,7 @@ export interface Receipt {
   readonly path: 'lone' | 'logged' | 'read-only'
   /** The names of the participants. In a one-phase commit (`lone`), the first one decided the transaction. */
   readonly participants: readonly ParticipantName[]
-  /** The participants that only read and finished before the commit. Absent if there were none. */
+  /** The participants that only read and ended before the commit. Absent if there were none. */
   readonly readOnly?: readonly ParticipantName[]
   /**
    * A sentence that explains why this path was taken, used by `explain(receipt)`. Absent if no other path was possible, or if an earlier attempt had

@@ -10,7 +10,7 @@ export interface ResendTiming {
 }
 
 /** The timing of a request that only its receivers can answer: the client waits for them, however long none is connected. */
-export function patientTiming(resendMs: number, maxResendMs = 2_000): ResendTiming {
+export function persistentTiming(resendMs: number, maxResendMs = 2_000): ResendTiming {
   return { resendMs, maxResendMs, unreachableMs: 50, unreachableTimeoutMs: Infinity }
 }
 
@@ -24,10 +24,10 @@ export const goneAfterMs = 1_000
 const atOnceMs = 200
 
 /** Extra time for a request whose deadline passed while the process was suspended. */
-const afterStandstillMs = 2_000
+const afterSuspensionMs = 2_000
 
 /** Requests that lost the same connection are sent again spread over this time. */
-const regainedSpreadMs = 300
+const reconnectSpreadMs = 300
 
 /**
  * Longest pause before the client asks again whether a request is still being processed. It bounds the time until the death of the instance is
@@ -45,7 +45,7 @@ export interface Resending {
   /** Attempts in a row without responders. */
   unreachable: number
   /** Whether NATS has reported no responders for the last attempt. */
-  unheard: boolean
+  hasNoResponders: boolean
   /** Whether the last attempt has its reply at once or never. */
   brief: boolean
   over: boolean
@@ -63,13 +63,13 @@ export type ResendEvent =
   | { readonly kind: 'underway' }
   | { readonly kind: 'woke' }
   /** The timer fired far too late: the process was suspended. Its connection may have been closed meanwhile, and a reply lost. */
-  | { readonly kind: 'stoodStill' }
+  | { readonly kind: 'resumed' }
   /** The connection was lost with all messages in flight, and is restored. */
-  | { readonly kind: 'regained' }
+  | { readonly kind: 'reconnected' }
 
 export type ResendEffect =
-  /** `unheard`: NATS has reported no responders for the attempt before. */
-  | { readonly kind: 'send'; readonly unheard: boolean }
+  /** `hasNoResponders`: NATS has reported no responders for the attempt before. */
+  | { readonly kind: 'send'; readonly hasNoResponders: boolean }
   | { readonly kind: 'giveUp'; readonly why: 'no-answer' | 'unreachable' }
 
 export function newResending(deadlineMs: number): Resending {
@@ -79,7 +79,7 @@ export function newResending(deadlineMs: number): Resending {
     resendAtMs: 0,
     unreachableSinceMs: undefined,
     unreachable: 0,
-    unheard: false,
+    hasNoResponders: false,
     brief: false,
     over: false,
   }
@@ -102,10 +102,10 @@ export function advanceResending(
     case 'begun':
       return send(state, nowMs, pause(timing.resendMs))
     case 'unreachable':
-      if (state.unheard) return []
+      if (state.hasNoResponders) return []
       // Instances of earlier versions do not subscribe to brief requests. So this counts only if the attempt before had no responders either.
       if (state.brief && state.unreachableSinceMs === undefined) return []
-      state.unheard = true
+      state.hasNoResponders = true
       state.unreachableSinceMs ??= nowMs
       if (nowMs - state.unreachableSinceMs >= timing.unreachableTimeoutMs) return giveUp(state)
       state.resendAtMs = Math.min(
@@ -116,7 +116,7 @@ export function advanceResending(
       state.unreachable += 1
       return []
     case 'postponed':
-      heard(state)
+      resetUnreachable(state)
       state.resendAtMs = Math.min(state.resendAtMs, nowMs + pause(timing.resendMs))
       return []
     case 'brief':
@@ -124,20 +124,20 @@ export function advanceResending(
       state.resendAtMs = nowMs + pause(atOnceMs)
       return []
     case 'underway':
-      heard(state)
+      resetUnreachable(state)
       state.resendAtMs = nowMs + pause(Math.min(pauseAfter(state.sent, timing), maxUnderwayPauseMs))
       return []
-    case 'stoodStill':
-      state.deadlineMs = Math.max(state.deadlineMs, nowMs + afterStandstillMs)
+    case 'resumed':
+      state.deadlineMs = Math.max(state.deadlineMs, nowMs + afterSuspensionMs)
       return send(state, nowMs, pause(timing.resendMs))
-    case 'regained':
-      state.resendAtMs = Math.min(state.resendAtMs, nowMs + regainedSpreadMs * spread)
+    case 'reconnected':
+      state.resendAtMs = Math.min(state.resendAtMs, nowMs + reconnectSpreadMs * spread)
       return []
     case 'woke':
       if (nowMs >= state.deadlineMs) return giveUp(state)
       if (nowMs < state.resendAtMs) return []
       // An instance may have received the last attempt, and be slow.
-      if (!state.unheard) heard(state)
+      if (!state.hasNoResponders) resetUnreachable(state)
       return send(state, nowMs, pause(pauseAfter(state.sent + 1, timing)))
   }
 }
@@ -152,20 +152,20 @@ function pauseAfter(sending: number, { resendMs }: ResendTiming): number {
 }
 
 function send(state: Resending, nowMs: number, pauseMs: number): ResendEffect[] {
-  const { unheard } = state
+  const { hasNoResponders } = state
   state.sent += 1
-  state.unheard = false
+  state.hasNoResponders = false
   state.brief = false
   state.resendAtMs = nowMs + pauseMs
-  return [{ kind: 'send', unheard }]
+  return [{ kind: 'send', hasNoResponders }]
 }
 
-function heard(state: Resending): void {
+function resetUnreachable(state: Resending): void {
   state.unreachableSinceMs = undefined
   state.unreachable = 0
 }
 
 function giveUp(state: Resending): ResendEffect[] {
   state.over = true
-  return [{ kind: 'giveUp', why: state.unheard ? 'unreachable' : 'no-answer' }]
+  return [{ kind: 'giveUp', why: state.hasNoResponders ? 'unreachable' : 'no-answer' }]
 }

@@ -48,10 +48,10 @@ export async function connectCallPassing({ participant, group, ...others }: Pass
   const owner = relayOwnerOf(participant)
   const connected = await connectClient({ ...others, owner, ...(group !== undefined && { group }) })
   const { context, client } = connected
-  const ask = (to: ParticipantName) => findInstance(context, connected.group, to)
+  const probe = (to: ParticipantName) => findInstance(context, connected.group, to)
   return {
-    ask,
-    pass: async (asked) => (asked.asksFirst ? await ask(asked.to) : undefined) ?? (await passOn(client, asked)),
+    ask: probe,
+    pass: async (batch) => (batch.asksFirst ? await probe(batch.to) : undefined) ?? (await passOn(client, batch)),
     close: () => client.close(),
   }
 }
@@ -65,7 +65,7 @@ async function findInstance(
   await group.refreshEpoch()
   const id = group.newId('once')
   const nonce = makeToken<Nonce>(world.random.bytes(12))
-  const asked = await request<true>(world, inbox, {
+  const response = await request<true>(world, inbox, {
     subject: subjects.takenCall(participant, owner),
     message: () => ({ type: 'call', id, nonce, n: 1, operation: receiveOperation, args: nothing, leftMs: replyMs }),
     from: (by) => by.kind === 'participant' && by.participant === participant,
@@ -77,9 +77,9 @@ async function findInstance(
     timing: once,
     deadlineMs: world.clock.nowMs() + replyMs,
   })
-  if (asked.kind === 'answered') return undefined
-  if (asked.garbled !== undefined) return { kind: 'refused', reason: asked.garbled }
-  return asked.why === 'unreachable' ? { kind: 'silent' } : { kind: 'refused', reason: busy(participant) }
+  if (response.kind === 'answered') return undefined
+  if (response.unusableReply !== undefined) return { kind: 'refused', reason: response.unusableReply }
+  return response.why === 'unreachable' ? { kind: 'silent' } : { kind: 'refused', reason: busy(participant) }
 }
 
 /** An instance that has no free slot does not reply, and a message may be lost: that says nothing of the service. */
@@ -104,7 +104,7 @@ async function passOn(client: Verdict, { from, to, take }: PassRequest): Promise
   }
 }
 
-/** After a doubt the rows tell what became of the calls: they are locked until the outcome. */
+/** After a doubt the rows show what happened to the calls: they are locked until the outcome. */
 function reasonOf(error: unknown): Reason {
   if (isTransactionAborted(error)) return error.reason
   const message = error instanceof Error ? error.message : String(error)

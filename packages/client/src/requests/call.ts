@@ -59,12 +59,12 @@ export interface CallRequest {
    */
   readonly onOpening: (opening: Opening, report: BranchReport) => void
   /** Called during a first call with whether NATS has reported no responders for the last attempt: then no instance is running. */
-  readonly onHearing: (isUnheard: boolean) => void
+  readonly onResponderStatus: (hasNoResponders: boolean) => void
   /** Resolves when the operation has begun, if that is all that the caller waits for. */
   readonly begun?: Promise<unknown> | undefined
   /** How many branches the caller's own database takes, if the transaction has one there while it waits. */
   readonly capacity?: number
-  /** Ends the transaction, since too many wait for this participant in vain. */
+  /** Ends the transaction, because too many transactions are waiting for this silent participant. */
   readonly giveUp?: (reason: Reason) => void
 }
 
@@ -83,16 +83,19 @@ export async function callOperation(context: ClientContext, call: CallRequest): 
     () => undefined,
   )
   let isAnswered = false
-  const ask = async (): Promise<CallOutcome> => {
-    const asked = await requestResult(context, call)
-    isAnswered = asked.kind === 'answered'
+  const send = async (): Promise<CallOutcome> => {
+    const response = await requestResult(context, call)
+    isAnswered = response.kind === 'answered'
     if (isAnswered) context.knownParticipants.add(branch.participant)
-    return asked.kind === 'answered'
-      ? asked.value
-      : { kind: 'failed', reason: asked.garbled ?? unanswered(call, asked.why, misspelt(context, call)) }
+    return response.kind === 'answered'
+      ? response.value
+      : {
+          kind: 'failed',
+          reason: response.unusableReply ?? unanswered(call, response.why, similarParticipant(context, call)),
+        }
   }
   try {
-    return await context.instrumentation.call(site, ask)
+    return await context.instrumentation.call(site, send)
   } finally {
     leave(isAnswered)
     if (leaveSilent) leaveSilent()
@@ -122,7 +125,7 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
     from: (by) => by.kind === 'participant' && by.participant === participant,
     read: (answer) => {
       const taken = readResult(answer, call)
-      if (taken !== undefined) context.silentLimit.heard(participant)
+      if (taken !== undefined) context.silentLimit.noteReply(participant)
       if (answer.type === 'result' && taken?.kind === 'noted') noteIdle(copies, answer.instance)
       if (
         answer.type === 'result' &&
@@ -141,7 +144,7 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
     timing: holder === undefined ? firstCallTiming : laterCallTiming,
     deadlineMs: endsAtMs,
     signal,
-    hearing: holder === undefined ? call.onHearing : undefined,
+    onResponderStatus: holder === undefined ? call.onResponderStatus : undefined,
     costs,
   })
 }
@@ -216,7 +219,7 @@ export function callInBranch(
  * The participant that may have been meant, if this one has never replied and its name is like that of another one. It is only a hint: a service `card`
  * may be starting beside `cart`, so the call waits as long for it as for any other, and stays `retryable`.
  */
-function misspelt({ knownParticipants }: ClientContext, { branch }: CallRequest): string | undefined {
+function similarParticipant({ knownParticipants }: ClientContext, { branch }: CallRequest): string | undefined {
   if (knownParticipants.has(branch.participant)) return undefined
   return nearName(branch.participant, [
     ...knownParticipants,
@@ -224,40 +227,40 @@ function misspelt({ knownParticipants }: ClientContext, { branch }: CallRequest)
   ])
 }
 
-const keptElsewhere =
+const outboxAdvice =
   ' It was needed only to store a deferred call. If the caller uses its own database in the transaction, for example with tx.local, the call is stored there instead.'
 
 function unanswered(
   { branch, operation, begunAtMs, endsAtMs }: CallRequest,
   why: 'no-answer' | 'unreachable' | 'cancelled',
-  meant: string | undefined,
+  suggestion: string | undefined,
 ): Reason {
   const { participant, opening, here } = branch
   const what = `${participant}.${operation.name}`
-  const whose = { participant, operation: operation.name }
+  const source = { participant, operation: operation.name }
   if (why === 'unreachable' && opening === undefined && here !== undefined) {
     return {
       code: reasonCodes.unreachable,
       message: `The instance of ${participant} in this process does not receive messages of this client: check that serve and connect have the same NATS server and namespace.`,
       retryable: true,
-      ...whose,
+      ...source,
     }
   }
   if (why === 'unreachable') {
-    const hint = meant === undefined ? '' : ` Did you mean ${meant}?`
-    const advice = operation.name === deferOperation ? keptElsewhere : ''
+    const hint = suggestion === undefined ? '' : ` Did you mean ${suggestion}?`
+    const advice = operation.name === deferOperation ? outboxAdvice : ''
     return opening === undefined
       ? {
           code: reasonCodes.unreachable,
           message: `No instance of ${participant} was connected for ${firstCallTiming.unreachableTimeoutMs / 1_000} s, the longest that a call waits for one. Check that its service runs, under this name and in the same namespace.${hint}${advice}`,
           retryable: true,
-          ...whose,
+          ...source,
         }
       : {
           code: reasonCodes.instanceGone,
           message: `The instance of ${participant} that held the branch is gone, and the branch with it.`,
           retryable: true,
-          ...whose,
+          ...source,
         }
   }
   const message =
@@ -265,5 +268,5 @@ function unanswered(
       ? `The call of ${what} was cancelled.`
       : `${budgetOf(endsAtMs - begunAtMs)} was spent before ${what} answered.`
   const code = why === 'cancelled' ? reasonCodes.clientAborted : reasonCodes.budgetSpent
-  return { code, message, retryable: true, ...whose }
+  return { code, message, retryable: true, ...source }
 }

@@ -32,14 +32,14 @@ import {
 import { withoutLog } from '../core/log-operations.ts'
 import { budgetAndGrace, cancelled, graceMs, visibleWithinMs, type Wait } from '../core/options.ts'
 import { emptyReceipt, hazardsField, type Receipt, receiptOf } from '../core/receipt.ts'
-import { patientTiming } from '../core/resend.ts'
+import { persistentTiming } from '../core/resend.ts'
 import type { ClientContext, Group } from './group.ts'
 import { commitOnePhase, type OnePhaseRequest, onePhaseBranch } from './one-phase-commit.ts'
 import { type NoReply, request, wholeMs } from './request.ts'
 import { describeNoReply, type RecordRequest, readRecord } from './transaction-record.ts'
 
 /** A new leader is elected within seconds, and knows only requests that it receives itself. So the client retries soon. */
-const commitTiming = patientTiming(500)
+const commitTiming = persistentTiming(500)
 
 /** Pauses between reads of a committed transaction until all branches have applied it. That takes a flush, or until a participant is back. */
 const appliedPauseMs = 50
@@ -53,7 +53,7 @@ export interface SealedTransaction {
   /** The operations of each branch in the list's order, for a one-shot transaction. */
   readonly operations?: readonly (readonly Operation[])[]
   /** Log operations of an interactive transaction. Those of a one-shot transaction are in `operations`. */
-  readonly steps?: readonly Operation[] | undefined
+  readonly logOperations?: readonly Operation[] | undefined
   /** The last call of an interactive transaction that is committed in one phase, if it was not sent before. */
   readonly lastCall?: Operation | undefined
   readonly wait: Wait
@@ -90,13 +90,13 @@ export interface EarlierCommit {
 }
 
 /** Reasons of an abort without a usable reply. For the limit of waiting requests an unreadable reply counts like none. */
-const unheard: readonly string[] = [
+const noReplyCodes: readonly string[] = [
   reasonCodes.budgetSpent,
   ...(['malformed-message', 'unsupported-version'] satisfies ProtocolErrorCode[]),
 ]
 
 /**
- * Commits, and then frees the place that the transaction takes in `WaitLimit`. `leave` is called with whether the participants replied.
+ * Commits, and then frees the slot that the transaction takes in `WaitLimit`. `leave` is called with whether the participants replied.
  * @throws as `commit`, or an error of `wasNeverRequested`
  */
 export async function commitWithinLimit(
@@ -112,7 +112,7 @@ export async function commitWithinLimit(
     isAnswered = true
     return committed
   } catch (error) {
-    isAnswered = isTransactionAborted(error) && !unheard.includes(error.reason.code)
+    isAnswered = isTransactionAborted(error) && !noReplyCodes.includes(error.reason.code)
     throw error
   } finally {
     leave(isAnswered)
@@ -274,7 +274,7 @@ function expired(
   keptSince: Epoch | undefined,
 ): TransactionAborted | InDoubt {
   const isCertain = before?.inEpoch !== undefined && keptSince !== undefined && keptSince <= before.inEpoch
-  if (isCertain) return new TransactionAborted(id, keptTooLong, true)
+  if (isCertain) return new TransactionAborted(id, idExpired, true)
   return new InDoubt(id, 'the records from that period have been deleted', { expired: true })
 }
 
@@ -312,7 +312,7 @@ async function requestCommit(
     list,
     digest,
     operations,
-    steps,
+    logOperations,
     ordered,
     isolation,
     wait,
@@ -332,7 +332,7 @@ async function requestCommit(
     const answered = operations?.map((own, nth) => (list[nth] !== undefined && isLogBranch(list[nth]) ? [] : own))
     return readDecided(decided, { digest, wait: first, operations: answered })
   }
-  const asked = await request<TransactionResult>(world, inbox, {
+  const response = await request<TransactionResult>(world, inbox, {
     subject: subjects.group(group.id, owner),
     message: ({ nowMs }): Commit | Abort =>
       abort !== undefined
@@ -351,7 +351,7 @@ async function requestCommit(
             wait: nowMs >= endsAtMs ? 'decided' : partial === undefined ? first : 'applied',
             ...(wait === 'visible' && { thenApplied: true as const }),
             ...(operations && { operations }),
-            ...(steps && { steps }),
+            ...(logOperations && { steps: logOperations }),
           },
     from: group.isMember,
     read: (answer) => {
@@ -365,15 +365,15 @@ async function requestCommit(
       if (reading.kind === 'partial') partial = reading.conclusion
       return { kind: 'again' }
     },
-    isOfOutcome: true,
+    concernsOutcome: true,
     timing: commitTiming,
     deadlineMs: endsAtMs + graceMs,
     signal,
     costs,
   })
-  const known = asked.kind === 'answered' ? asked.value : partial
+  const known = response.kind === 'answered' ? response.value : partial
   if (known !== undefined) return wait === 'visible' ? await untilVisible(context, group, sealed, known) : known
-  const unanswered: NoReply = asked.kind === 'gaveUp' ? asked : { why: 'no-answer' }
+  const unanswered: NoReply = response.kind === 'gaveUp' ? response : { why: 'no-answer' }
   throw new InDoubt(id, describeNoReply(unanswered, budgetAndGrace(endsAtMs - begunAtMs)), {
     list,
     cause: signal?.aborted ? signal.reason : undefined,
@@ -391,7 +391,7 @@ async function untilVisible(
   const deadlineMs = Math.min(endsAtMs, nowMs + visibleWithinMs)
   if (known.kind !== 'committed' || known.applied || deadlineMs <= nowMs) return known
   costs.decided()
-  const asked = await request<TransactionResult>(world, inbox, {
+  const response = await request<TransactionResult>(world, inbox, {
     subject: subjects.group(group.id, owner),
     message: (sending): Commit => {
       const leftMs = wholeMs(endsAtMs - sending.nowMs)
@@ -408,17 +408,17 @@ async function untilVisible(
     deadlineMs,
     signal,
   }).catch(() => undefined)
-  const told = asked?.kind === 'answered' ? asked.value : known
-  if (told.kind === 'hazards') return told
-  return told.kind === 'committed' ? { ...known, applied: told.applied, hazards: told.hazards } : known
+  const latest = response?.kind === 'answered' ? response.value : known
+  if (latest.kind === 'hazards') return latest
+  return latest.kind === 'committed' ? { ...known, applied: latest.applied, hazards: latest.hazards } : known
 }
 
 /** Keeps a known commit: a later reply without a record does not change it. */
-function withKnown(known: TransactionResult | undefined, told: TransactionResult): TransactionResult {
-  return told.kind === 'committed' || told.kind === 'hazards' ? told : (known ?? told)
+function withKnown(known: TransactionResult | undefined, latest: TransactionResult): TransactionResult {
+  return latest.kind === 'committed' || latest.kind === 'hazards' ? latest : (known ?? latest)
 }
 
-const keptTooLong: Reason = {
+const idExpired: Reason = {
   code: reasonCodes.expired,
   message: 'The id expired before anything was decided. Run the transaction again with a new id.',
   retryable: true,

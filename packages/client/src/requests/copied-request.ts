@@ -28,8 +28,9 @@ export function copiedRequest(
 ): CopiedRequest {
   const copies = newCopies()
   const lateMs = (world.clock.nowMs() + endsAtMs) / 2
-  const subject = ({ unheard, nowMs }: SendAttempt): string => {
-    if (nextSending(copies, unheard, nowMs > lateMs) === 'question') return subjects.takenCall(participant, owner)
+  const subject = ({ hasNoResponders, nowMs }: SendAttempt): string => {
+    if (nextSending(copies, hasNoResponders, nowMs > lateMs) === 'question')
+      return subjects.takenCall(participant, owner)
     const idle = idleInstance(copies, world.random.fraction())
     return idle === undefined ? subjects.firstCall(participant, owner) : subjects.call(participant, idle, owner)
   }
@@ -37,7 +38,7 @@ export function copiedRequest(
 }
 
 /**
- * Whether a reply comes from one of several copies of a first call, and does not settle the call. The copy is still running, timed out on a lock that
+ * Whether a reply comes from one of several copies of a first call, and is not the final reply. The copy is still running, timed out on a lock that
  * another copy may hold, or reached an instance that is shutting down.
  */
 export function isOfOneCopy(copies: RequestCopies, { id, instance, result }: CallResult): boolean {

@@ -43,7 +43,7 @@ export async function endReaders(
     })
     return new Map(await Promise.all(ends))
   } catch (error) {
-    failed.abort() // the others need not be asked again
+    failed.abort() // the other requests need not be repeated
     throw error
   } finally {
     dispose()
@@ -58,8 +58,8 @@ async function endReader(
   const { participant, opening, answered } = branch
   if (opening === undefined) throw new Error(`Broken invariant: ${participant} has not answered.`)
   const here = transaction.branchHere(participant)
-  const answer = async (asked: Promise<RequestResult<Finished['answer']>>): Promise<Finished['answer']> => {
-    const result = await asked
+  const answer = async (pending: Promise<RequestResult<Finished['answer']>>): Promise<Finished['answer']> => {
+    const result = await pending
     if (result.kind === 'answered') return result.value
     const budgetMs = transaction.endsAtMs - transaction.begunAtMs
     return { kind: 'refused', reason: whyUnanswered(result, participant, budgetMs) }
@@ -120,8 +120,8 @@ async function inTime<T>(
   }
 }
 
-function whyUnanswered({ why, garbled }: NoReply, participant: ParticipantName, budgetMs: number): Reason {
-  if (garbled !== undefined) return garbled
+function whyUnanswered({ why, unusableReply }: NoReply, participant: ParticipantName, budgetMs: number): Reason {
+  if (unusableReply !== undefined) return unusableReply
   switch (why) {
     case 'cancelled':
       return cancelled

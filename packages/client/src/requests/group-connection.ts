@@ -11,9 +11,9 @@ export async function connectBus(options: NatsOptions, signal: AbortSignal | und
   signal.throwIfAborted()
   const { promise: ended, reject } = Promise.withResolvers<never>()
   const end = (): void => {
-    const place = options.servers === undefined ? '' : ` at ${withoutLogins(options.servers)}`
+    const address = options.servers === undefined ? '' : ` at ${withoutLogins(options.servers)}`
     reject(
-      explained(signal.reason, `NATS${place} did not answer yet. Check the address, and that a server runs there.`),
+      explained(signal.reason, `NATS${address} did not answer yet. Check the address, and that a server runs there.`),
     )
   }
   signal.addEventListener('abort', end)
@@ -45,7 +45,7 @@ export async function waitForGroup<T>(
   { clock, bus }: World,
   { group, namespace, subjects }: GroupAddress,
   signal: AbortSignal | undefined,
-  meeting: (signal: AbortSignal) => Promise<T>,
+  connectToGroup: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   if (signal?.aborted) throw signal.reason
   const sinceMs = clock.nowMs()
@@ -54,11 +54,11 @@ export async function waitForGroup<T>(
     return noLeaderMessage({ group, namespace, waitedMs, address: bus.address, trouble: bus.trouble?.(sinceMs) })
   }
   const warning = clock.after(silentMs, () => process.emitWarning(describe(), { code: 'VERDICT_NO_LEADER' }))
-  const barred = new AbortController()
-  const met = meeting(AbortSignal.any([barred.signal, ...(signal === undefined ? [] : [signal])]))
-  void bus.refusalOf?.(subjects).then((refusal) => refusal && barred.abort(refusal))
+  const denied = new AbortController()
+  const connecting = connectToGroup(AbortSignal.any([denied.signal, ...(signal === undefined ? [] : [signal])]))
+  void bus.refusalOf?.(subjects).then((refusal) => refusal && denied.abort(refusal))
   try {
-    return await met
+    return await connecting
   } catch (error) {
     throw signal?.aborted && error === signal.reason ? explained(error, describe()) : error
   } finally {

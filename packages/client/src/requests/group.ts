@@ -24,7 +24,7 @@ import type { LocalInstance } from '@verdict/protocol/internal'
 import type { Timer, World } from '@verdict/runtime'
 import { pause } from '../abort-signal.ts'
 import { ClientError } from '../core/errors.ts'
-import { patientTiming } from '../core/resend.ts'
+import { persistentTiming } from '../core/resend.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
 import type { Inbox } from './inbox.ts'
 import { type RequestResult, request } from './request.ts'
@@ -41,7 +41,7 @@ const agesPerRetention = 6
 const epochTimeoutMs = 2_000
 
 /** Retries soon, since a leader that is being elected replies a moment later. */
-const helloTiming = patientTiming(200)
+const helloTiming = persistentTiming(200)
 
 /** First format of a group that has locks, elections, settings and services. */
 const coordinatingFormat = 3
@@ -83,15 +83,15 @@ export class Group {
   #pendingWelcome: Promise<unknown> | undefined
   #refresh: Timer | undefined
   /** Another group with the same name that has replied. */
-  #namesake: GroupId | undefined
+  #sameNamedGroup: GroupId | undefined
 
   /**
    * Requests the id of the group until its leader replies.
    * @throws the reason of `signal`, if that ends the waiting
    */
   static async connect(context: ClientContext, name: GroupName, signal: AbortSignal | undefined): Promise<Group> {
-    const asked = await requestWelcome(context, name, () => true, Infinity, signal)
-    if (asked.kind === 'answered') return new Group(context, asked.value)
+    const response = await requestWelcome(context, name, () => true, Infinity, signal)
+    if (response.kind === 'answered') return new Group(context, response.value)
     throw signal?.reason ?? new Error(`Broken invariant: the search for the group ${name} ended.`)
   }
 
@@ -203,8 +203,8 @@ export class Group {
   /** Sends one request for all callers that wait. The reply updates the epoch as every reply does. */
   #requestWelcome(): Promise<unknown> {
     const deadlineMs = this.#context.world.clock.nowMs() + epochTimeoutMs
-    const isMeant = (by: Answerer): boolean => this.isMember(by) || this.#warnOfNamesake(by)
-    this.#pendingWelcome ??= requestWelcome(this.#context, parseGroupId(this.id).name, isMeant, deadlineMs).finally(
+    const isAccepted = (by: Answerer): boolean => this.isMember(by) || this.#warnOfSameNamedGroup(by)
+    this.#pendingWelcome ??= requestWelcome(this.#context, parseGroupId(this.id).name, isAccepted, deadlineMs).finally(
       () => {
         this.#pendingWelcome = undefined
       },
@@ -213,9 +213,9 @@ export class Group {
   }
 
   /** Warns once of another group with the same name. The client stays with its own: it cannot know whether that is gone, or both exist. */
-  #warnOfNamesake(by: Answerer): false {
-    if (by.kind !== 'replica' || by.group === this.#namesake) return false
-    this.#namesake = by.group
+  #warnOfSameNamedGroup(by: Answerer): false {
+    if (by.kind !== 'replica' || by.group === this.#sameNamedGroup) return false
+    this.#sameNamedGroup = by.group
     const message = `The group ${by.group} replied, but this process first connected to ${this.id}. Either the group was recreated, or two groups have the same name. Restart this process to use the group that replied.`
     process.emitWarning(message, { code: 'VERDICT_OTHER_GROUP' })
     return false
@@ -226,7 +226,7 @@ export class Group {
 async function requestWelcome(
   { world, inbox, subjects, owner }: ClientContext,
   name: GroupName,
-  isMeant: (by: Answerer) => boolean,
+  isAccepted: (by: Answerer) => boolean,
   deadlineMs: number,
   signal?: AbortSignal,
 ): Promise<RequestResult<Welcome>> {
@@ -236,7 +236,7 @@ async function requestWelcome(
     from: (by) => by.kind === 'replica' && parseGroupId(by.group).name === name,
     read: (answer, by) => {
       if (answer.type !== 'welcome') return undefined
-      return isMeant(by) ? { kind: 'answer', value: answer } : { kind: 'noted' }
+      return isAccepted(by) ? { kind: 'answer', value: answer } : { kind: 'noted' }
     },
     timing: helloTiming,
     deadlineMs,

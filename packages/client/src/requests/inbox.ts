@@ -29,7 +29,7 @@ const maxRequestNumber = 2 ** 32 - 1
 export interface AnswerCounters {
   /** Replies that could not be read. */
   malformed: number
-  /** Replies from a sender that was not asked, or to another question. */
+  /** Replies from an unexpected sender, or to another request. */
   foreign: number
   /** Late or duplicate replies, whose request has ended. */
   late: number
@@ -70,8 +70,8 @@ export class Inbox {
   readonly #listeners: AnswerListeners
   readonly #instrumentation: Instrumentation
   readonly #clock: Clock
-  readonly #garbled = new DecodeErrors<Answerer>()
-  readonly #complaints = new LogThrottle()
+  readonly #decodeErrors = new DecodeErrors<Answerer>()
+  readonly #warnings = new LogThrottle()
   #last = 0
 
   constructor(
@@ -112,11 +112,11 @@ export class Inbox {
     return this.#last
   }
 
-  /** Sends an attempt of a request. Its receiver is told of no responders. */
+  /** Sends an attempt of a request. If NATS reports no responders, `onNoResponders` of the request is called. */
   send(request: number, subject: string, message: Request, isFirst: boolean): void {
     this.#instrumentation.requestSent(request, message)
-    const hopes = deliveryHandlers(this.#waiting, request, isFirst)
-    this.#bus.publish(subject, encodePacket({ request, message }), { replyTo: this.#subject, ...hopes })
+    const handlers = deliveryHandlers(this.#waiting, request, isFirst)
+    this.#bus.publish(subject, encodePacket({ request, message }), { replyTo: this.#subject, ...handlers })
   }
 
   /** Sends a message that has no reply. */
@@ -129,9 +129,9 @@ export class Inbox {
     if (this.#waiting.delete(request)) this.#instrumentation.requestClosed(request)
   }
 
-  /** Why a reply is missing, if an unreadable one came since then from a sender that was asked. */
-  garbledSince(sinceMs: number, isAsked: (answerer: Answerer) => boolean): Reason | undefined {
-    return this.#garbled.since(sinceMs, isAsked)
+  /** Why a reply is missing, if an unreadable one came since then from an expected sender. */
+  undecodableSince(sinceMs: number, isExpected: (answerer: Answerer) => boolean): Reason | undefined {
+    return this.#decodeErrors.since(sinceMs, isExpected)
   }
 
   stop(): void {
@@ -143,7 +143,7 @@ export class Inbox {
     const answerer = readAnswerer(subject)
     if (answerer === undefined) {
       this.counters.malformed += 1
-      this.#complain(subject, 'its subject names no part of Verdict that may reply')
+      this.#warnOfReply(subject, 'its subject names no part of Verdict that may reply')
       return
     }
     const packet = this.#read(subject, payload)
@@ -159,7 +159,7 @@ export class Inbox {
       this.#listeners.onAnswer(answerer, message)
     } else {
       this.counters.foreign += 1
-      this.#complain(subject, `it is a ${message.type}, and answers no request to this sender`)
+      this.#warnOfReply(subject, `it is a ${message.type}, and answers no request to this sender`)
     }
   }
 
@@ -168,7 +168,7 @@ export class Inbox {
       const { request, message } = decodePacket(payload)
       if (isAnswer(message)) return { request, message }
       this.counters.foreign += 1
-      this.#complain(subject, `it is a ${message.type}, which is not a reply`)
+      this.#warnOfReply(subject, `it is a ${message.type}, which is not a reply`)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
       this.#misread(subject, error)
@@ -178,19 +178,19 @@ export class Inbox {
 
   #misread(subject: string, error: WireError): void {
     this.counters.malformed += 1
-    this.#complain(subject, error.message)
+    this.#warnOfReply(subject, error.message)
     const answerer = readAnswerer(subject)
     if (answerer === undefined) return
     const name = answerer.kind === 'participant' ? answerer.participant : answerer.replica
-    const reason = this.#garbled.note(answerer, name, error, this.#clock.nowMs())
+    const reason = this.#decodeErrors.note(answerer, name, error, this.#clock.nowMs())
     if (error.request !== undefined) this.#waiting.get(error.request)?.onUnreadable(answerer, reason)
   }
 
-  /** Counts a reply that cannot be used, and warns once of its sender. A client has no log of its own. */
-  #complain(subject: string, why: string): void {
+  /** Counts a reply that cannot be used, and warns once of its sender. A client has no logger. */
+  #warnOfReply(subject: string, why: string): void {
     const sender = senderOf(subject)
     this.#instrumentation.metrics.unusable(sender)
-    const count = this.#complaints.count(sender, this.#clock.nowMs())
+    const count = this.#warnings.count(sender, this.#clock.nowMs())
     if (count === undefined) return
     const from = sender === undefined ? '' : ` from ${sender}`
     process.emitWarning(`A reply${from} cannot be used: ${why}`, { code: 'VERDICT_UNUSABLE_ANSWER' })

@@ -1,17 +1,17 @@
 import type { Answer, Request } from '@verdict/protocol'
 import { ClientError } from '../core/errors.ts'
-import { patientTiming, type ResendTiming } from '../core/resend.ts'
+import { persistentTiming, type ResendTiming } from '../core/resend.ts'
 import type { ClientContext, Group } from './group.ts'
 import { type RequestResult, request } from './request.ts'
 
 /** A leader replies within milliseconds. A new one is elected within seconds, and does not know earlier requests. */
-const promptTiming = patientTiming(300)
+const promptTiming = persistentTiming(300)
 
 /** The group refused a request. */
 export class GroupRefusal extends ClientError {}
 
 /** For long polls. They are repeated every 5 s at most, since a new leader does not know them. */
-export const longPollTiming: ResendTiming = patientTiming(2_000, 5_000)
+export const longPollTiming: ResendTiming = persistentTiming(2_000, 5_000)
 
 export interface LeaderRequest<T> {
   readonly message: Request
@@ -31,7 +31,7 @@ export async function requestFromLeader<T extends object>(
   group: Group,
   { message, read, timing = promptTiming, deadlineMs = Infinity, signal }: LeaderRequest<T>,
 ): Promise<RequestResult<T>> {
-  const asked = await request<T | GroupRefusal>(world, inbox, {
+  const response = await request<T | GroupRefusal>(world, inbox, {
     subject: subjects.group(group.id, owner),
     message: () => message,
     from: group.isMember,
@@ -43,8 +43,8 @@ export async function requestFromLeader<T extends object>(
     deadlineMs,
     signal,
   })
-  if (asked.kind === 'answered' && asked.value instanceof GroupRefusal) throw asked.value
-  return asked as RequestResult<T>
+  if (response.kind === 'answered' && response.value instanceof GroupRefusal) throw response.value
+  return response as RequestResult<T>
 }
 
 function refused({ code, message }: { readonly code: string; readonly message: string }): GroupRefusal {

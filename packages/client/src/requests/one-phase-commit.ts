@@ -15,7 +15,7 @@ import { readLone, type TransactionResult } from '../core/answer.ts'
 import type { CostCounter } from '../core/cost.ts'
 import { InDoubt } from '../core/errors.ts'
 import { budgetAndGrace, graceMs } from '../core/options.ts'
-import { goneAfterMs, patientTiming, type ResendTiming } from '../core/resend.ts'
+import { goneAfterMs, persistentTiming, type ResendTiming } from '../core/resend.ts'
 import { copiedRequest } from './copied-request.ts'
 import type { ClientContext } from './group.ts'
 import { type NoReply, type ReplyMeaning, request, type SendAttempt, wholeMs, withoutPeriod } from './request.ts'
@@ -24,7 +24,7 @@ import { type NoReply, type ReplyMeaning, request, type SendAttempt, wholeMs, wi
  * The participant may run operations and wait for locks, so the client waits long before it retries. Only this participant can decide, so there is no
  * time-out.
  */
-const onePhaseTiming: ResendTiming = patientTiming(1_000, 4_000)
+const onePhaseTiming: ResendTiming = persistentTiming(1_000, 4_000)
 
 /** Any instance may have received a one-shot transaction, and a suspended one does not reply. Asking which one has it is cheap. */
 const oneShotTiming: ResendTiming = { ...onePhaseTiming, resendMs: 400 }
@@ -33,7 +33,7 @@ const oneShotTiming: ResendTiming = { ...onePhaseTiming, resendMs: 400 }
  * Attempts that go to the instance with the branch before other instances are tried, too. It may only be busy, and another instance would write a
  * tombstone.
  */
-const patientSendings = 2
+const attemptsAtHolder = 2
 
 /** A one-phase commit to be requested, or one whose outcome is not known. */
 export interface OnePhaseRequest {
@@ -72,11 +72,12 @@ export async function commitOnePhase(
   const anyInstance = subjects.firstCall(participant, owner)
   const named = branch.kind === 'called' ? subjects.call(participant, branch.instance, owner) : undefined
   // Read before the first attempt: instances that reply later may have another store.
-  const lastHeard = branch.kind === 'oneShot' ? decidedBy.get(participant) : undefined
+  const lastDecider = branch.kind === 'oneShot' ? decidedBy.get(participant) : undefined
   const holder = new BranchHolder()
   const { copies, subject: oneShot } = copiedRequest(context, participant, endsAtMs)
-  const asked = await request<TransactionResult>(world, inbox, {
-    subject: (sending) => (named === undefined ? oneShot(sending) : holder.isAskedNext(sending) ? named : anyInstance),
+  const response = await request<TransactionResult>(world, inbox, {
+    subject: (sending) =>
+      named === undefined ? oneShot(sending) : holder.getsNextAttempt(sending) ? named : anyInstance,
     isBrief: () => copies.isAsking,
     message: ({ nowMs, attempt }: SendAttempt): Alone => ({
       type: 'alone',
@@ -89,7 +90,7 @@ export async function commitOnePhase(
       leftMs: Math.max(0, Math.round(endsAtMs - nowMs)),
       ageMs: wholeMs(nowMs - begunAtMs),
       again: attempt > 1,
-      ...(lastHeard !== undefined && attempt > 1 && { lastHeard }),
+      ...(lastDecider !== undefined && attempt > 1 && { lastHeard: lastDecider }),
     }),
     from: (by) => by.kind === 'participant' && by.participant === participant,
     read: (answer) => {
@@ -100,15 +101,15 @@ export async function commitOnePhase(
       else if (taken?.kind === 'noted') noteIdle(copies, answer.instance)
       return taken
     },
-    isOfOutcome: true,
+    concernsOutcome: true,
     timing: named === undefined ? oneShotTiming : onePhaseTiming,
     deadlineMs: endsAtMs + graceMs,
     signal,
     costs,
   })
-  if (asked.kind === 'answered') return asked.value
+  if (response.kind === 'answered') return response.value
   const cause = signal?.aborted ? signal.reason : undefined
-  throw new InDoubt(id, whyUnanswered(asked, participant, endsAtMs - begunAtMs), { list, cause })
+  throw new InDoubt(id, whyUnanswered(response, participant, endsAtMs - begunAtMs), { list, cause })
 }
 
 /**
@@ -119,20 +120,20 @@ class BranchHolder {
   #sentAtMs = 0
   #absentSinceMs: number | undefined
   #isGone = false
-  #heard = 0
+  #deliveredAttempts = 0
 
-  isAskedNext({ nowMs, attempt, unheard }: SendAttempt): boolean {
-    if (attempt > 1 && !unheard) {
-      this.#heard += 1
+  getsNextAttempt({ nowMs, attempt, hasNoResponders }: SendAttempt): boolean {
+    if (attempt > 1 && !hasNoResponders) {
+      this.#deliveredAttempts += 1
       this.#absentSinceMs = undefined
-    } else if (unheard) {
+    } else if (hasNoResponders) {
       this.#absentSinceMs ??= this.#sentAtMs
       // An instance is one run of a process: it does not come back.
       this.#isGone ||= nowMs - this.#absentSinceMs >= goneAfterMs
     }
     this.#sentAtMs = nowMs
-    const others = this.#heard >= patientSendings && this.#heard % 2 === 0
-    return !this.#isGone && (unheard || !others)
+    const others = this.#deliveredAttempts >= attemptsAtHolder && this.#deliveredAttempts % 2 === 0
+    return !this.#isGone && (hasNoResponders || !others)
   }
 }
 
@@ -154,8 +155,8 @@ function readAnswer(
 }
 
 /** Describes why a participant's reply is missing. */
-function whyUnanswered({ why, garbled }: NoReply, participant: string, budgetMs: number): string {
-  if (garbled !== undefined) return withoutPeriod(garbled.message)
+function whyUnanswered({ why, unusableReply }: NoReply, participant: string, budgetMs: number): string {
+  if (unusableReply !== undefined) return withoutPeriod(unusableReply.message)
   switch (why) {
     case 'no-answer':
       return `${participant}, which decides this one-phase commit, did not answer ${budgetAndGrace(budgetMs)}`

@@ -10,7 +10,7 @@ export function wholeMs(ms: number): number {
 }
 
 /** If a timer fires later than this, the process was suspended. A busy event loop is not that late. */
-const standstillMs = 1_000
+const suspendedAfterMs = 1_000
 
 /**
  * What a reply means for its request: `answer` ends it, `again` retries, `underway` says that a reply will follow, `noted` only counts. Undefined if
@@ -27,7 +27,7 @@ export interface SendAttempt {
   /** 1 for the first attempt. */
   readonly attempt: number
   /** Whether NATS has reported no responders for the attempt before. */
-  readonly unheard: boolean
+  readonly hasNoResponders: boolean
 }
 
 /** A request that is sent until it has a reply. */
@@ -37,19 +37,19 @@ export interface RequestSpec<T> {
   readonly isBrief?: () => boolean
   /** Makes the message for each attempt, since the rest of the budget shrinks. */
   readonly message: (sending: SendAttempt) => Request
-  /** Whether the sender was asked. Replies of others are ignored (rule R15). */
+  /** Whether the request went to this sender. Replies of others are ignored (rule R15). */
   readonly from: (answerer: Answerer) => boolean
   readonly read: (message: Answer, answerer: Answerer) => ReplyMeaning<T>
   /** Whether to give up after a reply that cannot be read, and would be repeated as it is, or after a missing NATS permission. */
   readonly answersOnce?: boolean
   /** Whether the request is about an outcome. Then it is sent once more after the process was suspended, although its deadline has passed. */
-  readonly isOfOutcome?: boolean
+  readonly concernsOutcome?: boolean
   readonly timing: ResendTiming
   /** By the world's monotonic clock. */
   readonly deadlineMs: number
   readonly signal?: AbortSignal | undefined
   /** Called with whether NATS has reported no responders for the last attempt. */
-  readonly hearing?: ((isUnheard: boolean) => void) | undefined
+  readonly onResponderStatus?: ((hasNoResponders: boolean) => void) | undefined
   /** Counts messages that are sent and received. */
   readonly costs?: CostCounter | undefined
 }
@@ -61,7 +61,7 @@ export type RequestResult<T> =
 export interface NoReply {
   readonly why: 'no-answer' | 'unreachable' | 'cancelled'
   /** Set if a reply could not be read, or a NATS permission is missing. */
-  readonly garbled?: Reason | undefined
+  readonly unusableReply?: Reason | undefined
 }
 
 /** Removes the full stop, so that a message can be part of a sentence. */
@@ -74,8 +74,9 @@ export function withoutPeriod(message: string): string {
  * @throws ClientError `overloaded`
  */
 export function request<T>({ clock, random }: World, inbox: Inbox, spec: RequestSpec<T>): Promise<RequestResult<T>> {
-  const { subject, isBrief, message, from, read, answersOnce, timing, deadlineMs, signal, hearing, costs } = spec
-  let mayBeLate = spec.isOfOutcome === true
+  const { subject, isBrief, message, from, read, answersOnce, timing, deadlineMs, signal, onResponderStatus, costs } =
+    spec
+  let mayBeLate = spec.concernsOutcome === true
   const sinceMs = clock.nowMs()
   const { promise, resolve } = Promise.withResolvers<RequestResult<T>>()
   const state = newResending(deadlineMs)
@@ -85,7 +86,7 @@ export function request<T>({ clock, random }: World, inbox: Inbox, spec: Request
     if (!from(answerer)) return false
     const taken = read(answer, answerer)
     if (taken !== undefined) costs?.count(1)
-    if (taken?.kind === 'answer') finish({ kind: 'answered', value: taken.value })
+    if (taken?.kind === 'answer') complete({ kind: 'answered', value: taken.value })
     else if (taken !== undefined && taken.kind !== 'noted')
       advance({ kind: taken.kind === 'again' ? 'postponed' : 'underway' })
     return taken !== undefined
@@ -93,30 +94,34 @@ export function request<T>({ clock, random }: World, inbox: Inbox, spec: Request
   const requestNumber = inbox.open({
     onReply,
     onUnreadable: (answerer, reason) => {
-      if (answersOnce && from(answerer)) finish({ kind: 'gaveUp', why: 'no-answer', garbled: reason })
+      if (answersOnce && from(answerer)) complete({ kind: 'gaveUp', why: 'no-answer', unusableReply: reason })
     },
     onNoResponders: () => advance({ kind: 'unreachable' }),
-    onReconnected: () => advance({ kind: 'regained' }),
+    onReconnected: () => advance({ kind: 'reconnected' }),
     onRefused: ({ message: why }, isFirst) => {
       // If a permission is taken away later, an earlier attempt may have been delivered.
-      const isVain = answersOnce && isFirst && !state.over
+      const isHopeless = answersOnce && isFirst && !state.over
       const reason = { code: reasonCodes.unreachable, message: why, retryable: true }
-      if (isVain) finish({ kind: 'gaveUp', why: 'unreachable', garbled: reason })
+      if (isHopeless) complete({ kind: 'gaveUp', why: 'unreachable', unusableReply: reason })
     },
   })
   const gaveUp = (why: NoReply['why']): RequestResult<T> => {
     // A caller that cancels does not need the reason of a missing reply.
-    return { kind: 'gaveUp', why, garbled: why === 'cancelled' ? undefined : inbox.garbledSince(sinceMs, from) }
+    return {
+      kind: 'gaveUp',
+      why,
+      unusableReply: why === 'cancelled' ? undefined : inbox.undecodableSince(sinceMs, from),
+    }
   }
 
-  const finish = (asked: RequestResult<T>): void => {
+  const complete = (response: RequestResult<T>): void => {
     state.over = true
     timer?.cancel()
     inbox.close(requestNumber)
     signal?.removeEventListener('abort', cancel)
-    resolve(asked)
+    resolve(response)
   }
-  const cancel = (): void => finish(gaveUp('cancelled'))
+  const cancel = (): void => complete(gaveUp('cancelled'))
 
   const send = (to: string, sending: SendAttempt): void => {
     try {
@@ -130,9 +135,9 @@ export function request<T>({ clock, random }: World, inbox: Inbox, spec: Request
   const advance = (event: ResendEvent): void => {
     const spread = random.fraction()
     for (const effect of advanceResending(state, event, clock.nowMs(), spread, timing)) {
-      if (effect.kind === 'giveUp') finish(gaveUp(effect.why))
+      if (effect.kind === 'giveUp') complete(gaveUp(effect.why))
       else {
-        const sending = { nowMs: clock.nowMs(), attempt: state.sent, unheard: effect.unheard }
+        const sending = { nowMs: clock.nowMs(), attempt: state.sent, hasNoResponders: effect.hasNoResponders }
         const to = typeof subject === 'string' ? subject : subject(sending)
         costs?.count(1)
         if (isBrief?.()) advanceResending(state, { kind: 'brief' }, clock.nowMs(), spread, timing)
@@ -140,13 +145,13 @@ export function request<T>({ clock, random }: World, inbox: Inbox, spec: Request
       }
     }
     if (state.over) return
-    hearing?.(state.unheard)
+    onResponderStatus?.(state.hasNoResponders)
     timer?.cancel()
     const wakeAtMs = resendWakeAtMs(state)
     timer = clock.after(Math.max(0, wakeAtMs - clock.nowMs()), () => {
-      const stoodStill = mayBeLate && clock.nowMs() - wakeAtMs > standstillMs
-      if (stoodStill) mayBeLate = false
-      advance({ kind: stoodStill ? 'stoodStill' : 'woke' })
+      const wasSuspended = mayBeLate && clock.nowMs() - wakeAtMs > suspendedAfterMs
+      if (wasSuspended) mayBeLate = false
+      advance({ kind: wasSuspended ? 'resumed' : 'woke' })
     })
   }
 

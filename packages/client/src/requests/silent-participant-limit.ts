@@ -19,7 +19,7 @@ interface Awaited {
   /** The calls without a reply, the oldest first. */
   readonly calls: Set<Waiting>
   /** When the last reply came, or the first of these calls began. */
-  heardAtMs: number
+  lastReplyAtMs: number
   timer: Timer | undefined
 }
 
@@ -43,7 +43,7 @@ export class SilentParticipantLimit {
   enter(participant: ParticipantName, capacity: number, giveUp: (reason: Reason) => void): () => void {
     const awaited: Awaited = this.#awaited.get(participant) ?? {
       calls: new Set(),
-      heardAtMs: this.#clock.nowMs(),
+      lastReplyAtMs: this.#clock.nowMs(),
       timer: undefined,
     }
     this.#awaited.set(participant, awaited)
@@ -59,14 +59,14 @@ export class SilentParticipantLimit {
   }
 
   /** The participant has sent a reply, which may also be that an operation is still running. */
-  heard(participant: ParticipantName): void {
+  noteReply(participant: ParticipantName): void {
     const awaited = this.#awaited.get(participant)
-    if (awaited !== undefined) awaited.heardAtMs = this.#clock.nowMs()
+    if (awaited !== undefined) awaited.lastReplyAtMs = this.#clock.nowMs()
   }
 
   /** Gives up the youngest calls if there are too many of them and the participant is silent. Else looks again when it may be. */
   #check(participant: ParticipantName, awaited: Awaited): void {
-    const silentInMs = awaited.heardAtMs + silentAfterMs - this.#clock.nowMs()
+    const silentInMs = awaited.lastReplyAtMs + silentAfterMs - this.#clock.nowMs()
     if (silentInMs > 0) {
       awaited.timer ??= this.#clock.after(silentInMs, () => {
         awaited.timer = undefined

@@ -3,7 +3,7 @@ import { searchFor } from '@verdict/protocol/internal'
 import { coordinatorService, methods } from '@verdict/protocol/telemetry'
 import type { CostCounter } from '../core/cost.ts'
 import { InDoubt } from '../core/errors.ts'
-import { patientTiming } from '../core/resend.ts'
+import { persistentTiming } from '../core/resend.ts'
 import type { ClientContext } from './group.ts'
 import { type NoReply, request, withoutPeriod } from './request.ts'
 
@@ -44,15 +44,15 @@ async function requestRecord(
   { id, list, deadlineMs, signal, costs }: RecordRequest,
 ): Promise<RecordReply> {
   const group = groupOf(id)
-  const mostMs = Math.round(deadlineMs - world.clock.nowMs())
-  const { searchMs = 0 } = list === undefined ? searchFor(id, mostMs) : {}
+  const maxMs = Math.round(deadlineMs - world.clock.nowMs())
+  const { searchMs = 0 } = list === undefined ? searchFor(id, maxMs) : {}
   // The leader ignores a look if its owner runs too many searches. So late attempts request only the group's record.
   const search = (): ReturnType<typeof searchFor> => {
     const leftMs = deadlineMs - world.clock.nowMs()
-    const isLate = mostMs - leftMs >= searchMs && leftMs <= Math.max(mostMs / 2, lastAttemptMs)
+    const isLate = maxMs - leftMs >= searchMs && leftMs <= Math.max(maxMs / 2, lastAttemptMs)
     return searchMs === 0 || isLate ? {} : searchFor(id, leftMs)
   }
-  const asked = await request(world, inbox, {
+  const response = await request(world, inbox, {
     subject: subjects.look(group, owner),
     message: () => ({ type: 'look', ids: [id], ...search() }),
     from: (by) => by.kind === 'replica' && by.group === group,
@@ -61,22 +61,22 @@ async function requestRecord(
       const found = answer.found.find((one) => one.id === id)
       return found === undefined ? undefined : { kind: 'answer', value: { ...answer, found } }
     },
-    timing: patientTiming(searchMs === 0 ? replyMs : searchMs + Math.min(replyMs, searchMs / 5), maxResendMs),
+    timing: persistentTiming(searchMs === 0 ? replyMs : searchMs + Math.min(replyMs, searchMs / 5), maxResendMs),
     deadlineMs,
     signal,
     costs,
   })
   costs?.step('look')
-  if (asked.kind === 'answered') return asked.value
-  throw new InDoubt(id, describeNoReply(asked, `within ${mostMs} ms (budgetMs)`), {
+  if (response.kind === 'answered') return response.value
+  throw new InDoubt(id, describeNoReply(response, `within ${maxMs} ms (budgetMs)`), {
     list,
     cause: signal?.aborted ? signal.reason : undefined,
   })
 }
 
 /** Describes why the group's reply is missing. `within` says how long the client waited. */
-export function describeNoReply({ why, garbled }: NoReply, within: string): string {
-  if (garbled !== undefined) return withoutPeriod(garbled.message)
+export function describeNoReply({ why, unusableReply }: NoReply, within: string): string {
+  if (unusableReply !== undefined) return withoutPeriod(unusableReply.message)
   switch (why) {
     case 'no-answer':
       return `the coordinator group did not answer ${within}`

@@ -19,7 +19,7 @@ export const silentMs = 5_000
 interface Waiting {
   count: number
   /** When the last reply came, or the first request began to wait. */
-  heardAtMs: number
+  lastReplyAtMs: number
 }
 
 /** Limits how many requests of a client wait for the same participants. */
@@ -32,32 +32,32 @@ export class WaitLimit {
   }
 
   /**
-   * Takes a place for `whom`. Returns the function that frees it, which is called with whether there was a reply; only the first call counts.
+   * Takes a slot for `target`. Returns the function that frees it, which is called with whether there was a reply; only the first call counts.
    * @throws ClientError `overloaded`
    */
-  acquire(whom: string): (isAnswered: boolean) => void {
+  acquire(target: string): (isAnswered: boolean) => void {
     const nowMs = this.#clock.nowMs()
-    const waiting = this.#waiting.get(whom) ?? { count: 0, heardAtMs: nowMs }
-    const isSilent = nowMs - waiting.heardAtMs > silentMs
+    const waiting = this.#waiting.get(target) ?? { count: 0, lastReplyAtMs: nowMs }
+    const isSilent = nowMs - waiting.lastReplyAtMs > silentMs
     const [most, limit] = isSilent
       ? [maxWaitingForSilent, 'maxWaitingForSilent']
       : [maxWaitingForOne, 'maxWaitingForOne']
     if (waiting.count >= most) {
       throw new ClientError(
         'overloaded',
-        `${waiting.count} transactions of this client are already waiting for ${whom}, and the limit is ${most}${isSilent ? ' while it does not answer' : ''} (not configurable). Wait until it answers before you start more.`,
+        `${waiting.count} transactions of this client are already waiting for ${target}, and the limit is ${most}${isSilent ? ' while it does not answer' : ''} (not configurable). Wait until it answers before you start more.`,
         limit,
       )
     }
-    this.#waiting.set(whom, waiting)
+    this.#waiting.set(target, waiting)
     waiting.count += 1
     let isOver = false
     return (isAnswered) => {
       if (isOver) return
       isOver = true
-      if (isAnswered) waiting.heardAtMs = this.#clock.nowMs()
+      if (isAnswered) waiting.lastReplyAtMs = this.#clock.nowMs()
       waiting.count -= 1
-      if (waiting.count === 0) this.#waiting.delete(whom)
+      if (waiting.count === 0) this.#waiting.delete(target)
     }
   }
 }

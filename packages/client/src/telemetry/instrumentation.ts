@@ -57,20 +57,20 @@ export class Instrumentation {
   }
 
   /** Begins the span of a lease. The returned function ends it, with the error if the lease was lost. */
-  leaseAcquired(place: string, token: number): (lost?: { readonly code: string; readonly message: string }) => void {
-    const attributes = { [spanAttributes.place]: place, [spanAttributes.token]: token }
+  leaseAcquired(key: string, token: number): (lost?: { readonly code: string; readonly message: string }) => void {
+    const attributes = { [spanAttributes.place]: key, [spanAttributes.token]: token }
     const span = this.#tracer.startSpan(spanNames.hold, { root: true, attributes })
-    const key = `${place} ${token}`
-    this.#holds.set(key, span)
+    const hold = `${key} ${token}`
+    this.#holds.set(hold, span)
     return (lost) => {
-      if (!this.#holds.delete(key)) return
+      if (!this.#holds.delete(hold)) return
       describe(span, lost === undefined ? {} : { failure: lost })
       span.end()
     }
   }
 
   /**
-   * Runs a transaction in a span, which is active meanwhile: spans of the caller's function are its children. `costs` has the number of participants,
+   * Runs a transaction in a span, which is active meanwhile: spans of the callback are its children. `costs` has the number of participants,
    * `holds` the required leases.
    */
   transaction<T extends { readonly receipt: Receipt }>(
@@ -174,9 +174,9 @@ function describe(span: Span, { outcome, path, reason, failure, exception, found
   if (found !== undefined) span.addLinks(linksTo([found]))
   if (outcome !== undefined) span.setAttribute(labels.outcome, outcome)
   if (path !== undefined) span.setAttribute(labels.path, path)
-  const told = failure ?? reason
-  if (told !== undefined) {
-    span.setAttributes({ [spanAttributes.reasonCode]: told.code, [spanAttributes.reasonMessage]: told.message })
+  const cause = failure ?? reason
+  if (cause !== undefined) {
+    span.setAttributes({ [spanAttributes.reasonCode]: cause.code, [spanAttributes.reasonMessage]: cause.message })
   }
   if (exception !== undefined) span.recordException(exception)
   if (failure === undefined) return

@@ -3,15 +3,15 @@ import { type CallOutcome, type LocalOutcome, otherList, otherRun, type Transact
 import { isCommittedWithHazards, isInDoubt, isTransactionAborted } from '../core/errors.ts'
 import type { Receipt } from '../core/receipt.ts'
 
-type Told = Pick<Reason, 'code' | 'message'>
+type CodeAndMessage = Pick<Reason, 'code' | 'message'>
 
 /** Result of a transaction or a call, for its span and its metric. */
 export interface SpanResult {
   readonly outcome?: 'committed' | 'aborted' | 'in-doubt' | 'hazard'
   readonly path?: Receipt['path']
   /** Reason of an outcome that is no failure of the call itself: a group that reports an abort has worked. */
-  readonly reason?: Told
-  readonly failure?: Told
+  readonly reason?: CodeAndMessage
+  readonly failure?: CodeAndMessage
   /** Trace context that was found in the record. */
   readonly found?: TraceContext | undefined
   /** What the caller's own code threw, or an error without a code. */
@@ -66,6 +66,6 @@ export function failureOf(error: unknown): SpanResult {
   return { failure: unexpected(message), exception: error }
 }
 
-function unexpected(message: string): Told {
+function unexpected(message: string): CodeAndMessage {
   return { code: 'unexpected', message }
 }

@@ -50,7 +50,7 @@ export function numberCalls(calls: readonly DeferredTo[]): readonly KeptCall[] {
   return calls.map(({ participant, call }, index) => ({ called: participant, call: { n: index + 1, ...call } }))
 }
 
-/** The operations by which the called participants keep these calls themselves. */
+/** The operations by which the called participants store these calls themselves. */
 export function deferringOperations(calls: readonly KeptCall[]): ReadonlyMap<ParticipantName, readonly Operation[]> {
   const byParticipant = Map.groupBy(calls, ({ called }) => called)
   return new Map(
