@@ -47,7 +47,7 @@ export class Declarations implements Disposable {
     this.#api.close()
   }
 
-  /** What a module exports. */
+  /** What a module exports, without deprecated names. */
   exportsOf(path: string): readonly Declared[] {
     return [...this.#symbolsOf(path).values()].map((symbol) => this.#declared(symbol))
   }
@@ -187,6 +187,7 @@ export class Declarations implements Disposable {
     const symbols = new Map(
       this.#checker
         .getExportsOfModule(module)
+        .filter((one) => !this.#checker.getJsDocTagsOfSymbol(one).some(({ name }) => name === 'deprecated'))
         .map((one) => [one.name, (one.flags & SymbolFlags.Alias) === 0 ? one : this.#checker.getAliasedSymbol(one)]),
     )
     this.#exports.set(path, symbols)

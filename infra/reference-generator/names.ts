@@ -4,6 +4,7 @@ import { defaultSettings as participantDefaults } from 'verdict'
 import { defaultSettings as raftDefaults } from 'verdict/raft'
 import type { Context } from './context.ts'
 import type { Declarations, Declared, Field } from './declarations.ts'
+import { essentialNames, essentialOptions } from './essentials.ts'
 import { cell, code, link, table } from './markdown.ts'
 
 /** The packages whose types are explained. */
@@ -23,16 +24,36 @@ const ofErrors = new Set(['name', 'code', 'message', 'stack', 'cause'])
 /** A longer type says less than the doc comment. */
 const maxTypeLength = 60
 
-/** Everything that a package exports: functions and classes first. */
-export function writeNames([name = '']: readonly string[], { page, declarations, sections }: Context): string {
-  const exported = declarations.exportsOf(indexOf(name))
-  const sorted = exported.toSorted((a, b) => Number(a.isType) - Number(b.isType) || a.name.localeCompare(b.name, 'en'))
-  const rows = sorted.map((one) => {
-    const section = sections.get(one.name)
-    const [first = ''] = docOf(one, name).split('\n\n')
-    return [section === undefined ? code(one.usage) : link(code(one.usage), section, page), cell(first, page)]
+/** The names that a typical service imports, with their entry points. */
+export function writeEssentials(_: readonly string[], context: Context): string {
+  const rows = Object.entries(essentialNames).flatMap(([home, names]) => {
+    const exported = context.declarations.exportsOf(indexOf(home))
+    const entry = code(['client', 'participant'].includes(home) ? 'verdict' : `verdict/${home}`)
+    return names.map((name) => {
+      const declared = exported.find((one) => one.name === name)
+      if (declared === undefined) throw new Error(`${home} does not export ${name}`)
+      return rowOf(declared, home, context).toSpliced(1, 0, entry)
+    })
   })
-  return table(['name', 'description'], rows)
+  return table(['name', 'import from', 'description'], rows)
+}
+
+/** The other names that a package exports: functions and classes first. */
+export function writeNames([home = '']: readonly string[], context: Context): string {
+  const essential = Object.values(essentialNames).flat()
+  const exported = context.declarations.exportsOf(indexOf(home)).filter(({ name }) => !essential.includes(name))
+  const sorted = exported.toSorted((a, b) => Number(a.isType) - Number(b.isType) || a.name.localeCompare(b.name, 'en'))
+  return table(
+    ['name', 'description'],
+    sorted.map((one) => rowOf(one, home, context)),
+  )
+}
+
+function rowOf(declared: Declared, home: string, { page, sections }: Context): readonly string[] {
+  const section = sections.get(declared.name)
+  const usage = code(declared.usage)
+  const [first = ''] = docOf(declared, home).split('\n\n')
+  return [section === undefined ? usage : link(usage, section, page), cell(first, page)]
 }
 
 /** The entries of `verdict` that begin with a doc comment: services do not need them. */
@@ -45,7 +66,7 @@ export function writeEntries(_: readonly string[], { page }: Context): string {
   return table(['entry', 'description'], rows)
 }
 
-/** The options of a function. Several types are given together. */
+/** The options of a function. Several types are given together. Advanced options get a second table. */
 export function writeOptions(types: readonly string[], { page, declarations }: Context): string {
   const [type = ''] = types
   const known = new Map<string, unknown>(Object.entries(defaults[type] ?? {}))
@@ -56,7 +77,15 @@ export function writeOptions(types: readonly string[], { page, declarations }: C
     const kind = one.type === '' ? 'function' : one.type.length > maxTypeLength ? '' : code(one.type)
     return [code(one.name), kind, cell(literals(value ?? 'required'), page), cell(docOf(one, type), page)]
   })
-  return table([code(type), 'type', 'default', ''], rows)
+  const columns = [code(type), 'type', 'default', '']
+  const essential = essentialOptions[type]?.map(code)
+  if (essential === undefined) return table(columns, rows)
+  const usual = rows.filter(([name = '']) => essential.includes(name))
+  if (usual.length !== essential.length) throw new Error(`${type} lacks one of ${essential.join(', ')}`)
+  const advanced = rows.filter((row) => !usual.includes(row))
+  return [table(columns, usual), 'Most services do not need the advanced options:', table(columns, advanced)].join(
+    '\n\n',
+  )
 }
 
 /** The methods and fields of an object that a service gets. */

@@ -9,7 +9,7 @@ import { writeFaults } from './faults.ts'
 import { writeGuarantees } from './guarantees.ts'
 import { writeLimits } from './limits.ts'
 import { anchorOf } from './markdown.ts'
-import { writeEntries, writeFields, writeMethods, writeNames, writeOptions } from './names.ts'
+import { writeEntries, writeEssentials, writeFields, writeMethods, writeNames, writeOptions } from './names.ts'
 import { runCommands, writeOutput } from './outputs.ts'
 import { drawPictures, writePicture } from './pictures.ts'
 import { writeSettings } from './settings.ts'
@@ -20,6 +20,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 
 /** What writes a part, by the first word of its marker: the others are its subjects. */
 const writers: Readonly<Record<string, (subjects: readonly string[], context: Context) => string>> = {
+  essentials: writeEssentials,
   names: writeNames,
   entries: writeEntries,
   options: writeOptions,

@@ -166,6 +166,6 @@ test.each([
       if (specifier.startsWith('.')) reached.add(posix.join(path, '..', specifier))
       else packages.add(packageOf(specifier))
   }
-  expect(reached).toContain(`packages/${home}/src/schema.ts`)
+  expect(reached).toContain(`packages/${home}/src/journal/schema.ts`)
   expect(packages).not.toContain(driver)
 })

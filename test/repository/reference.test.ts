@@ -33,7 +33,7 @@ test.each([
   ['SimulatedResourceOptions', 'rowTimeoutMs', 'testing', 'defaultRowTimeoutMs'],
 ])('the doc comment of %s.%s has the default of the code', (type, option, home, constant) => {
   const tables = [...pages.values()].flatMap((text) => tablesOf({ text }))
-  const rows = tables.find(({ columns }) => columns[0] === `\`${type}\``)?.rows ?? []
+  const rows = tables.filter(({ columns }) => columns[0] === `\`${type}\``).flatMap((table) => table.rows)
   const [, , written = ''] = rows.find(([name]) => name === `\`${option}\``) ?? []
   expect(written.split(/,? [a-z]/)[0]).toBe(valueBehind(`const ${constant} = `, home)?.toLocaleString('en'))
 })

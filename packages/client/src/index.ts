@@ -25,12 +25,13 @@ export {
   SettingInDoubt,
   TransactionAborted,
 } from './core/errors.ts'
-export type { Held, LeaseRef } from './core/lease-ref.ts'
+export type { LeaseRef } from './core/lease-ref.ts'
 export type { KeptTransactionOptions, RetryPolicy, SubmitOptions, TransactionOptions } from './core/options.ts'
 export { explain, type Receipt } from './core/receipt.ts'
+export * from './old-names.ts'
 export type { Outcome } from './outcome.ts'
 export type { AnswerCounters } from './requests/inbox.ts'
 export type { PlannedCall, PlannedCalls, Submitted, ValuesOf } from './submit.ts'
 export type { Executed, Replayed } from './transaction.ts'
 export type { Calls, Registry, Transaction } from './transaction-api.ts'
-export type { Running, TransactionRunner } from './transaction-runner.ts'
+export type { TransactionRunner } from './transaction-runner.ts'

@@ -20,6 +20,3 @@ export interface TransactionRunner<R extends Registry<R> = object> {
     options?: SubmitOptions & (KeptTransactionOptions | (TransactionOptions & { readonly id?: never })),
   ): Promise<Submitted<ValuesOf<C>>>
 }
-
-/** The old name of `TransactionRunner`. */
-export type Running<R extends Registry<R> = object> = TransactionRunner<R>

@@ -6,6 +6,3 @@ export interface LeaseRef {
   /** Whether it is the lease of a lock or of an election. A lock by default. */
   readonly kind?: 'lock' | 'election'
 }
-
-/** The old name of `LeaseRef`. */
-export type Held = LeaseRef
