@@ -1,5 +1,7 @@
+import { context, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import type { BranchKey, BranchNote, CommitNote, Mode, NewCall } from '@verdict/participant'
 import { type CallKey, type Digest, groupOf, type Outcome, type TransactionId } from '@verdict/protocol'
+import { conventions, otherLabel, spanNames, tracerOf } from '@verdict/protocol/telemetry'
 import { decode, type EndedRow, encode, type PreparedRow } from './codec.ts'
 import type { Change, Environment } from './environment.ts'
 import { LmdbBrokenError } from './errors.ts'
@@ -8,8 +10,8 @@ import { deferringFormat, format, formatChange, readMark } from './format.ts'
 import type { LockClock, LockTable } from './locks.ts'
 import type { CallOrigin } from './outbox/job-rows.ts'
 import { DeferredCalls } from './outbox/jobs.ts'
-import { flushing } from './tracing.ts'
 import { Transaction } from './transaction.ts'
+import { version } from './version.ts'
 
 /**
  * The clock that a store uses for lock timeouts and the age of prepared branches. It does not affect the safety of your
@@ -285,4 +287,22 @@ function deletionsOf(calls: readonly CallKey[] = []): readonly Change[] {
 
 function endedChange(id: TransactionId, row: EndedRow): Change {
   return { space: 'ended', key: id, value: encode(row) }
+}
+
+/** Traces a write until it is flushed, as a part of the active span. If that is not recorded, the write just runs. */
+function flushing(write: () => Promise<void>): Promise<void> {
+  if (trace.getActiveSpan()?.isRecording() !== true) return write()
+  const attributes = { [conventions.dbSystem]: 'lmdb' }
+  const span = tracerOf('@verdict/lmdb', version).startSpan(spanNames.flush, { kind: SpanKind.INTERNAL, attributes })
+  return context.with(trace.setSpan(context.active(), span), async () => {
+    try {
+      await write()
+    } catch (error) {
+      span.setStatus({ code: SpanStatusCode.ERROR })
+      span.setAttribute(conventions.errorType, error instanceof LmdbBrokenError ? error.code : otherLabel)
+      throw error
+    } finally {
+      span.end()
+    }
+  })
 }

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { mkdirSync, statfsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import {
@@ -34,7 +35,6 @@ import { LmdbBranch, type LmdbSession } from './branch.ts'
 import { decode, encode } from './codec.ts'
 import { Environment } from './environment.ts'
 import { LmdbBrokenError, LmdbLimitError, LmdbReadOnlyError, reasonFor, troubleCodeOf } from './errors.ts'
-import { checkFileSystem } from './file-system.ts'
 import { deferringFormat, format, readMark } from './format.ts'
 import { Journal, type LmdbClock } from './journal.ts'
 import { checkText } from './key.ts'
@@ -356,4 +356,39 @@ function cannotOpen(path: string, error: unknown): ResourceUnfitError {
 function noRoom(capacity: number): Reason {
   const message = `All ${capacity} branches that this participant allows (capacity) are in use. Try again.`
   return { code: reasonCodes.overloaded, message, retryable: true }
+}
+
+// Magic numbers of statfs(2), from linux/magic.h.
+const networked: Readonly<Record<number, string>> = {
+  26985: 'NFS',
+  20859: 'SMB',
+  4283649346: 'CIFS',
+  4266872130: 'SMB2',
+  16914839: '9P',
+  1702057286: 'FUSE',
+  12805120: 'Ceph',
+}
+const volatile: Readonly<Record<number, string>> = { 16914836: 'tmpfs', 2240043254: 'ramfs' }
+
+/**
+ * Creates the folder, and checks that its file system can keep a vote. LMDB maps and locks the file, which network file systems do not
+ * support across hosts. A file system in memory loses it in a power cut.
+ * @throws ResourceUnfitError
+ */
+function checkFileSystem(path: string, durability: 'full' | 'weak'): void {
+  mkdirSync(path, { recursive: true })
+  if (process.platform !== 'linux') return // the numbers are Linux's
+  const type = statfsSync(path).type >>> 0
+  const network = networked[type]
+  if (network) {
+    throw new ResourceUnfitError(
+      `The LMDB store ${path} is on ${network}, but LMDB needs a local file system. Use a path on a disk of this machine.`,
+    )
+  }
+  const memory = volatile[type]
+  if (memory && durability === 'full') {
+    throw new ResourceUnfitError(
+      `The LMDB store ${path} is on ${memory}, which loses its data in a power failure. Use a path on a disk, or set durability: 'weak' to accept the loss of prepared transactions.`,
+    )
+  }
 }

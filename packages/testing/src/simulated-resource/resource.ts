@@ -1,3 +1,4 @@
+import { newRow, oldFailures, selectSchedules } from '@verdict/lmdb/internal'
 import {
   type BranchKey,
   type Collected,
@@ -9,6 +10,7 @@ import {
   ResourceRefusal,
   ResourceUnfitError,
   type Row,
+  type ScheduleStore,
 } from '@verdict/participant'
 import type { Digest, Epoch, GroupId, Outcome, ParticipantName, Reason, TransactionId } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
@@ -17,7 +19,6 @@ import { SimulatedBranch } from './branch.ts'
 import type { Connection } from './connection.ts'
 import type { SimulatedDatabase } from './database.ts'
 import { type CallPorts, simulatedCalls } from './deferred-calls.ts'
-import { simulatedSchedules } from './schedules.ts'
 import { ConnectionLostError, explain, isSqlState, reasonOf, sqlStates } from './sql-error.ts'
 import type { SimulatedSession } from './table.ts'
 import type { BranchName, JournalRow, PreparedTransaction } from './tables.ts'
@@ -275,5 +276,38 @@ function noRoom(capacity: number): Reason {
     code: 'overloaded',
     message: `All ${capacity} branches that this instance allows (capacity) are in use. Try again.`,
     retryable: true,
+  }
+}
+
+/** The schedules of a participant in a simulated database. Their rows move in a transaction of several statements: a process may die between two. */
+function simulatedSchedules({ participant, ask }: Pick<CallPorts, 'participant' | 'ask'>): ScheduleStore {
+  return {
+    acceptsAnyName: true,
+    read: (group) =>
+      ask((connection) =>
+        connection.request(({ server }) => ({
+          nowMs: server.wallMs,
+          ...selectSchedules(server.tables.schedules(participant()), group),
+        })),
+      ),
+    move: (change) =>
+      ask(async (connection) => {
+        await connection.request((backend) => backend.begin(0))
+        const isMine = await connection.request((backend) => backend.moveSchedule(participant(), change))
+        if (!isMine) return false
+        const { due } = change
+        if (due !== undefined) {
+          await connection.request(async (backend) => {
+            const { tables, wallMs } = backend.server
+            const { call } = due
+            for (const key of oldFailures(tables.calls(participant()), due))
+              if ((await backend.lockCall(participant(), key)) !== undefined)
+                await backend.changeCall(participant(), key, null)
+            if (tables.call(participant(), call.key) !== undefined) return
+            await backend.changeCall(participant(), call.key, newRow(call, change, wallMs))
+          })
+        }
+        return (await connection.request((backend) => backend.commit())) === 'committed'
+      }),
   }
 }
