@@ -38,7 +38,7 @@ function fetched(spec, source, commands, program, ...args) {
   if (status !== 0) {
     rmSync(draft, { recursive: true })
     console.error(
-      `bootstrap: ${error ? `${program} could not be started: ${error.message}` : `${program} says why above`}`,
+      `bootstrap: ${error ? `${program} could not be started: ${error.message}` : `see the output of ${program} above`}`,
     )
     return undefined
   }
@@ -51,7 +51,7 @@ function fetched(spec, source, commands, program, ...args) {
   return bin
 }
 
-function fromNpm(spec, wayOut) {
+function fromNpm(spec, remedy) {
   const flags = [
     '--no-save',
     '--no-package-lock',
@@ -61,19 +61,19 @@ function fromNpm(spec, wayOut) {
     '--loglevel=error',
   ]
   const bin = fetched(spec, 'the npm registry', 'node_modules/.bin', 'npm', 'install', '--prefix', '.', ...flags)
-  return bin ?? fail(`${spec} could not be installed. ${wayOut}`)
+  return bin ?? fail(`${spec} could not be installed. ${remedy}`)
 }
 
-/** Node as conda-forge builds it, where there is micromamba to fetch it; undefined where that is not so. */
+/** Node as conda-forge builds it, or undefined if micromamba is not installed or cannot fetch it. */
 function nodeFromCondaForge(major) {
   const has = !spawnSync('micromamba', ['--version'], { stdio: 'ignore', shell }).error && !shell
   if (!has) return undefined
   const spec = `nodejs=${major}`
-  const place = ['--prefix', './env', '--relocate-prefix', join(homeOf(spec), 'env')]
+  const prefix = ['--prefix', './env', '--relocate-prefix', join(homeOf(spec), 'env')]
   const channel = ['--override-channels', '--channel', 'conda-forge']
-  const all = fetched(spec, 'conda-forge', 'env/bin', 'micromamba', 'create', '--quiet', '--yes', ...place, ...channel)
+  const all = fetched(spec, 'conda-forge', 'env/bin', 'micromamba', 'create', '--quiet', '--yes', ...prefix, ...channel)
   if (all === undefined) return undefined
-  // Node alone: what else came with it, as openssl, shall not take the place of the machine's own.
+  // Expose only Node, so that other programs of the package, such as openssl, do not shadow those of the machine.
   const alone = join(all, '..', '..', 'node')
   mkdirSync(alone, { recursive: true })
   try {

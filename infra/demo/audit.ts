@@ -1,5 +1,5 @@
 /**
- * The independent audit of the shop: reads its stores and the customers' ledger, and says whether the books balance. It
+ * The independent audit of the shop: reads its stores and the customers' ledger, and reports whether the books balance. It
  * shares no code with what it audits, so that a fault there cannot hide itself here.
  */
 import { readFileSync } from 'node:fs'
@@ -22,14 +22,14 @@ interface Entry {
 }
 
 interface Finding {
-  readonly what: string
+  readonly description: string
   readonly problems: readonly string[]
 }
 
-const maxShown = 5 // problems of one kind: the first few tell the story
+const maxShown = 5 // problems of one kind: the first few are enough
 const centsForPoint = 100
 
-const places = parseArgs({
+const options = parseArgs({
   options: {
     payments: { type: 'string' },
     orders: { type: 'string' },
@@ -42,8 +42,8 @@ const places = parseArgs({
 }).values
 
 const findings = await audit()
-for (const { what, problems } of findings) {
-  console.log(`  ${problems.length === 0 ? '✓' : '✗'} ${what}`)
+for (const { description, problems } of findings) {
+  console.log(`  ${problems.length === 0 ? '✓' : '✗'} ${description}`)
   for (const problem of problems.slice(0, maxShown)) console.log(`      ${problem}`)
   if (problems.length > maxShown) console.log(`      … and ${problems.length - maxShown} more`)
 }
@@ -52,28 +52,34 @@ console.log(balanced ? '  The books balance.' : '  THE BOOKS DO NOT BALANCE.')
 process.exitCode = balanced ? 0 : 1
 
 async function audit(): Promise<Finding[]> {
-  const openingCents = readJson<Record<string, number>>(place('accounts'))
-  const delivered = readJson<Record<string, number>>(place('stock'))
-  const entries = readFileSync(place('ledger'), 'utf8')
+  const openingCents = readJson<Record<string, number>>(requiredOption('accounts'))
+  const delivered = readJson<Record<string, number>>(requiredOption('stock'))
+  const entries = readFileSync(requiredOption('ledger'), 'utf8')
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as Entry)
   const placed = new Map(
     (
       await rows<{ id: string; customer: string; sku: string; quantity: number; cents: string }>(
-        place('orders'),
+        requiredOption('orders'),
         'select * from placed_order',
       )
     ).map((row) => [row.id, row]),
   )
   const payments = new Map(
-    (await rows<{ order_id: string; account: string; cents: string }>(place('payments'), 'select * from payment')).map(
-      (row) => [row.order_id, row],
-    ),
+    (
+      await rows<{ order_id: string; account: string; cents: string }>(
+        requiredOption('payments'),
+        'select * from payment',
+      )
+    ).map((row) => [row.order_id, row]),
   )
-  const accounts = await rows<{ id: string; cents: string }>(place('payments'), 'select id, cents from account')
-  const inventory = readInventory(place('inventory'))
-  const loyalty = places.loyalty === undefined ? undefined : await readLoyalty(places.loyalty)
+  const accounts = await rows<{ id: string; cents: string }>(
+    requiredOption('payments'),
+    'select id, cents from account',
+  )
+  const inventory = readInventory(requiredOption('inventory'))
+  const loyalty = options.loyalty === undefined ? undefined : await readLoyalty(options.loyalty)
 
   const stores = Object.entries<ReadonlyMap<string, unknown>>({
     orders: placed,
@@ -88,13 +94,13 @@ async function audit(): Promise<Finding[]> {
 
   return [
     {
-      what: `each order is in all ${all} stores or in none (${complete.length} in all ${all})`,
+      description: `each order is in all ${all} stores or in none (${complete.length} in all ${all})`,
       problems: [...ids]
         .filter((id) => !complete.includes(id))
         .map((id) => `${id} is only in ${storesWith(id).join(' and ')}`),
     },
     {
-      what: `the ${all} stores agree on the details of each order`,
+      description: `the ${all} stores agree on the details of each order`,
       problems: complete.filter((id) => {
         const order = placed.get(id)
         const payment = payments.get(id)
@@ -112,7 +118,7 @@ async function audit(): Promise<Finding[]> {
       }),
     },
     {
-      what: `money adds up (${accounts.length} accounts)`,
+      description: `money adds up (${accounts.length} accounts)`,
       problems: accounts.flatMap(({ id, cents }) => {
         const spent = sum(
           [...payments.values()].filter(({ account }) => account === id).map((payment) => Number(payment.cents)),
@@ -124,7 +130,7 @@ async function audit(): Promise<Finding[]> {
       }),
     },
     {
-      what: `stock adds up (${Object.keys(delivered).length} items)`,
+      description: `stock adds up (${Object.keys(delivered).length} items)`,
       problems: Object.entries(delivered).flatMap(([sku, quantity]) => {
         const reserved = sum(
           [...inventory.reservations.values()].filter((row) => row.sku === sku).map((row) => row.quantity),
@@ -137,7 +143,7 @@ async function audit(): Promise<Finding[]> {
     },
     ...(loyalty === undefined ? [] : [pointsOf(loyalty)]),
     {
-      what: 'no branch is left prepared in any store',
+      description: 'no branch is left prepared in any store',
       problems: [
         ...(await prepared('payments')),
         ...(await prepared('orders')),
@@ -146,7 +152,7 @@ async function audit(): Promise<Finding[]> {
       ],
     },
     {
-      what: `the outcomes that ${entries.length} customers received match the stores`,
+      description: `the outcomes that ${entries.length} customers received match the stores`,
       problems: entries
         .filter(({ order, outcome }) => (outcome === 'committed') !== ids.has(order.orderId))
         .map(
@@ -155,7 +161,7 @@ async function audit(): Promise<Finding[]> {
         ),
     },
     {
-      what: 'the stores contain no order that is unknown to the customers',
+      description: 'the stores contain no order that is unknown to the customers',
       problems: [...ids].filter((id) => !entries.some(({ order }) => order.orderId === id)),
     },
   ]
@@ -165,7 +171,7 @@ function pointsOf({ points, earnings }: LoyaltyBooks): Finding {
   const earned = [...earnings.values()]
   const members = new Set([...points.keys(), ...earned.map(({ member }) => member)])
   return {
-    what: `points add up (${members.size} members)`,
+    description: `points add up (${members.size} members)`,
     problems: [...members].flatMap((id) => {
       const expected = sum(earned.filter(({ member }) => member === id).map((row) => row.points))
       const found = points.get(id) ?? 0
@@ -175,7 +181,7 @@ function pointsOf({ points, earnings }: LoyaltyBooks): Finding {
 }
 
 async function prepared(database: 'payments' | 'orders'): Promise<string[]> {
-  const found = await rows<{ gid: string }>(place(database), 'select gid from pg_prepared_xacts')
+  const found = await rows<{ gid: string }>(requiredOption(database), 'select gid from pg_prepared_xacts')
   return found.map(({ gid }) => `${database} holds ${gid}`)
 }
 
@@ -189,8 +195,8 @@ async function rows<Row extends pg.QueryResultRow>(url: string, text: string): P
   }
 }
 
-function place(name: keyof typeof places): string {
-  const value = places[name]
+function requiredOption(name: keyof typeof options): string {
+  const value = options[name]
   if (value === undefined)
     throw new Error(`--${name} is missing: the audit needs every store, the opening balances and the ledger.`)
   return value

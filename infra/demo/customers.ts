@@ -3,9 +3,9 @@ import type { Gate } from './gate.ts'
 import type { Ledger } from './ledger.ts'
 import type { Order } from './order.ts'
 
-const askAgainMs = 100 // between two questions under the same key
-const requestTimeoutMs = 30_000 // longer than any transaction's budget: then the customer asks again
-const maxAttempts = 8 // after refusals of which the shop says that trying again can help
+const resendMs = 100 // between two requests with the same key
+const requestTimeoutMs = 30_000 // longer than any transaction's budget: after that the customer resends the request
+const maxAttempts = 8 // after refusals that the shop marks as retryable
 
 interface Reply {
   readonly outcome: 'committed' | 'refused' | 'in-doubt'
@@ -41,7 +41,7 @@ async function placeOrder(order: Order, checkoutUrl: () => string, ledger: Ledge
   for (let attempt = 1; ; attempt += 1) {
     key ??= await freshKey(checkoutUrl, signal)
     if (key === undefined) return
-    const reply = await askUntilTold(key, order, checkoutUrl, ledger, signal)
+    const reply = await sendUntilDecided(key, order, checkoutUrl, ledger, signal)
     if (reply === undefined) return
     if (reply.outcome === 'refused' && reply.tryAgain !== 'no' && attempt < maxAttempts) {
       if (reply.tryAgain === 'with-a-new-key') key = undefined
@@ -54,8 +54,8 @@ async function placeOrder(order: Order, checkoutUrl: () => string, ledger: Ledge
   }
 }
 
-/** Asks under one key until there is a definite answer; undefined when told to stop. No answer is no outcome. */
-async function askUntilTold(
+/** Resends the order with one key until the outcome is known, because a missing reply is not an outcome. Returns undefined if `signal` aborts. */
+async function sendUntilDecided(
   key: string,
   order: Order,
   checkoutUrl: () => string,
@@ -69,7 +69,7 @@ async function askUntilTold(
       if (reply !== undefined && reply.outcome !== 'in-doubt') return reply
       if (!doubted) ledger.inDoubt += 1
       doubted = true
-      await sleep(askAgainMs)
+      await sleep(resendMs)
     }
     return undefined
   } finally {
@@ -77,7 +77,7 @@ async function askUntilTold(
   }
 }
 
-/** The shop answered something that its contract does not have. */
+/** The shop sent a response that its API does not define. */
 class UnexpectedAnswerError extends Error {
   override readonly name = 'UnexpectedAnswerError'
 }
@@ -86,7 +86,7 @@ async function freshKey(checkoutUrl: () => string, signal: AbortSignal): Promise
   while (!signal.aborted) {
     const response = await attempt(`${checkoutUrl()}/keys`, { method: 'POST' }, signal)
     if (response !== undefined) return ((await response.json()) as { key: string }).key
-    await sleep(askAgainMs)
+    await sleep(resendMs)
   }
   return undefined
 }

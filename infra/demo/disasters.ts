@@ -45,7 +45,7 @@ export async function killLeader(scene: Scene): Promise<Disaster> {
 }
 
 /**
- * Kills one of two instances of payments while branches are prepared; the other one finishes them. Undefined when the
+ * Kills one of two instances of payments while branches are prepared; the other instance resolves them. Undefined when the
  * orders were over before.
  */
 export async function killPaymentsInstance(scene: Scene): Promise<Disaster | undefined> {
@@ -77,7 +77,7 @@ export async function killLoyalty(scene: Scene): Promise<Disaster | undefined> {
   return await killOnlyInstance(loyalty, database, scene)
 }
 
-/** Kills a service while it holds prepared branches; it finishes them when it is back. */
+/** Kills a service while it holds prepared branches; it resolves them when it is back. */
 async function killOnlyInstance(
   service: Service,
   database: PreparedBranches,
@@ -149,7 +149,7 @@ async function until<T>(look: () => Promise<T | undefined>, signal: AbortSignal,
 }
 
 interface PauseWatch {
-  /** Waits until an order is committed, or all are over, and tells the longest pause since the watch began. */
+  /** Waits until an order is committed, or all are over, and returns the longest pause since the watch began. */
   end(): Promise<number>
 }
 
@@ -166,8 +166,8 @@ function watchPause({ ledger, signal }: Scene): PauseWatch {
   return {
     end: async () => {
       const endedAtMs = performance.now()
-      const goesOn = (): boolean => ledger.lastCommittedAtMs > endedAtMs || ledger.inFlight === 0
-      await until(async () => (goesOn() ? true : undefined), signal)
+      const hasResumed = (): boolean => ledger.lastCommittedAtMs > endedAtMs || ledger.inFlight === 0
+      await until(async () => (hasResumed() ? true : undefined), signal)
       clearInterval(timer)
       look()
       return longestMs

@@ -4,11 +4,11 @@ import type { Span, Trace, TraceBackend } from '../traces/backend.ts'
 
 const patienceMs = 5_000 // ten times what a service waits before it exports; a fault may have hit no transaction
 const pollMs = 250
-const candidates = 50 // the newest traces of work that was finished for another process
+const candidates = 50 // the newest traces of work that was completed for another process
 
 /** A trace that shows one thing. */
 export interface Example {
-  readonly what: string
+  readonly label: string
   readonly traceId: string
 }
 
@@ -27,19 +27,19 @@ export async function findExamples(backend: TraceBackend, signal: AbortSignal): 
   }
 }
 
-/** The newest transaction with this outcome, finished in its own trace. */
+/** The newest transaction with this outcome that completed in its own trace. */
 async function transactionThat(
   backend: TraceBackend,
   outcome: 'committed' | 'aborted',
 ): Promise<readonly Example[] | undefined> {
   const [trace] = await backend.traces(`name = ${spanNames.transaction} AND "${labels.outcome}" = ${outcome}`, 1)
   if (trace === undefined) return undefined
-  return [{ what: outcome === 'committed' ? 'committed' : 'refused', traceId: trace.traceId }]
+  return [{ label: outcome === 'committed' ? 'committed' : 'refused', traceId: trace.traceId }]
 }
 
 /**
  * A transaction whose outcome came from another process, committed if there is one: from a later leader, from an
- * inquiry of a restarted participant, or from the same leader after its restart. Such work has a trace of its own,
+ * inquiry of a restarted participant, or from the same leader after its restart. Such work has a separate trace,
  * linked to the transaction's.
  */
 async function recovered(backend: TraceBackend): Promise<readonly Example[] | undefined> {
@@ -51,17 +51,18 @@ async function recovered(backend: TraceBackend): Promise<readonly Example[] | un
   ]
   const found = await Promise.all(queries.map((query) => backend.traces(query, candidates)))
   const works = found.flat().flatMap(linkedRoots)
-  const first = (what: string): Work | undefined => works.find(({ root }) => root.attributes[labels.outcome] === what)
+  const first = (outcome: string): Work | undefined =>
+    works.find(({ root }) => root.attributes[labels.outcome] === outcome)
   const work = first('committed') ?? first('aborted')
   if (work === undefined) return undefined
   const { root, linked } = work
   return [
-    { what: 'recovered', traceId: linked },
-    { what: `  by ${root.name}`, traceId: root.traceId },
+    { label: 'recovered', traceId: linked },
+    { label: `  by ${root.name}`, traceId: root.traceId },
   ]
 }
 
-/** What was done for a transaction in a trace of its own. */
+/** Work for a transaction that is in a separate trace. */
 interface Work {
   readonly root: Span
   readonly linked: string

@@ -1,22 +1,22 @@
 import { writeFileSync } from 'node:fs'
 import type { Order } from './order.ts'
 
-/** What the customers were told, kept apart from every store: the audit compares the two. */
+/** An outcome that a customer received. It is recorded outside all stores, so that the audit can compare the two. */
 export interface LedgerEntry {
   readonly order: Order
   readonly outcome: 'committed' | 'refused'
-  /** Why it was refused, as the customer was told. */
+  /** The reason for the refusal that the customer received. */
   readonly code?: string
 }
 
-/** The driver's own account of what it was told. */
+/** The load driver's record of the responses that it received. */
 export class Ledger {
   readonly entries: LedgerEntry[] = []
   readonly latenciesMs: number[] = []
   committed = 0
   refused = 0
   inFlight = 0
-  /** Orders whose customers were told "in doubt", or nothing, and ask again. */
+  /** Orders whose customers received "in doubt" or no response, and are retrying. */
   inDoubt = 0
   /** When the last order was committed. A refused order need not reach the coordinators. */
   lastCommittedAtMs = performance.now()

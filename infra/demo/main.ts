@@ -18,7 +18,7 @@ const services = join(import.meta.dirname, '..', '..', 'services')
 
 interface PlannedDisaster {
   readonly at: number
-  readonly what: string
+  readonly title: string
   readonly strike: (scene: Scene) => Promise<Disaster | undefined>
   /** Whether it needs a shop that has the service `loyalty`. */
   readonly ofLoyalty?: boolean
@@ -28,16 +28,16 @@ const inFlight = 32
 const tracedOrders = 600 // each makes some forty spans, and a page of the backend loads all of the last ones
 /** When each disaster strikes, as a share of all orders that were decided. */
 const allDisasters: readonly PlannedDisaster[] = [
-  { at: 0.15, what: 'Killing the leading coordinator', strike: killLeader },
+  { at: 0.15, title: 'Killing the leading coordinator', strike: killLeader },
   {
     at: 0.35,
-    what: 'Killing one of the two instances of payments while it holds prepared branches',
+    title: 'Killing one of the two instances of payments while it holds prepared branches',
     strike: killPaymentsInstance,
   },
-  { at: 0.55, what: 'Killing the only instance of orders while it holds prepared branches', strike: killOrders },
+  { at: 0.55, title: 'Killing the only instance of orders while it holds prepared branches', strike: killOrders },
   {
     at: 0.75,
-    what: 'Killing the only instance of loyalty while it holds prepared branches',
+    title: 'Killing the only instance of loyalty while it holds prepared branches',
     strike: killLoyalty,
     ofLoyalty: true,
   },
@@ -73,7 +73,7 @@ async function main(): Promise<number> {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => interrupted.abort())
   try {
     screen.title('Verdict demo: a shop made of several services, each with its own database')
-    const onProgress = (what: string): void => screen.say(`${what} …`)
+    const onProgress = (step: string): void => screen.print(`${step} …`)
     if (options.traces) {
       onProgress('starting a tracing backend')
       backend = await TraceBackend.start()
@@ -81,7 +81,7 @@ async function main(): Promise<number> {
     const { consensus, loyalty } = options
     const loyaltyServer = loyalty ? await findLoyaltyServer() : undefined
     if (loyalty && loyaltyServer === undefined)
-      screen.say('skipping the loyalty service, because neither MariaDB nor MySQL was found')
+      screen.print('skipping the loyalty service, because neither MariaDB nor MySQL was found')
     shop = await Shop.start({
       consensus,
       loyaltyServer,
@@ -99,7 +99,7 @@ async function main(): Promise<number> {
   } finally {
     screen.stopFollowing()
     if (shop !== undefined) {
-      screen.say('stopping everything that was started …')
+      screen.print('stopping everything that was started …')
       await shop.stop()
     }
     await backend?.stop()
@@ -131,8 +131,8 @@ function readOptions(): Options | number {
     const few = traces && values.orders === undefined
     return { orders: few ? orders.slice(0, tracedOrders) : orders, consensus, loyalty, traces, keep }
   } catch (error) {
-    const known = error instanceof OrderFileError || error instanceof TypeError
-    process.stderr.write(known ? `${error.message}\n\n${usage}` : `${String(error)}\n`)
+    const isUserError = error instanceof OrderFileError || error instanceof TypeError
+    process.stderr.write(isUserError ? `${error.message}\n\n${usage}` : `${String(error)}\n`)
     return 2
   }
 }
@@ -144,7 +144,7 @@ async function runShop(shop: Shop, { orders, keep }: Options, backend: TraceBack
   const [last, all] = loyaltyDatabase
     ? [`, is recorded (another PostgreSQL) and earns points (${loyaltyDatabase.kind})`, 'four']
     : [' and is recorded (another PostgreSQL)', 'three']
-  screen.say(
+  screen.print(
     `Each order reserves stock (LMDB), charges an account (PostgreSQL)${last}. Either all ${all} commit or none does.`,
   )
   screen.follow(ledger, orders.length)
@@ -167,41 +167,43 @@ async function runShop(shop: Shop, { orders, keep }: Options, backend: TraceBack
 /** Lets the orders pass up to where a disaster strikes, and goes on from there while it does. */
 async function strikeAll(shop: Shop, ledger: Ledger, gate: Gate, total: number): Promise<void> {
   const disasters = allDisasters.filter(({ ofLoyalty = false }) => !ofLoyalty || shop.loyalty !== undefined)
-  const places = disasters.map(({ at }) => Math.floor(total * at))
-  for (const [turn, { what, strike }] of disasters.entries()) {
-    const place = places[turn] ?? total
-    gate.open(place)
-    while (ledger.entries.length < place) {
+  const positions = disasters.map(({ at }) => Math.floor(total * at))
+  for (const [turn, { title, strike }] of disasters.entries()) {
+    const position = positions[turn] ?? total
+    gate.open(position)
+    while (ledger.entries.length < position) {
       if (interrupted.signal.aborted) return
       await new Promise((resolve) => setTimeout(resolve, 10))
     }
-    gate.open(places[turn + 1] ?? total)
-    screen.title(what)
+    gate.open(positions[turn + 1] ?? total)
+    screen.title(title)
     const happened = await strike({ shop, ledger, signal: interrupted.signal })
     if (happened === undefined) {
-      screen.say('nothing was killed, because all orders had already finished (this step needs several hundred orders)')
+      screen.print(
+        'nothing was killed, because all orders had already finished (this step needs several hundred orders)',
+      )
       continue
     }
-    screen.say(`kill -9: ${happened.killed}`)
+    screen.print(`kill -9: ${happened.killed}`)
     screen.good(happened.found)
-    screen.say(`longest pause without a commit: ${Math.round(happened.pauseMs)} ms`)
+    screen.print(`longest pause without a commit: ${Math.round(happened.pauseMs)} ms`)
   }
   gate.open(total)
 }
 
 function report(ledger: Ledger, seconds: number): void {
   screen.title('Results that the customers received')
-  screen.say(`${ledger.committed} orders committed, ${ledger.refused} refused, none left in doubt`)
+  screen.print(`${ledger.committed} orders committed, ${ledger.refused} refused, none left in doubt`)
   for (const [code, count] of [...ledger.refusals].sort((a, b) => b[1] - a[1]))
-    screen.say(`  refused ${code}: ${count}`)
+    screen.print(`  refused ${code}: ${count}`)
   const milliseconds = (share: number): string => `${Math.round(ledger.percentileMs(share))} ms`
   const rate = Math.round(ledger.entries.length / seconds)
-  screen.say(
+  screen.print(
     `${rate} orders/s over ${seconds.toFixed(1)} s, kills included; p50 ${milliseconds(0.5)}, p99 ${milliseconds(0.99)}`,
   )
 }
 
-/** Runs the audit as a program of its own, which shares no code with what it audits. */
+/** Runs the audit as a separate program, which shares no code with what it audits. */
 async function audit(shop: Shop, ledger: Ledger): Promise<number> {
   screen.title(`The audit: an independent program reads the ${shop.loyalty ? 'four' : 'three'} stores`)
   const ledgerFile = join(shop.folder, 'ledger.jsonl')
@@ -210,26 +212,28 @@ async function audit(shop: Shop, ledger: Ledger): Promise<number> {
   child.stdout?.pipe(process.stdout, { end: false })
   child.stderr?.pipe(process.stderr, { end: false })
   const [code] = (await once(child, 'close')) as [number | null]
-  screen.say('(kill -9 tests process crashes. Power failures are tested in the simulation: npm run simulate)')
+  screen.print('(kill -9 tests process crashes. Power failures are tested in the simulation: npm run simulate)')
   return code ?? 1
 }
 
 async function showTraces(backend: TraceBackend): Promise<void> {
   screen.title('Traces of three transactions (docs/guides/tracing.md explains how to read them)')
   const examples = await findExamples(backend, interrupted.signal)
-  for (const { what, traceId } of examples) screen.say(`${what.padEnd(24)} ${backend.pageOf(traceId)}`)
-  if (!examples.some(({ what }) => what === 'recovered')) screen.say('no transaction needed recovery in this run')
+  for (const { label, traceId } of examples) screen.print(`${label.padEnd(24)} ${backend.pageOf(traceId)}`)
+  if (!examples.some(({ label }) => label === 'recovered')) screen.print('no transaction needed recovery in this run')
 }
 
 async function leaveRunning(shop: Shop, backend: TraceBackend | undefined): Promise<void> {
   screen.title('The shop is still running. Press Ctrl-C to stop everything')
-  screen.say(`checkout          ${shop.checkoutUrl}   (POST /keys, then POST /orders with the header Idempotency-Key)`)
-  screen.say(`NATS              ${shop.nats.url}`)
-  screen.say(`payments database ${shop.paymentsDatabase.url}`)
-  screen.say(`orders database   ${shop.ordersDatabase.url}`)
-  if (shop.loyaltyDatabase !== undefined) screen.say(`loyalty database  ${shop.loyaltyDatabase.url}`)
-  screen.say(`data and logs     ${shop.folder}`)
-  if (backend !== undefined) screen.say(`traces, metrics   ${backend.url}`)
+  screen.print(
+    `checkout          ${shop.checkoutUrl}   (POST /keys, then POST /orders with the header Idempotency-Key)`,
+  )
+  screen.print(`NATS              ${shop.nats.url}`)
+  screen.print(`payments database ${shop.paymentsDatabase.url}`)
+  screen.print(`orders database   ${shop.ordersDatabase.url}`)
+  if (shop.loyaltyDatabase !== undefined) screen.print(`loyalty database  ${shop.loyaltyDatabase.url}`)
+  screen.print(`data and logs     ${shop.folder}`)
+  if (backend !== undefined) screen.print(`traces, metrics   ${backend.url}`)
   if (interrupted.signal.aborted) return
   // The signal alone does not keep the process alive; the running services' pipes do.
   await once(interrupted.signal, 'abort')

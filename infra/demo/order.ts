@@ -39,10 +39,10 @@ export function readOrders(path: string): Order[] {
   return orders
 }
 
-function parseOrder(line: string, place: string): Order {
+function parseOrder(line: string, location: string): Order {
   const shape =
     '{"orderId": text, "customer": text, "sku": text, "quantity": whole number > 0, "cents": whole number > 0}'
-  const bad = (found: string): OrderFileError => new OrderFileError(`${place}: ${found}. Expected ${shape}.`)
+  const bad = (found: string): OrderFileError => new OrderFileError(`${location}: ${found}. Expected ${shape}.`)
   let value: Partial<Record<keyof Order, unknown>> | null
   try {
     value = JSON.parse(line)

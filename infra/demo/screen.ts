@@ -15,7 +15,7 @@ export class Screen {
     this.#write(`\n${styleText('bold', text)}`)
   }
 
-  say(text: string): void {
+  print(text: string): void {
     this.#write(`  ${text}`)
   }
 

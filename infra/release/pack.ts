@@ -1,6 +1,6 @@
 /**
- * Packs what people install: `verdict`, and beside it, for programs that import them, the packages `@verdict/*` of before. Each of those
- * hands on what an entry of `verdict` exports: so a program that has both has each class once. `npm run pack -- FOLDER`.
+ * Packs what people install: `verdict`, and beside it, for programs that import them, the older `@verdict/*` packages. Each of them
+ * re-exports an entry of `verdict`, so a program that uses both loads each class once. `npm run pack -- FOLDER`.
  */
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,7 +17,7 @@ interface Manifest {
   readonly [field: string]: unknown
 }
 
-/** What npm says of a tarball. */
+/** The output of `npm pack` for a tarball. */
 interface Packed {
   readonly name: string
   readonly filename: string
@@ -74,7 +74,7 @@ function verdict(manifest: Manifest, folder: string): string {
   return folder
 }
 
-/** Replaces the links of a page that lead to files which only the repository has: their paths take their place. */
+/** Replaces the links of a page that lead to files which only the repository has by the paths of those files. */
 export function withoutMissingFiles(page: string, text: string, isPacked: (path: string) => boolean): string {
   const codeOrLink = /^```[\s\S]*?^```|`[^`\n]*`|!?\[([^\]]+)\]\((?!https?:)([^)\s#]+)[^)\s]*\)/gm
   return text.replaceAll(codeOrLink, (found: string, words?: string, file?: string) => {
@@ -82,11 +82,11 @@ export function withoutMissingFiles(page: string, text: string, isPacked: (path:
     const path = posix.join(page, '..', file)
     if (isPacked(path)) return found
     const place = `\`${path}\` in the repository`
-    return path.endsWith(words) ? place : `${words} (${place})`
+    return path.endsWith(words) ? location : `${words} (${location})`
   })
 }
 
-/** A package of before: every entry is that of `verdict`. */
+/** One of the older `@verdict/*` packages, whose entries re-export those of `verdict`. */
 function forwarding({ version, engines }: Manifest, part: string, folder: string): string {
   const { name, description, license, exports, publishConfig } = read(`packages/${part}`)
   const entries: Record<string, object> = {}

@@ -1,5 +1,5 @@
 // Run by installers when `verdict` is installed from a git URL, and before it is packed: makes dist/ from the sources. Plain JavaScript for
-// the Node and npm that a user has. In a clone the commands of package.json say that there is nothing to prepare (VERDICT_CLONE).
+// the Node and npm that a user has. In a clone the scripts of package.json set VERDICT_CLONE, because there is nothing to prepare.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,7 +16,9 @@ function run(command, args) {
     env: { ...process.env, VERDICT_CLONE: '1' },
   })
   if (status === 0) return
-  console.error(`verdict could not be built from its sources: ${error?.message ?? `${command} says why above`}.`)
+  console.error(
+    `verdict could not be built from its sources: ${error?.message ?? `see the output of ${command} above`}.`,
+  )
   process.exit(1)
 }
 

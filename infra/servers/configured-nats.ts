@@ -9,15 +9,15 @@ import { ended, Guard, lineOf } from './process.ts'
 /** A NATS server on 127.0.0.1 that runs with a configuration: users, permissions, certificates. */
 export interface ConfiguredNats extends AsyncDisposable {
   readonly port: number
-  /** Reads another configuration, as the server does on SIGHUP; resolves once it holds. */
+  /** Reads another configuration, as the server does on SIGHUP; resolves once it is in effect. */
   reconfigure(configuration: string): Promise<void>
   /** Ends the server as `kill -9` does; returns when it is gone. */
   kill(): Promise<void>
 }
 
 /**
- * Starts a server on a port that the system picks. Only the real one has a configuration: where it cannot be had, the test that asks, or whose
- * `beforeEach` does, is skipped and says why.
+ * Starts a server on a port that the system picks. Only the real server reads a configuration. If it is not available, the calling test is
+ * skipped with the reason, even if the call is in `beforeEach`.
  */
 export async function startConfiguredNats(configuration: string): Promise<ConfiguredNats> {
   const missing = whyNoNatsServer()

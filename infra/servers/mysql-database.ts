@@ -1,11 +1,11 @@
 import { createConnection } from 'mysql2/promise'
 import { type MysqlPrograms, startMysql } from './mysql.ts'
 
-/** A database of one's own, on a server of its own. */
+/** A database on a dedicated server. */
 export interface MysqlDatabase {
   readonly url: string
   readonly kind: MysqlPrograms['kind']
-  /** Of its server, while it runs. */
+  /** The process id of its server, while that runs. */
   readonly pid: number | undefined
   /** Ends the server and removes its data. May be called twice. */
   stop(): Promise<void>

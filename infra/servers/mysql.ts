@@ -10,12 +10,12 @@ import { condaForgeCommands, debianFolder, installedProgram } from './programs.t
 const run = promisify(execFile)
 const tools = join(import.meta.dirname, '..', '..', '.tools')
 
-/** A MySQL or MariaDB server of one's own on 127.0.0.1, with a data folder of its own. */
+/** A dedicated MySQL or MariaDB server on 127.0.0.1, with a separate data folder. */
 export interface MysqlServer extends AsyncDisposable {
-  /** Of the user `root`, without a password and a database. */
+  /** The URL for the user `root`, without a password and a database. */
   readonly url: string
   readonly port: number
-  /** Of its process, while it runs. */
+  /** The process id, while the server runs. */
   readonly pid: number | undefined
   /** Crashes the server by SIGKILL, and leaves it down. */
   kill(): Promise<void>
@@ -45,8 +45,8 @@ export interface MysqlPrograms {
 const account = process.getuid?.() === 0 ? ['--user=root'] : []
 
 /**
- * MySQL: an installed one, or that of conda-forge. Undefined where neither is to be had. `mysqld` of MariaDB is another program.
- * @param version - This one of conda-forge, whatever is installed.
+ * MySQL: an installed one, or that of conda-forge. Undefined if neither is available. `mysqld` of MariaDB is another program.
+ * @param version - Uses this version from conda-forge, even if MySQL is installed.
  */
 export function mysqlPrograms(version?: string): MysqlPrograms | undefined {
   const installed = version === undefined ? installedProgram('mysqld') : undefined
@@ -76,7 +76,7 @@ function condaForge(version: string | undefined): string | undefined {
   }
 }
 
-/** MariaDB: an installed one, or that of Debian. Undefined where neither is to be had. */
+/** MariaDB: an installed one, or that of Debian. Undefined if neither is available. */
 export function mariaDbPrograms(): MysqlPrograms | undefined {
   const installed =
     installedProgram('mariadbd') ?? (existsSync('/usr/sbin/mariadbd') ? '/usr/sbin/mariadbd' : undefined)
@@ -121,7 +121,7 @@ function debian(): string | undefined {
   }
 }
 
-/** The version as the server tells its clients, `10.11.18-MariaDB-…`. */
+/** The version as the server reports it to clients, `10.11.18-MariaDB-…`. */
 export async function versionOf({ server, environment: env }: MysqlPrograms): Promise<string> {
   const { stdout } = await run(server, ['--version'], { env })
   return /Ver (\S+)/.exec(stdout)?.[1] ?? ''
@@ -129,8 +129,8 @@ export async function versionOf({ server, environment: env }: MysqlPrograms): Pr
 
 /**
  * Initialises and starts a server on a free port.
- * @param launcher - Words before the command that make it run in another network. All of that network may then log in.
- * @param parent - The folder that gets its data, in memory unless said
+ * @param launcher - A command prefix that runs the server in another network namespace. Any host of that network may then log in.
+ * @param parent - The folder that gets its data, by default in memory
  */
 export async function startMysql(
   programs: MysqlPrograms,
@@ -237,7 +237,7 @@ class Server implements MysqlServer {
   }
 }
 
-/** The data folder of a new server. It is made once for each version, and kept in .tools/: that takes as long as ten starts. */
+/** The data folder of a new server. It is created once for each version and cached in .tools/, because creating it takes as long as ten starts. */
 async function originalData(programs: MysqlPrograms): Promise<string> {
   const { kind, initialise } = programs
   const [version] = (await versionOf(programs)).split('-')

@@ -43,7 +43,7 @@ function sign(subject: KeyPair, issuer: KeyPair, type: string, nats: object): st
   return `${signed}.${Buffer.from(issuer.sign(Buffer.from(signed))).toString('base64url')}`
 }
 
-/** Files of an authority of one's own, and of a server and a client that it has signed. */
+/** The files of a private certificate authority, and of a server and a client that it has signed. */
 export interface Certificates {
   readonly ca: string
   readonly server: { readonly cert: string; readonly key: string }

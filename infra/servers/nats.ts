@@ -21,14 +21,14 @@ export interface NatsServer extends AsyncDisposable {
   pause(): Promise<void>
   /** Starts the server again on its port, after `kill`; a running one is killed first. */
   restart(): Promise<void>
-  /** Ends the server for good. May be called twice. */
+  /** Stops the server permanently. May be called twice. */
   stop(): Promise<void>
 }
 
 /** The real server, or the small broker of this repository, which speaks the same protocol and has no configuration. */
 export type Broker = 'nats-server' | 'own'
 
-/** Variable that chooses between the two; where it says nothing, the real server is taken if it can be had. */
+/** The variable that chooses the broker. If it is not set, the real server is used if it is available. */
 const choice = 'NATS_BROKER'
 
 /** Starts a server on a port that the system picks, unless `NATS_URL` names one. */
@@ -37,16 +37,16 @@ export async function startNats(): Promise<NatsServer> {
   return url ? new ForeignServer(url) : startBroker(whyNoNatsServer() === undefined ? 'nats-server' : 'own')
 }
 
-/** Starts one of the two, whatever the environment says. */
+/** Starts the given broker, regardless of the environment. */
 export function startBroker(broker: Broker): Promise<NatsServer> {
   return OwnServer.start(broker === 'own' ? smallBroker : [natsProgram(), '-a', '127.0.0.1', '-p'])
 }
 
-/** Why the small broker stands in for the real server, in a sentence; undefined where it does not. */
+/** Returns a message that explains why the small broker replaces the real server, or undefined if it does not. */
 export function whyNoNatsServer(): string | undefined {
   const chosen = process.env[choice]
   if (chosen === 'own')
-    return `The small broker stands in for nats-server, which could not be had, or which ${choice}=own leaves out.`
+    return `The small broker stands in for nats-server, which is not available, or which ${choice}=own leaves out.`
   if (chosen !== undefined && chosen !== 'nats-server')
     throw new Error(`${choice} is ${chosen}: expected own or nats-server.`)
   try {
@@ -76,7 +76,7 @@ class OwnServer implements NatsServer {
   readonly #command: Command
   readonly #guard = new Guard('KILL')
   #child: ChildProcess | undefined
-  #port = -1 // the server's way of saying that the system shall pick one
+  #port = -1 // with -1, nats-server lets the system pick a port
 
   private constructor(command: Command) {
     this.#command = command

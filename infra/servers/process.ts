@@ -27,9 +27,9 @@ export const startOptions: readonly string[] = [
 ]
 
 /** The environment of a child process that is to see none of this process's settings. */
-export function cleanEnvironment(own: Readonly<Record<string, string | undefined>> = {}): NodeJS.ProcessEnv {
+export function cleanEnvironment(overrides: Readonly<Record<string, string | undefined>> = {}): NodeJS.ProcessEnv {
   const { PATH, NODE_COMPILE_CACHE = compiledSources } = process.env
-  return { PATH, NODE_COMPILE_CACHE, [bundledPackages]: bundle, ...own }
+  return { PATH, NODE_COMPILE_CACHE, [bundledPackages]: bundle, ...overrides }
 }
 
 /**
@@ -37,10 +37,10 @@ export function cleanEnvironment(own: Readonly<Record<string, string | undefined
  * child process stops when its pipe is full.
  * @throws Error with the last lines of the log when the stream ends, or 60 s pass, without such a line.
  */
-export async function lineOf(stream: Readable, pattern: RegExp, what: string): Promise<RegExpExecArray> {
+export async function lineOf(stream: Readable, pattern: RegExp, name: string): Promise<RegExpExecArray> {
   const { promise, resolve, reject } = Promise.withResolvers<RegExpExecArray>()
   const log: string[] = []
-  const give = (why: string): void => reject(new Error(`${what} ${why}. Its last words:\n${log.join('\n')}`))
+  const give = (why: string): void => reject(new Error(`${name} ${why}. Its last words:\n${log.join('\n')}`))
   const timer = setTimeout(() => give(`was not ready after ${readyTimeoutMs / 1000} s`), readyTimeoutMs)
   const lines = createInterface({ input: stream })
   lines.on('line', (line) => {
@@ -82,12 +82,12 @@ export class Guard {
   /** `signal` is what ends the child; `folder`, when given, is removed after it. */
   constructor(signal: 'KILL' | 'QUIT' | 'TERM', folder = '') {
     if (process.platform === 'win32') return
-    // A process group of its own: a terminal's Ctrl-C is for the process that it guards against.
+    // In a separate process group, so that Ctrl-C in a terminal does not end the guard together with this process.
     const stdio = ['pipe', 'ignore', 'ignore'] as const
     this.#shell = spawn('sh', ['-c', guardScript, 'guard', signal, folder], { stdio: [...stdio], detached: true })
     this.#shell.unref()
     const pipe = this.#shell.stdin
-    pipe?.on('error', () => {}) // the guard was killed: it guards no more, which its owner cannot mend
+    pipe?.on('error', () => {}) // the guard was killed, and its owner can do nothing about that
     if (pipe instanceof Socket) pipe.unref()
   }
 

@@ -1,6 +1,6 @@
 import pg from 'pg'
 
-/** Runs SQL on a connection of its own, and returns the rows of its last statement. With values it is one statement. */
+/** Runs SQL on a new connection, and returns the rows of its last statement. With values it is one statement. */
 export async function query<Row extends object = Record<string, unknown>>(
   { url }: { readonly url: string },
   text: string,

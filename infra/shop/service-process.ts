@@ -8,7 +8,7 @@ const root = join(import.meta.dirname, '..', '..')
 const stopTimeoutMs = 15_000 // a service drains for at most ten seconds; then it is killed
 
 export interface ServiceOptions {
-  /** For people and for the name of the log file. */
+  /** Used in messages and as the name of the log file. */
   readonly name: string
   /** The program, from the root of the workspace. */
   readonly program: string
@@ -18,7 +18,7 @@ export interface ServiceOptions {
   readonly preload?: string
 }
 
-/** One service of the workspace as a process of its own, which can be killed and started again. */
+/** One service of the workspace as a separate process, which can be killed and started again. */
 export class Service {
   readonly name: string
   readonly #options: ServiceOptions
@@ -47,7 +47,7 @@ export class Service {
     return this.#child !== undefined
   }
 
-  /** Starts the process and waits until it says that it serves. `environment` replaces single variables from now on. */
+  /** Starts the process and waits until it logs that it is serving. `environment` replaces single variables from now on. */
   async start(environment: Readonly<Record<string, string>> = {}): Promise<void> {
     const { program, logFolder, preload } = this.#options
     this.#environment = { ...this.#environment, ...environment }
@@ -91,7 +91,7 @@ export class Service {
   }
 
   /**
-   * Asks the process to stop gracefully, and kills it when it does not; it can be started again. Returns its exit code: null when it
+   * Signals the process to stop gracefully, and kills it if it does not; it can be started again. Returns its exit code: null when it
    * had to be killed, or did not run.
    */
   async terminate(): Promise<number | null> {
@@ -105,7 +105,7 @@ export class Service {
     return child.exitCode
   }
 
-  /** Terminates the process for good. */
+  /** Terminates the process permanently. */
   async stop(): Promise<void> {
     await this.terminate()
     this.#guard.release()

@@ -10,7 +10,7 @@ import { Guard, startOptions } from '../servers/process.ts'
 import { Service } from './service-process.ts'
 
 const root = join(import.meta.dirname, '..', '..')
-// Not the system's folder for temporary files: that may lie in memory, where no vote is durable.
+// Not the system's folder for temporary files: that may be in memory, where no vote is durable.
 const data = join(root, '.tools', 'data')
 const replicaNames = ['n1', 'n2', 'n3'] as const
 
@@ -19,17 +19,17 @@ export interface ShopOptions {
   readonly preload?: string
   /** Variables for every service. */
   readonly environment?: Readonly<Record<string, string>>
-  /** The algorithm by which the coordinators agree: `raft` unless said. */
+  /** The consensus algorithm of the coordinators. The default is `raft`. */
   readonly consensus?: 'raft' | 'paxos'
   /** The server for the service `loyalty`, which the shop only has if that starts. */
   readonly loyaltyServer?: MysqlPrograms | undefined
-  /** Told what is being started, for a progress line. */
-  readonly onProgress?: (what: string) => void
+  /** Called with each startup step, for a progress line. */
+  readonly onProgress?: (step: string) => void
   /** Once it is aborted, nothing more is started, and what was started is stopped. */
   readonly signal?: AbortSignal
 }
 
-/** What a replica says of itself. */
+/** The status that a replica reports. */
 export interface ReplicaStatus {
   readonly replica: string
   readonly role: string
@@ -145,7 +145,7 @@ export class Shop implements AsyncDisposable {
     return `http://127.0.0.1:${this.checkout.port}`
   }
 
-  /** What each running replica says of itself. */
+  /** The status of each running replica. */
   async statuses(): Promise<ReplicaStatus[]> {
     const answers = await Promise.all(
       this.replicas
@@ -161,7 +161,7 @@ export class Shop implements AsyncDisposable {
     return answers.filter((answer) => answer !== undefined)
   }
 
-  /** The replica that leads, by its own word, with its term. */
+  /** The replica that reports itself as the leader, with its term. */
   async leader(): Promise<{ readonly service: Service; readonly term: number } | undefined> {
     const leaders = (await this.statuses()).filter(({ role }) => role === 'leader').sort((a, b) => b.term - a.term)
     const newest = leaders[0]
@@ -210,7 +210,7 @@ export class Shop implements AsyncDisposable {
 /** Starts all servers, or none. */
 async function startServers(
   loyaltyServer: MysqlPrograms | undefined,
-  onProgress: (what: string) => void,
+  onProgress: (step: string) => void,
 ): Promise<Servers> {
   const loyaltyStarting = startLoyaltyDatabase(loyaltyServer, onProgress)
   const starting = [startNats(), startPostgres(), startPostgres(), loyaltyStarting] as const
@@ -227,7 +227,7 @@ async function startServers(
 /** Undefined without a server, or if it does not start: the system may allow an installed one no other folders than its own. */
 async function startLoyaltyDatabase(
   programs: MysqlPrograms | undefined,
-  onProgress: (what: string) => void,
+  onProgress: (step: string) => void,
 ): Promise<MysqlDatabase | undefined> {
   if (programs === undefined) return undefined
   const { startMysqlDatabase } = await import('../servers/mysql-database.ts') // with a driver that other shops do not load

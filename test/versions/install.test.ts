@@ -1,10 +1,10 @@
-/** What users install Verdict with, where that is not the newest or the most usual: `npm run test:versions`, before a release. */
+/** Installs Verdict with older and less common tools. Run `npm run test:versions` before a release. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { addByPnpm, newProject, packAll } from '../processes/install/new-project.ts'
 import { statusOfNewReplica } from '../processes/install/start-replica.ts'
 
-/** The package that has a Node's program for this machine, and the oldest version that `verdict` asks for. */
+/** The package with the Node binary for this machine, in the oldest version that `verdict` supports. */
 const nodePackage = `node-${process.platform === 'darwin' ? 'bin-darwin' : process.platform}-${process.arch}`
 const [oldestNode = ''] = /[\d.]+/.exec(manifest.engines.node) ?? []
 
@@ -47,7 +47,7 @@ describe('in a project with the oldest Node, and with TypeScript 5', () => {
   afterAll(() => user[Symbol.dispose](), 120_000) // thousands of files
 
   test('transactions run', async () => {
-    // LMDB keeps its promises on a disk only, and the system's folder for temporary files may lie in memory.
+    // LMDB is durable only on a disk, and the system's folder for temporary files may lie in memory.
     expect(await user.run(node(), 'transfer.cjs')).toBe(`${oldestNode} [ 105, 3 ]\n`)
   })
 

@@ -28,7 +28,7 @@ tests:
             exp_annotations:
               summary: "Group main has no leader. It cannot decide transactions, and prepared branches keep their locks."
               runbook_url: docs/operate/runbooks/no-leader.md
-  - name: a group whose replicas are all down says nothing, and has no leader
+  - name: a group whose replicas are all down reports nothing, and has no leader
     interval: 1m
     input_series:
       - series: 'verdict_raft_leading{job="main", verdict_replica="n1"}'
@@ -138,7 +138,7 @@ tests:
             exp_annotations:
               summary: "A prepared branch of payments has waited 7m 0s for its outcome and is holding locks."
               runbook_url: docs/operate/runbooks/in-doubt.md
-  - name: deferred calls that have failed, or that no instance makes
+  - name: deferred calls that have failed, or that no instance runs
     interval: 1m
     input_series:
       - series: 'verdict_participant_calls_failed{job="mail", instance="a", verdict_participant="mailer"}'
@@ -170,7 +170,7 @@ tests:
             exp_annotations:
               summary: "A deferred call of mailer has been due for 12m 0s, and no instance has run it."
               runbook_url: docs/operate/runbooks/calls-waiting.md
-  - name: what participants say that they wait for in vain
+  - name: branches that participants report as overdue
     interval: 1m
     input_series:
       - series: 'verdict_coordinator_troubles{job="main", verdict_replica="n1", verdict_trouble="overdue"}'
@@ -190,7 +190,7 @@ tests:
             exp_annotations:
               summary: "Participants report prepared branches that get no outcome from group main (branches: 3)."
               runbook_url: docs/operate/runbooks/in-doubt.md
-  - name: a branch that is quarantined, told by its service and by the group
+  - name: a branch that is quarantined, reported by its service and by the group
     interval: 1m
     input_series:
       - series: 'verdict_participant_troubles{job="pay", verdict_participant="payments", verdict_trouble="quarantined"}'
@@ -216,7 +216,7 @@ tests:
             exp_annotations:
               summary: "pay reports a branch in quarantine, because its database has failed over or was restored."
               runbook_url: docs/operate/runbooks/quarantined.md
-  - name: a branch that is failing, told by its service and by the group
+  - name: a branch that is failing, reported by its service and by the group
     interval: 1m
     input_series:
       - series: 'verdict_participant_troubles{job="pay", verdict_participant="payments", verdict_trouble="failing"}'
@@ -242,7 +242,7 @@ tests:
             exp_annotations:
               summary: "pay reports a database that refuses to commit or roll back a branch. Its disk may be full, or a privilege may be missing."
               runbook_url: docs/operate/runbooks/failing.md
-  - name: a poisoned transaction, also between two tries
+  - name: a poisoned transaction, also between two attempts
     interval: 1m
     input_series:
       - series: 'verdict_participant_troubles{job="pay", verdict_participant="payments", verdict_trouble="poisoned"}'
@@ -265,7 +265,7 @@ tests:
       - eval_time: 20m
         alertname: VerdictPoisoned
         exp_alerts: []
-  - name: a limit that is met again and again, and one that was met once
+  - name: a limit that is reached repeatedly, and one that was reached once
     interval: 1m
     input_series:
       - series: 'verdict_limit_refusals_total{job="main", verdict_replica="n1", verdict_limit="maxUnderway"}'

@@ -95,7 +95,7 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     return result
   }
 
-  /** Takes calls for another participant along: the commit deletes them. */
+  /** Locks and reads calls for another participant, which the commit then deletes. */
   takeCalls(of: TakeOptions): readonly PassedCall[] {
     if (!this.#isOpen) throw new Error('The branch has ended, so it cannot forward deferred calls.')
     return this.#journal.calls.take(this.#transaction, of)

@@ -27,7 +27,7 @@ export interface PreparedRow {
   readonly trace?: TraceContext
   /** Calls that wait for the commit. The store has format 3 while a row has any, or `taken`. */
   readonly calls?: readonly NewCall[]
-  /** Calls for others that the commit deletes: they are passed on by it. */
+  /** Calls for other participants that this transaction forwards. The commit deletes them. */
   readonly taken?: readonly CallKey[]
   readonly preparedAtWallMs: number
   readonly writes: readonly (readonly [key: string, write: Write])[]

@@ -62,7 +62,7 @@ export class Environment {
   /** Undefined while LMDB is being reopened, and after it was closed. */
   #root: Root | undefined
   /** Whether the state found when LMDB was opened is durable. */
-  #isSettled = false
+  #isDurable = false
   #broken: LmdbBrokenError | undefined
   /** LMDB gets one transaction at a time. It never reports the result of one that begins after a failed meta page. */
   #writing: Promise<void> | undefined
@@ -82,7 +82,7 @@ export class Environment {
 
   /** Whether another process has it open, too. LMDB registers each process at its first read. */
   get isShared(): boolean {
-    this.get('meta', 'store') // or this process is not noted itself
+    this.get('meta', 'store') // otherwise this process would not be registered
     const noted = this.#opened.readerList().match(/^ *\d+ [\da-f]+/gm)
     return new Set(noted).size > 1
   }
@@ -133,10 +133,10 @@ export class Environment {
    * Makes the state found at opening durable, before anything is reported or overwritten.
    * @throws the error of the disk
    */
-  async settle(): Promise<void> {
-    if (this.#isSettled) return
+  async makeDurable(): Promise<void> {
+    if (this.#isDurable) return
     await settleLmdbFile(this.#path)
-    this.#isSettled = true
+    this.#isDurable = true
   }
 
   /** Waits for the present writes, then closes. */
@@ -188,7 +188,7 @@ export class Environment {
         this.#path,
         changes.map(({ value }) => value),
       )
-      await this.settle()
+      await this.makeDurable()
       await root.batch(() => {
         for (const { space, key, value } of changes) {
           if (value) void root.put(keyBytes(space, key), value)
@@ -229,7 +229,7 @@ export class Environment {
   async #closeRoot(): Promise<void> {
     const root = this.#root
     this.#root = undefined
-    this.#isSettled = false
+    this.#isDurable = false
     await root?.close()
   }
 }

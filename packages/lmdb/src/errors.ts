@@ -57,6 +57,6 @@ const troubles = new Map<unknown, TroubleCode>([
 
 /** Why a branch does not end, if an operator can remove the cause. */
 export function troubleCodeOf(error: unknown): TroubleCode | undefined {
-  const codes = errorsWithin(error).map((one) => (one instanceof Error && 'code' in one ? one.code : undefined))
+  const codes = errorsWithin(error).map((cause) => (cause instanceof Error && 'code' in cause ? cause.code : undefined))
   return troubles.get(codes.find((code) => troubles.has(code)))
 }

@@ -10,7 +10,7 @@ export const format = 2
 /** The format while a prepared branch has deferred calls. */
 export const deferringFormat = 3
 
-/** What a store says of itself. */
+/** The metadata record of a store. */
 export interface StoreMark {
   readonly format: number
   readonly participant: string
@@ -21,7 +21,7 @@ export function readMark(environment: Environment): StoreMark | undefined {
   return found && (decode(found) as StoreMark)
 }
 
-/** The change by which a store that belongs to a participant gets another format. */
+/** Returns the change that sets the format of a store that already belongs to a participant. */
 export function formatChange(environment: Environment, to: number): readonly Change[] {
   return [{ space: 'meta', key: 'store', value: encode({ ...readMark(environment), format: to }) }]
 }

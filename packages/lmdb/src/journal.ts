@@ -1,4 +1,4 @@
-import { context, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
+import { context, SpanKind, SpanStatusCode, trace as traceApi } from '@opentelemetry/api'
 import type { BranchKey, BranchNote, CommitNote, Mode, NewCall } from '@verdict/participant'
 import { type CallKey, type Digest, groupOf, type Outcome, type TransactionId } from '@verdict/protocol'
 import { conventions, otherLabel, spanNames, tracerOf } from '@verdict/protocol/telemetry'
@@ -35,7 +35,7 @@ export interface Prepared {
   readonly preparedAtMs: number
 }
 
-/** What the journal has for an id. */
+/** The state of an id in the journal. */
 export type Found =
   | { readonly state: 'nothing' | 'underway' }
   | { readonly state: 'prepared'; readonly prepared: Prepared }
@@ -54,7 +54,7 @@ export class Journal {
   readonly #underway = new Set<TransactionId>()
   /** Rows of ended branches below the floors are deleted. */
   readonly floors: Floors
-  /** Calls that wait for a commit, or were not done since. */
+  /** Deferred calls that wait for a commit, or are committed but not done yet. */
   readonly calls: DeferredCalls
   /** Branches with calls that are prepared, or are being prepared. */
   #deferring = 0
@@ -99,8 +99,8 @@ export class Journal {
    */
   async prepare(transaction: Transaction, note: BranchNote): Promise<'prepared' | 'exists' | 'busy' | 'expired'> {
     const { id, digest, token, results, trace, calls } = note
-    const hindrance = this.#existingRow(id)
-    if (hindrance) return hindrance
+    const existing = this.#existingRow(id)
+    if (existing) return existing
     const taken = this.calls.takenBy(transaction)
     const row: PreparedRow = {
       id,
@@ -127,8 +127,8 @@ export class Journal {
   /** Commits effects and a row `committed` in one batch. `busy` and errors are as for `prepare`. */
   async commit(transaction: Transaction, note: CommitNote): Promise<'committed' | 'exists' | 'busy' | 'expired'> {
     const { id } = note
-    const hindrance = this.#existingRow(id)
-    if (hindrance) return hindrance
+    const existing = this.#existingRow(id)
+    if (existing) return existing
     const changes = [
       ...effectsOf([...transaction.writes], note, 'lone'),
       ...this.calls.added(note.calls, originOf(note)),
@@ -187,8 +187,8 @@ export class Journal {
    * @throws LmdbBrokenError if nothing was written
    */
   async writeTombstone(id: TransactionId, digest: Digest): Promise<'done' | 'exists' | 'busy' | 'expired'> {
-    const hindrance = this.#existingRow(id)
-    if (hindrance) return hindrance
+    const existing = this.#existingRow(id)
+    if (existing) return existing
     await this.#write(id, [endedChange(id, { state: 'aborted', digest })])
     return 'done'
   }
@@ -216,8 +216,8 @@ export class Journal {
   }
 
   /**
-   * Of branches that end at the same time none is the last when its end is written, so the format is lowered after that. The write is queued before that of
-   * any later branch with calls. If it fails, the next start lowers the format.
+   * If several branches end at the same time, none of them is the last while its end is written, so the format is lowered afterwards. This write is queued
+   * before the write of any later branch with calls. If it fails, the next start lowers the format.
    */
   #endDeferring(): void {
     this.#deferring -= 1
@@ -227,7 +227,7 @@ export class Journal {
   async #write(id: TransactionId, changes: readonly Change[]): Promise<void> {
     this.#underway.add(id)
     try {
-      await flushing(() => this.#environment.write(changes))
+      await traceFlush(() => this.#environment.write(changes))
     } catch (error) {
       if (error instanceof LmdbBrokenError) this.#underway.delete(id) // after any other error the write may be there
       throw error
@@ -290,11 +290,11 @@ function endedChange(id: TransactionId, row: EndedRow): Change {
 }
 
 /** Traces a write until it is flushed, as a part of the active span. If that is not recorded, the write just runs. */
-function flushing(write: () => Promise<void>): Promise<void> {
-  if (trace.getActiveSpan()?.isRecording() !== true) return write()
+function traceFlush(write: () => Promise<void>): Promise<void> {
+  if (traceApi.getActiveSpan()?.isRecording() !== true) return write()
   const attributes = { [conventions.dbSystem]: 'lmdb' }
   const span = tracerOf('@verdict/lmdb', version).startSpan(spanNames.flush, { kind: SpanKind.INTERNAL, attributes })
-  return context.with(trace.setSpan(context.active(), span), async () => {
+  return context.with(traceApi.setSpan(context.active(), span), async () => {
     try {
       await write()
     } catch (error) {

@@ -62,7 +62,7 @@ export class LockAbandonedError extends Error {
 interface Waiter<Owner> {
   readonly owner: Owner
   readonly mode: LockMode
-  readonly settle: (error?: Error) => void
+  readonly endWait: (error?: Error) => void
 }
 
 interface Lock<Owner> {
@@ -143,7 +143,8 @@ export class LockTable<Owner extends LockOwner> {
     for (const key of keys) {
       const lock = this.#lockOf(key)
       lock.holders.delete(owner)
-      for (const waiter of lock.waiters.filter((one) => one.owner === owner)) waiter.settle(new LockAbandonedError(key))
+      for (const waiter of lock.waiters.filter((other) => other.owner === owner))
+        waiter.endWait(new LockAbandonedError(key))
       this.#grant(key, lock)
     }
   }
@@ -168,7 +169,7 @@ export class LockTable<Owner extends LockOwner> {
     const waiter: Waiter<Owner> = {
       owner: want.owner,
       mode: want.mode,
-      settle: (error) => {
+      endWait: (error) => {
         timer.cancel()
         lock.waiters = lock.waiters.filter((other) => other !== waiter)
         if (error) reject(error)
@@ -176,7 +177,7 @@ export class LockTable<Owner extends LockOwner> {
       },
     }
     const timer = this.#clock.after(want.timeoutMs, () => {
-      waiter.settle(new LockTimeoutError(want.key, want.timeoutMs, holdersOf(lock, want.owner, want.key)))
+      waiter.endWait(new LockTimeoutError(want.key, want.timeoutMs, holdersOf(lock, want.owner, want.key)))
       this.#grant(want.key, lock)
     })
     lock.waiters.push(waiter)
@@ -189,14 +190,14 @@ export class LockTable<Owner extends LockOwner> {
       const both = joined(lock.holders.get(next.owner), next.mode)
       if (!fits(lock, next.owner, both)) break
       lock.holders.set(next.owner, both)
-      next.settle()
+      next.endWait()
     }
     if (lock.holders.size === 0 && lock.waiters.length === 0) this.#locks.delete(key)
   }
 
   #lockOf(key: string): Lock<Owner> {
-    const known = this.#locks.get(key)
-    if (known) return known
+    const existing = this.#locks.get(key)
+    if (existing) return existing
     const lock: Lock<Owner> = { holders: new Map(), waiters: [] }
     this.#locks.set(key, lock)
     return lock
@@ -211,12 +212,12 @@ export class LockTable<Owner extends LockOwner> {
 
 /** The owners that `owner` waits for. If none holds the key, those that came before it. */
 function holdersOf<Owner extends LockOwner>(lock: Lock<Owner>, owner: Owner, what: string): LockHolder[] {
-  const inTheWay = [...lock.holders].filter(([holder]) => holder !== owner)
+  const blockers = [...lock.holders].filter(([holder]) => holder !== owner)
   const before = lock.waiters.slice(
     0,
     lock.waiters.findIndex((waiter) => waiter.owner === owner),
   )
-  const found = inTheWay.length > 0 ? inTheWay : before.map((waiter) => [waiter.owner, waiter.mode] as const)
+  const found = blockers.length > 0 ? blockers : before.map((waiter) => [waiter.owner, waiter.mode] as const)
   return found.slice(0, maxLockHolders).map(([holder, mode]) => describeHolder(holder, mode, what))
 }
 

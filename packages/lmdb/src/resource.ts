@@ -134,7 +134,7 @@ class Lmdb implements LmdbResource {
     try {
       environment = new Environment(this.#path)
       checkAlone(this.#path, environment)
-      await environment.settle()
+      await environment.makeDurable()
       await claim(environment, this.#path, participant)
       lineage = await lineageOf(environment)
       const locks = new LockTable<Transaction>(this.#clock)
@@ -170,7 +170,7 @@ class Lmdb implements LmdbResource {
       let isCommitting = false
       const unlock = (): void => {
         if (isLocked) calls.unlock(of.key)
-        isLocked = false // another try may lock the row from now on
+        isLocked = false // another attempt may lock the row from now on
       }
       return {
         operation,
@@ -193,15 +193,15 @@ class Lmdb implements LmdbResource {
       if (branch === undefined) throw new Error('broken invariant: calls are taken in a branch that is not open')
       return branch.takeCalls(options)
     },
-    settle: async (of, state) => this.#store().journal.calls.settle(of, state),
+    settle: async (of, state) => this.#store().journal.calls.endAttempt(of, state),
     find: async (key) => this.#store().journal.calls.find(key),
     list: async (group) => this.#store().journal.calls.list(group),
     retry: async (calls, group) => this.#store().journal.calls.retry(calls, group),
     bulk: {
-      search: async (...given) => this.#store().journal.calls.bulk.search(...given),
-      count: async (...given) => this.#store().journal.calls.bulk.count(...given),
-      stop: async (...given) => this.#store().journal.calls.bulk.stop(...given),
-      discard: async (...given) => this.#store().journal.calls.bulk.discard(...given),
+      search: async (...args) => this.#store().journal.calls.bulk.search(...args),
+      count: async (...args) => this.#store().journal.calls.bulk.count(...args),
+      stop: async (...args) => this.#store().journal.calls.bulk.stop(...args),
+      discard: async (...args) => this.#store().journal.calls.bulk.discard(...args),
     },
     advance: async (groups, upTo) => this.#store().journal.calls.advance(groups, upTo),
     drop: async (isGone, dueForMs) => this.#store().journal.calls.drop(isGone, dueForMs),
@@ -344,13 +344,16 @@ async function lineageOf(environment: Environment): Promise<string> {
 
 function cannotOpen(path: string, error: unknown): ResourceUnfitError {
   const cause = error instanceof LmdbBrokenError ? error.cause : error
-  const cure =
+  const remedy =
     cause instanceof DamagedFileError
       ? 'Restore the directory from a backup. Everything that was committed after the backup will be lost.'
       : 'Check that this process may write to the directory and its files, and that the disk has free space. Then start the service again.'
-  return new ResourceUnfitError(`The LMDB store ${path} cannot be opened: ${describeDiskError(cause, path)}. ${cure}`, {
-    cause,
-  })
+  return new ResourceUnfitError(
+    `The LMDB store ${path} cannot be opened: ${describeDiskError(cause, path)}. ${remedy}`,
+    {
+      cause,
+    },
+  )
 }
 
 function noRoom(capacity: number): Reason {

@@ -40,9 +40,9 @@ export function takeStore(storePath: string): StoreOwnership {
 const ownedHere: Set<string> = ownedByProcess()
 
 function ownedByProcess(): Set<string> {
-  const known = globalThis as typeof globalThis & { [owned]?: Set<string> }
-  known[owned] ??= new Set()
-  return known[owned]
+  const globals = globalThis as typeof globalThis & { [owned]?: Set<string> }
+  globals[owned] ??= new Set()
+  return globals[owned]
 }
 
 function takeLocks(folder: string, storePath: string): Ownership[] {

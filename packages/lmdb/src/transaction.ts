@@ -33,7 +33,7 @@ export interface LmdbListOptions {
 
 /**
  * The key-value store as one branch sees it. Keys are strings of up to 1,024 bytes. Values are plain data: JSON values,
- * dates, bytes and 64-bit bigints. Keys that a branch reads or writes stay locked until the transaction finishes. If
+ * dates, bytes and 64-bit bigints. Keys that a branch reads or writes stay locked until the transaction ends. If
  * the branch only reads, they stay locked until the whole transaction has acquired all its locks. The methods can throw
  * `LockTimeoutError`, `LockDeadlockError`, `LmdbLimitError` and `LmdbReadOnlyError`.
  */
@@ -53,7 +53,7 @@ export interface LmdbStore {
   /** Deletes a value, if there is one. */
   delete(key: string): Promise<void>
   /**
-   * Lists entries, ordered by the UTF-8 bytes of their keys. Until this transaction finishes, no other transaction can
+   * Lists entries, ordered by the UTF-8 bytes of their keys. Until this transaction ends, no other transaction can
    * add or remove a key anywhere in the store, so use `list` only in small stores.
    */
   list(options?: LmdbListOptions): Promise<readonly LmdbEntry[]>
@@ -69,7 +69,7 @@ export class Transaction implements LmdbStore, LockOwner {
   readonly #lockTimeoutMs: number
   readonly #readOnly: boolean
   readonly #writes: Map<string, Write>
-  /** The transaction, for those that wait for its locks. */
+  /** The transaction id, which is reported to branches that wait for its locks. */
   readonly id: TransactionId | undefined
   #bytes = 0
   #isOpen = true
@@ -145,13 +145,13 @@ export class Transaction implements LmdbStore, LockOwner {
   /** The keys that a list reads. No other branch can add or remove any of them meanwhile. */
   #keys(prefix: string, after: string | undefined): readonly string[] {
     const keys = new Set<string>()
-    const own = [...this.#writes.keys()].filter((key) => key.startsWith(prefix) && isBehind(key, after))
-    const most = maxListed + own.length // this branch may have deleted as many
+    const writtenKeys = [...this.#writes.keys()].filter((key) => key.startsWith(prefix) && isBehind(key, after))
+    const most = maxListed + writtenKeys.length // this branch may have deleted that many
     for (const { key } of this.#environment.range('data', { prefix, ...(after !== undefined && { after }) })) {
       keys.add(key)
       if (keys.size > most) break
     }
-    for (const key of own) {
+    for (const key of writtenKeys) {
       if (this.#writes.get(key)) keys.add(key)
       else keys.delete(key)
     }
@@ -159,8 +159,8 @@ export class Transaction implements LmdbStore, LockOwner {
   }
 
   #read(key: string): Uint8Array | undefined {
-    const own = this.#writes.get(key)
-    return own === undefined ? this.#environment.get('data', key) : (own ?? undefined)
+    const written = this.#writes.get(key)
+    return written === undefined ? this.#environment.get('data', key) : (written ?? undefined)
   }
 
   #write(key: string, write: Write): void {

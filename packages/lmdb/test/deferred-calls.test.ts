@@ -34,7 +34,7 @@ async function formatOf(store: TestStore): Promise<number | undefined> {
   }
 }
 
-test('a call outlives restarts, before and after its commit, and is made once', async () => {
+test('a call survives restarts before and after its commit, and runs once', async () => {
   await using store = new TestStore()
   const note = deferring()
   const [{ key }] = note.calls
@@ -67,7 +67,7 @@ test('a call outlives restarts, before and after its commit, and is made once', 
   await last.resource.stop()
 })
 
-test('a call of an aborted branch is gone', async () => {
+test('a call of an aborted branch is deleted', async () => {
   await using store = new TestStore()
   const note = deferring()
   const { resource, calls } = await start(store)
@@ -77,7 +77,7 @@ test('a call of an aborted branch is gone', async () => {
   await resource.stop()
 })
 
-test('a try that failed decides nothing once another has begun', async () => {
+test('a failed attempt changes nothing once a later attempt has begun', async () => {
   await using store = new TestStore()
   const note = deferring()
   const [{ key }] = note.calls
@@ -94,7 +94,7 @@ test('a try that failed decides nothing once another has begun', async () => {
   await resource.stop()
 })
 
-test('an earlier release opens the store though its last prepared branches with calls have ended at the same time', async () => {
+test('an earlier release opens the store although its last prepared branches with calls ended concurrently', async () => {
   await using store = new TestStore()
   const notes = [deferring(), deferring()]
   const { resource } = await start(store)

@@ -53,7 +53,7 @@ async function openWith(resource: LmdbResource, key: string) {
 
 const refusal = { kind: 'refused', reason: expect.objectContaining({ retryable: true }) }
 
-test('a branch that does not fit on a full disk is certainly refused, and the next one is accepted', async () => {
+test('a branch that does not fit on a full disk is definitely refused, and the next branch is accepted', async () => {
   await using testStore = new TestStore()
   const resource = await testStore.start()
   const ends = ['prepare', 'commit'] as const
@@ -83,11 +83,11 @@ test('a branch whose outcome does not fit on a full disk stays prepared, with it
 })
 
 test.for([true, false])(
-  'while it is unknown whether a vote is on disk (it is: %s) no other is accepted and reads work; then it is sent',
+  'while it is unknown whether a vote is on disk (on disk: %s), other votes are refused and reads work; then the vote is sent',
   async (isOnDisk) => {
     await using testStore = new TestStore()
     const resource = await testStore.start()
-    await (await openWith(resource, 'kept')).commit({ ...makeNote(), rowAlways: true })
+    await (await openWith(resource, 'before')).commit({ ...makeNote(), rowAlways: true })
     const [branch, other, note] = [await openWith(resource, 'a'), await openWith(resource, 'b'), makeNote()]
     failAtTheMetaPage(isOnDisk)
     const vote = branch.prepare(note)
@@ -95,7 +95,7 @@ test.for([true, false])(
     expect(await resource.look(note.id)).toEqual({ state: 'underway' })
     expect(await resource.tombstone(note.id, note.digest)).toBe('busy')
     expect(await other.prepare(makeNote())).toEqual(refusal)
-    await vi.waitFor(() => expect(resource.read('kept')).toBe(1))
+    await vi.waitFor(() => expect(resource.read('before')).toBe(1))
     expect(await vote).toEqual({ kind: 'prepared' })
     await expect(openWith(resource, 'a')).rejects.toThrow('was not released')
     await resource.stop()
@@ -153,7 +153,7 @@ test('a store stops while it is unknown whether a vote is on disk, and the next 
   expect(await (await testStore.start()).look(note.id)).toMatchObject({ state: 'prepared' })
 })
 
-test('a store is reopened at its place, though the process has changed its working folder', async () => {
+test('a store is reopened at the same path although the process has changed its working directory', async () => {
   await using testStore = new TestStore()
   mkdirSync(testStore.path)
   const environment = new Environment(relative(process.cwd(), testStore.path))
@@ -169,7 +169,7 @@ test('a store is reopened at its place, though the process has changed its worki
   await environment.close()
 })
 
-test('LMDB gets a write once the one before has a result, and none once the store is closed', async () => {
+test('LMDB receives a write only after the previous write has a result, and none after the store is closed', async () => {
   await using testStore = new TestStore()
   mkdirSync(testStore.path)
   const environment = new Environment(testStore.path)
@@ -205,27 +205,27 @@ const fillingProgram = `
     return [kind, reason?.message, resource.read(key)?.length]
   }
   for (let count = 0; count < 40; count += 1) await commit('old ' + count) // what lmdb does wrong when a write fails begins at 1 MB
-  const said = [await commit('before')]
+  const results = [await commit('before')]
   const balloon = openSync(disk + '/balloon', 'w')
   try {
     while (writeSync(balloon, Buffer.alloc(4096)) > 0);
   } catch {}
   for (let count = 0; count < 100; count += 1) await commit('new ' + count)
-  said.push(await commit('meanwhile'), resource.read('before').length)
+  results.push(await commit('meanwhile'), resource.read('before').length)
   ftruncateSync(balloon, fstatSync(balloon).size - 20_000) // room for the locks of another store, but not for all of its files
   closeSync(balloon)
   const other = lmdb({ path: disk + '/other', durability: 'weak' })
-  said.push(await other.start({ participant: 'inventory' }).catch((error) => error.message))
+  results.push(await other.start({ participant: 'inventory' }).catch((error) => error.message))
   rmSync(disk + '/balloon')
-  said.push(await commit('afterwards'))
-  console.log(JSON.stringify(said))
+  results.push(await commit('afterwards'))
+  console.log(JSON.stringify(results))
   await resource.stop()
 `
 
 const canMount = process.platform === 'linux' && spawnSync('unshare', ['-rm', 'true']).status === 0
 
 test.runIf(canMount)(
-  'a full disk ends no process: writes fail, reads work, and writes succeed once there is room',
+  'a full disk does not crash the process: writes fail, reads work, and writes succeed once there is room',
   async () => {
     await using testStore = new TestStore()
     mkdirSync(testStore.path)
@@ -233,9 +233,9 @@ test.runIf(canMount)(
       'mount -t tmpfs -o size=8m none "$1" && exec "$2" --conditions=@verdict/source --input-type=module --eval "$3" "$1"'
     const args = ['-rm', 'sh', '-c', mounted, 'sh', testStore.path, process.execPath, fillingProgram]
     const child = spawn('unshare', args, { cwd: join(import.meta.dirname, '..'), stdio: ['ignore', 'pipe', 'ignore'] })
-    const said = text(child.stdout)
+    const output = text(child.stdout)
     expect(await once(child, 'exit')).toEqual([0, null])
-    expect(JSON.parse(await said)).toEqual([
+    expect(JSON.parse(await output)).toEqual([
       ['committed', null, 50_000],
       ['refused', expect.stringMatching(/failed \(.*; 0 MiB are free\)\. Free some space on its disk/), null],
       50_000,

@@ -41,13 +41,13 @@ test('a store of the first version stays usable, its rows are cleaned up, and th
   await environment.close()
 })
 
-test('a store of a later version is not touched', async () => {
+test('a store of a later version is not modified', async () => {
   await using testStore = new TestStore()
   await firstRelease(testStore, 4)
   await expect(testStore.start()).rejects.toThrow('format 4, but this version of Verdict reads formats up to 3')
 })
 
-test('floors that are raised at the same time end at the highest', async () => {
+test('concurrent raises of a floor leave the highest value', async () => {
   await using testStore = new TestStore()
   const resource = await testStore.start()
   const group = groupOf(makeNote().id)

@@ -118,7 +118,7 @@ test.each<[string, Partial<CallStatus>]>([
   ['failed calls', { state: 'failed' }],
   ['discarded calls', { state: 'discarded' }],
   ['calls for a service that is down', { called: cards }],
-])('the queries of a worker take as many steps beside 1,000 %s as beside 20', (_, change) => {
+])('the queries of a worker take the same number of steps with 1,000 %s as with 20', (_, change) => {
   const cursor: { equals(other: unknown): boolean } = Object.getPrototypeOf(new OrderedMap().begin())
   const moves = vi.spyOn(cursor, 'equals')
   const stepsBeside = (size: number): number => {

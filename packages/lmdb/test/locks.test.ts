@@ -26,7 +26,7 @@ function watch(log: string[], owner: Owner, key: string, mode: 'shared' | 'exclu
     (error: Error) => void log.push(`${owner.name}: ${error.name}`),
   )
 }
-const settled = () => new Promise((resolve) => setImmediate(resolve))
+const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
 
 beforeEach(() => {
   fire = []
@@ -44,10 +44,10 @@ test.each([
   const log: string[] = []
   void watch(log, a, 'k', first)
   void watch(log, b, 'k', second)
-  await settled()
+  await nextTurn()
   expect(log).toEqual(together ? ['a', 'b'] : ['a'])
   locks.release(a)
-  await settled()
+  await nextTurn()
   expect(log).toEqual(['a', 'b'])
 })
 
@@ -56,10 +56,10 @@ test('no waiter passes an earlier one', async () => {
   await watch(log, a, 'k', 'shared')
   void watch(log, b, 'k', 'exclusive')
   void watch(log, c, 'k', 'shared')
-  await settled()
+  await nextTurn()
   expect(log).toEqual(['a'])
   locks.release(a)
-  await settled()
+  await nextTurn()
   expect(log).toEqual(['a', 'b'])
 })
 
@@ -69,36 +69,36 @@ test('a reader that wants to write waits for the other readers only', async () =
   await watch(log, b, 'k', 'shared')
   void watch(log, c, 'k', 'exclusive')
   void watch(log, a, 'k', 'exclusive')
-  await settled()
+  await nextTurn()
   locks.release(b)
-  await settled()
+  await nextTurn()
   expect(log).toEqual(['a', 'b', 'a'])
 })
 
-test('of two readers that both want to write the second fails at once, and the first gets the lock when the second ends', async () => {
+test('if two readers both want to write, the second fails at once, and the first gets the lock when the second ends', async () => {
   const log: string[] = []
   await watch(log, a, 'k', 'shared')
   await watch(log, b, 'k', 'shared')
   expect(() => locks.checkUpgrade(a, 'k', 'exclusive')).not.toThrow()
   void watch(log, a, 'k', 'exclusive')
-  expect(() => locks.checkUpgrade(b, 'k', 'shared')).not.toThrow() // it has that
+  expect(() => locks.checkUpgrade(b, 'k', 'shared')).not.toThrow() // it already holds that mode
   expect(() => locks.checkUpgrade(c, 'k', 'exclusive')).not.toThrow() // it waits, and no other waits for it
   expect(() => locks.checkUpgrade(b, 'k', 'exclusive')).toThrow(LockDeadlockError)
   expect(() => locks.checkUpgrade(b, 'k', 'exclusive')).toThrow(
     /^The lock on "k" is shared by several .* another branch \(shared\)/,
   )
   locks.release(b)
-  await settled()
+  await nextTurn()
   expect(log).toEqual(['a', 'b', 'a'])
 })
 
-test('a wait that takes too long fails, and later ones go on', async () => {
+test('a wait that times out fails, and later waiters continue', async () => {
   const log: string[] = []
   await watch(log, a, 'k', 'shared')
   void watch(log, b, 'k', 'exclusive')
   void watch(log, c, 'k', 'shared')
   fire[0]?.()
-  await settled()
+  await nextTurn()
   expect(log).toEqual(['a', 'b: LockTimeoutError', 'c'])
   const waiting = locks.acquire(b, 'k', 'exclusive', 7)
   fire.at(-1)?.()
@@ -115,7 +115,7 @@ test('an owner that ends while it waits gets an error, and no lock', async () =>
   expect(fire).toEqual([])
 })
 
-test('an owner that waits for two modes at once keeps the stronger one, and gets both before any other', async () => {
+test('an owner that waits for two modes at once keeps the stronger mode, and gets both before any other owner', async () => {
   const log: string[] = []
   await watch(log, a, 'k', 'exclusive')
   void watch(log, b, 'k', 'shared')
@@ -123,52 +123,52 @@ test('an owner that waits for two modes at once keeps the stronger one, and gets
   void watch(log, b, 'k', 'exclusive')
   void watch(log, b, 'k', 'shared')
   locks.release(a)
-  await settled()
+  await nextTurn()
   expect(log).toEqual(['a', 'b', 'b', 'b'])
   expect(locks.held()).toEqual([{ key: 'k', mode: 'exclusive', owner: b }])
 })
 
 const modes = ['shared', 'intent', 'exclusive'] as const
 const steps = fc.array(
-  fc.record({ who: fc.nat(2), does: fc.constantFrom(...modes, 'release' as const), thenPause: fc.boolean() }),
+  fc.record({ ownerIndex: fc.nat(2), action: fc.constantFrom(...modes, 'release' as const), thenPause: fc.boolean() }),
   { maxLength: 14 },
 )
 
-test('a granted lock stays until its release, is compatible with the others, and comes once conflicting ones are gone', async () => {
+test('a granted lock is held until its release, is compatible with the other locks, and is granted once conflicting locks are released', async () => {
   await fc.assert(
     fc.asyncProperty(steps, async (history) => {
       locks = new LockTable(clock)
-      const owners = [a, b, c].map((owner) => ({ owner, asked: 0, given: [] as LockMode[] }))
+      const owners = [a, b, c].map((owner) => ({ owner, requested: 0, granted: [] as LockMode[] }))
       const check = (): void => {
         const held = locks.held()
-        for (const { owner, given } of owners) {
+        for (const { owner, granted } of owners) {
           const mode = held.find((lock) => lock.owner === owner)?.mode
-          expect(given.every((one) => one === mode || mode === 'exclusive')).toBe(true)
+          expect(granted.every((one) => one === mode || mode === 'exclusive')).toBe(true)
         }
         const together = new Set(held.map(({ mode }) => mode))
         expect(held.length < 2 || (together.size === 1 && !together.has('exclusive'))).toBe(true)
       }
-      for (const { who, does, thenPause } of history) {
-        const one = owners[who]
+      for (const { ownerIndex, action, thenPause } of history) {
+        const one = owners[ownerIndex]
         if (one === undefined) throw new Error('Broken invariant: there are three.')
-        if (does === 'release') {
+        if (action === 'release') {
           locks.release(one.owner)
-          Object.assign(one, { asked: 0, given: [] })
+          Object.assign(one, { requested: 0, granted: [] })
         } else {
-          const { given } = one
-          one.asked += 1
-          locks.acquire(one.owner, 'k', does, 100).then(
-            () => given.push(does),
+          const { granted } = one
+          one.requested += 1
+          locks.acquire(one.owner, 'k', action, 100).then(
+            () => granted.push(action),
             () => undefined,
           )
         }
-        if (thenPause) await settled()
+        if (thenPause) await nextTurn()
         if (thenPause) check()
       }
       for (const one of owners) {
         for (const other of owners) if (other !== one) locks.release(other.owner)
-        await settled()
-        if (one === owners[0]) expect(one.given).toHaveLength(one.asked)
+        await nextTurn()
+        if (one === owners[0]) expect(one.granted).toHaveLength(one.requested)
         locks.release(one.owner)
       }
       expect(locks.held()).toEqual([])
@@ -177,13 +177,13 @@ test('a granted lock stays until its release, is compatible with the others, and
   )
 })
 
-test('locks are restored after a restart, and two holders of one are a broken invariant', () => {
+test('locks are restored after a restart, and conflicting holders are a broken invariant', () => {
   locks.restore(a, 'k', 'exclusive')
   expect(locks.heldBy(a)).toEqual([['k', 'exclusive']])
   expect(() => locks.restore(b, 'k', 'shared')).toThrow('broken invariant')
 })
 
-test('the error of a lock time-out names the holder, or the waiter before', async () => {
+test('the error of a lock timeout names the holder, or the earlier waiter', async () => {
   const [holder, first, last] = ['t1', 't2', undefined].map((id) => ({
     name: 'x',
     id: id as TransactionId | undefined,

@@ -33,7 +33,7 @@ const refusal = async (participant = context.participant): Promise<unknown> =>
     .start({ participant })
     .catch((error: unknown) => error)
 
-test('a second process is refused while the first one lives, and accepted once that was killed', async () => {
+test('a second process is refused while the first is running, and accepted once the first was killed', async () => {
   const args = [...startOptions, '--input-type=module', '--eval', owningProgram, testStore.path]
   const cwd = join(import.meta.dirname, '..')
   const owner = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
@@ -55,7 +55,7 @@ test('a second resource of the same process is refused, until the first one has 
   await expect(testStore.start()).resolves.toBeDefined()
 })
 
-test('a second resource is refused by every path to the folder', async () => {
+test('a second resource is refused through any path to the folder', async () => {
   await testStore.start()
   const link = `${testStore.path}.link`
   symlinkSync(testStore.path, link)
@@ -81,9 +81,9 @@ test('a store stays owned when a file beside it is opened and closed, as by a ba
     cwd: join(import.meta.dirname, '..'),
     stdio: ['ignore', 'ignore', 'pipe'],
   })
-  const said = text(second.stderr)
+  const output = text(second.stderr)
   await once(second, 'exit')
-  expect(await said).toContain('in use by process')
+  expect(await output).toContain('in use by process')
 })
 
 test('LMDB reports another process of any version that has the store open', async () => {
@@ -98,16 +98,16 @@ test('LMDB reports another process of any version that has the store open', asyn
   const args = ['--input-type=module', '--eval', program, testStore.path]
   const other = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
   await once(other.stdout, 'data')
-  for (const isThere of [true, false]) {
+  for (const isOtherRunning of [true, false]) {
     const environment = new Environment(testStore.path)
-    expect(environment.isShared).toBe(isThere)
+    expect(environment.isShared).toBe(isOtherRunning)
     await environment.close()
     other.kill('SIGKILL')
-    if (isThere) await once(other, 'exit')
+    if (isOtherRunning) await once(other, 'exit')
   }
 })
 
-test.runIf(process.platform === 'linux')('a mount point is known as such', () => {
+test.runIf(process.platform === 'linux')('a mount point is detected', () => {
   expect([isMountPoint('/proc'), isMountPoint(import.meta.dirname)]).toEqual([true, false])
 })
 

@@ -16,7 +16,7 @@ afterEach(() => testStore[Symbol.asyncDispose]())
 
 const open = async () => (await resource.open({ lockTimeoutMs: 30 })).session.store
 
-test('values are plain data, also after the process starts again', async () => {
+test('values are plain data, also after a restart of the process', async () => {
   const value = { text: 'ü', list: [1, null, true], at: new Date(0), bytes: new Uint8Array([1, 2]), large: 2n ** 60n }
   await commit(resource, (store) => store.put('a', value))
   await resource.stop()
@@ -26,7 +26,7 @@ test('values are plain data, also after the process starts again', async () => {
   expect(again.read('b')).toBeUndefined()
 })
 
-test('a value can be read as soon as its branch is committed, while others read all the time', async () => {
+test('a value can be read as soon as its branch is committed, while other readers read continuously', async () => {
   let isDone = false
   const reading = (async () => {
     for (; !isDone; await new Promise(setImmediate)) resource.read('other')
@@ -87,7 +87,7 @@ test('a branch that writes a key and reads it at the same time locks it against 
   await expect((await open()).get('a')).rejects.toThrow(LockTimeoutError)
 })
 
-test('of two branches that read a key and then write it the second is the victim of a deadlock at once', async () => {
+test('if two branches read a key and then write it, the second fails at once with a deadlock', async () => {
   await commit(resource, (store) => store.put('a', 1))
   const [one, other] = [await open(), await open()]
   await one.get('a')
@@ -99,7 +99,7 @@ test('of two branches that read a key and then write it the second is the victim
   await expect(waiting).rejects.toThrow(LockTimeoutError) // the victim is still open
 })
 
-test('users’ keys and Verdict’s rows never meet, whatever a key looks like', async () => {
+test('no key of a user can collide with a row of Verdict', async () => {
   const note = makeNote()
   await commit(resource, async (store) => {
     for (const key of ['', 'e', note.id, `p${note.id}`, `e${note.id}`, 'mstore']) await store.put(key, 'user')
@@ -109,7 +109,7 @@ test('users’ keys and Verdict’s rows never meet, whatever a key looks like',
   expect(await resource.inDoubt(0, 10)).toEqual([])
 })
 
-test('two keys never become one: a key that ends in half a character is refused in every call', async () => {
+test('every method refuses a key that ends in half a character, so two keys never collide', async () => {
   const [flower, smile] = ['Anna 🌸'.slice(0, 6), 'Anna 😀'.slice(0, 6)]
   const store = await open()
   for (const key of [flower, smile]) {
@@ -140,7 +140,7 @@ test("a list continues in the order of bytes, which differs from JavaScript's fo
   expect(resource.list({ prefix: '😀/', after: '～' }).map(({ key }) => key)).toEqual(['😀/1'])
 })
 
-test('what is too large is refused with a reason, and what cannot be a value is the caller’s mistake', async () => {
+test('oversized data is refused with a reason, and an unsupported value is reported as the caller’s mistake', async () => {
   const store = await open()
   const tooMuch = await store.put('a', new Uint8Array(maxBranchBytes)).catch((error: unknown) => error)
   expect(tooMuch).toBeInstanceOf(LmdbLimitError)
@@ -151,7 +151,7 @@ test('what is too large is refused with a reason, and what cannot be a value is 
   await expect(store.put('a', undefined)).rejects.toThrow(TypeError)
 })
 
-test('branches beyond the capacity are refused, prepared ones counted', async () => {
+test('branches beyond the capacity are refused, and prepared branches count towards it', async () => {
   await resource.stop()
   resource = await testStore.start({ capacity: 1 })
   const branch = await resource.open({ lockTimeoutMs: 30 })

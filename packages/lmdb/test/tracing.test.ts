@@ -17,7 +17,7 @@ afterEach(() => {
   vi.restoreAllMocks()
 })
 
-/** Runs work within a span of the test's own. */
+/** Runs work within a span that the test creates. */
 async function within<T>(name: string, work: () => Promise<T>): Promise<T> {
   const span = trace.getTracer('test').startSpan(name)
   const result = await context.with(trace.setSpan(context.active(), span), work)
@@ -25,7 +25,7 @@ async function within<T>(name: string, work: () => Promise<T>): Promise<T> {
   return result
 }
 
-test('each flush of a branch is a part of the span that waits for it', async () => {
+test('each flush of a branch is a child of the span that waits for it', async () => {
   await using testStore = new TestStore()
   const store = await testStore.start()
   const branch = await store.open({ lockTimeoutMs: 100 })
@@ -48,7 +48,7 @@ test('each flush of a branch is a part of the span that waits for it', async () 
   })
 })
 
-test('a flush outside of any span has none', async () => {
+test('a flush outside any span creates no span', async () => {
   await using testStore = new TestStore()
   const store = await testStore.start()
   const branch = await store.open({ lockTimeoutMs: 100 })
@@ -60,7 +60,7 @@ test('a flush outside of any span has none', async () => {
   expect(store.read('key')).toBe(1)
 })
 
-test('a flush that failed is an error', async () => {
+test('the span of a failed flush has the status error', async () => {
   await using testStore = new TestStore()
   const store = await testStore.start()
   const branch = await store.open({ lockTimeoutMs: 100 })

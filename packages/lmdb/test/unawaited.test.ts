@@ -27,21 +27,21 @@ async function refusals(work: (branch: Awaited<ReturnType<LmdbResource['open']>>
 test('a branch is refused, without effect, while a write without an await still waits for its lock', async () => {
   const holder = await resource.open({ lockTimeoutMs: 30 })
   await holder.session.store.put('a', 'held')
-  const told = await refusals(async ({ session: { store } }) => {
+  const messages = await refusals(async ({ session: { store } }) => {
     await store.put('b', 'one half')
     void store.put('a', 'other half')
   })
-  expect(told).toEqual([0, 1].map(() => expect.stringMatching(/a put was still running\. Await every query/)))
+  expect(messages).toEqual([0, 1].map(() => expect.stringMatching(/a put was still running\. Await every query/)))
   expect(resource.read('b')).toBeUndefined()
   await expect((await resource.open({ lockTimeoutMs: 1 })).session.store.put('b', 1)).resolves.toBeUndefined()
 })
 
-test('a branch is refused when a write has failed unseen', async () => {
-  const told = await refusals(async ({ session: { store } }) => {
+test('a branch is refused if a write failed without being awaited', async () => {
+  const messages = await refusals(async ({ session: { store } }) => {
     void store.put('a', 'never')
     await store.get('b')
   }, true)
-  expect(told).toEqual(
+  expect(messages).toEqual(
     [0, 1].map(() => expect.stringMatching(/a put had failed without being awaited\. Await every query/)),
   )
 })

@@ -32,9 +32,9 @@ export function constantSetup(options: VerdictModuleOptions): ModuleSetup {
 }
 
 /** @throws TypeError if the arguments fit neither form */
-export function asyncSetup(given: VerdictModuleAsyncOptions<Tokens> | VerdictModuleFactoryOptions): ModuleSetup {
-  if ('owner' in given) {
-    const { imports, inject = [], useFactory, ...options } = given
+export function asyncSetup(asyncOptions: VerdictModuleAsyncOptions<Tokens> | VerdictModuleFactoryOptions): ModuleSetup {
+  if ('owner' in asyncOptions) {
+    const { imports, inject = [], useFactory, ...options } = asyncOptions
     if (typeof useFactory !== 'function') {
       throw new TypeError(
         'VerdictModule.forRootAsync was given owner but no useFactory that returns the participant. With useClass or useExisting, return owner from createVerdictOptions.',
@@ -42,7 +42,7 @@ export function asyncSetup(given: VerdictModuleAsyncOptions<Tokens> | VerdictMod
     }
     return { ...constantSetup(options), imports, participant: factoryOf({ inject, useFactory }) }
   }
-  const { imports, inject = [], useFactory, useClass, useExisting, participant, ...others } = given
+  const { imports, inject = [], useFactory, useClass, useExisting, participant, ...others } = asyncOptions
   const [misplaced] = Object.keys(others)
   if (misplaced !== undefined) {
     throw new TypeError(
@@ -100,18 +100,18 @@ export async function createParticipant(
   options: VerdictModuleOptions,
   injected: readonly unknown[],
 ): Promise<Servable> {
-  const made = setup.participant === undefined ? options.participant : await setup.participant.useFactory(...injected)
-  if (isResource(made)) return defineParticipant({ name: options.owner, resource: made })
-  if (isServable(made)) return made
+  const result = setup.participant === undefined ? options.participant : await setup.participant.useFactory(...injected)
+  if (isResource(result)) return defineParticipant({ name: options.owner, resource: result })
+  if (isServable(result)) return result
   throw new TypeError(
     'VerdictModule got no participant: expected the result of defineParticipant, or a database such as postgres(source). If useFactory returns options, move owner into them.',
   )
 }
 
-function isResource(made: unknown): made is Resource<object> {
-  return typeof Object(made).open === 'function'
+function isResource(result: unknown): result is Resource<object> {
+  return typeof Object(result).open === 'function'
 }
 
-function isServable(made: unknown): made is Servable {
-  return typeof Object(made).serve === 'function'
+function isServable(result: unknown): result is Servable {
+  return typeof Object(result).serve === 'function'
 }

@@ -29,7 +29,7 @@ export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'w
   /**
    * Runs migrations before the participant accepts its first call, normally in `onApplicationBootstrap`. Meanwhile
    * Verdict resolves the prepared branches of a crashed process, which releases their locks. The application fails to
-   * start if the function throws. It requires a participant.
+   * start if `migrate` throws. It requires a participant.
    * @default none
    */
   readonly migrate?: () => unknown

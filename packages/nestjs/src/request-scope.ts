@@ -50,7 +50,7 @@ export class InjectedProviders {
     return this.#tokens.filter((token) => this.#moduleRef.introspect(token as string).scope === scope)
   }
 
-  /** The error of a constructor is kept until the operation uses that provider, so that the `refusals` of the participant apply to it. */
+  /** The error of a constructor is thrown only when the operation uses that provider, so that the `refusals` of the participant apply to it. */
   async #instantiate(
     tokens: readonly InjectionToken[],
     call: OperationCall,

@@ -6,7 +6,7 @@ import type { Dependency } from './options.ts'
 import type { Servable } from './startup.ts'
 import { type DataSource, findDataSource, preparedBranches, type StartingDataSource } from './typeorm-startup.ts'
 
-/** The pause between two looks at the prepared branches. A running instance resolves its own branches much faster. */
+/** The pause between two checks for prepared branches. A running instance resolves its own branches much faster. */
 const checkIntervalMs = 1_000
 
 /** How long the application may take to reach its participant before a warning explains what it may be waiting for. */
@@ -65,7 +65,7 @@ export class StartupRecovery {
     if (!(await this.#pause())) return
     const starting = findDataSource(this.#modules)
     if (starting === undefined) return
-    void starting.settled.then(() => this.#endWatching())
+    void starting.initialization.then(() => this.#endWatching())
     await Promise.resolve() // the initialization may have ended already
     let copy: DataSource | undefined
     try {
@@ -100,10 +100,10 @@ export class StartupRecovery {
     this.#logger.warn(
       `TypeORM has not finished changing the schema, and may be waiting for the locks of prepared branches of ${participant.name} (${count} found). Verdict is asking the coordinators for their outcomes. If the application does not start, run "verdict status" to check that the coordinator group has a leader.`,
     )
-    const finished = new Error('The recovery at startup has finished.')
-    const migrate = (): Promise<never> => this.#stopped.promise.then(() => Promise.reject(finished))
+    const stopReason = new Error('The recovery at startup has finished.')
+    const migrate = (): Promise<never> => this.#stopped.promise.then(() => Promise.reject(stopReason))
     await participant.serve({ ...serveOptions, migrate }).catch((error: unknown) => {
-      if (error !== finished) throw error
+      if (error !== stopReason) throw error
     })
   }
 

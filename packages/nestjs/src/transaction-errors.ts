@@ -60,7 +60,7 @@ const exceptions = new Map(
 
 /**
  * Translates the errors of transactions into exceptions of Nest, for routes, resolvers and message handlers alike. An exception filter would come too
- * late, because Nest asks the application's own catch-all filter first.
+ * late, because Nest runs the application's own catch-all filter first.
  */
 export class TransactionErrors implements NestInterceptor {
   intercept(_: ExecutionContext, next: CallHandler): Observable<unknown> {

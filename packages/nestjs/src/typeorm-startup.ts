@@ -22,7 +22,7 @@ export interface DataSource {
 export interface StartingDataSource {
   readonly token: InjectionToken
   /** Resolves when the initialization has succeeded or failed. */
-  readonly settled: Promise<unknown>
+  readonly initialization: Promise<unknown>
   /** Opens a second DataSource on the same database, which does not change the schema. Returns undefined unless the first one is going to. */
   openCopy(): Promise<DataSource> | undefined
 }
@@ -38,8 +38,8 @@ export function findDataSource(modules: ModulesContainer): StartingDataSource | 
   for (const { providers } of modules.values()) {
     const optionsProvider = providers.get(optionsToken)
     const token = optionsProvider && [...providers.keys()].find(isDataSourceClass)
-    const settled = token && providers.get(token)?.settlementSignal?.asPromise()
-    if (token === undefined || settled === undefined) continue
+    const initialization = token && providers.get(token)?.settlementSignal?.asPromise()
+    if (token === undefined || initialization === undefined) continue
     const openCopy = (): Promise<DataSource> | undefined => {
       const options: DataSourceOptions = Object(optionsProvider?.instance)
       if (!(options.migrationsRun || options.synchronize) || !Object.hasOwn(listings, options.type ?? ''))
@@ -48,7 +48,7 @@ export function findDataSource(modules: ModulesContainer): StartingDataSource | 
       const empty = { entities: [], migrations: [], subscribers: [], cache: false, logging: false, logger: undefined }
       return new token({ ...options, ...unchanged, ...empty }).initialize()
     }
-    return { token, settled, openCopy }
+    return { token, initialization, openCopy }
   }
   return undefined
 }

@@ -97,8 +97,8 @@ test.each<readonly [string, object]>([
   ['has no useFactory', { useClass: Options, participant: memoryResource() }],
   ['Remove one of them', { useFactory: () => ({ owner, participant: memoryResource() }), participant }],
   ['the migration would never run', { useFactory: () => ({ owner, migrate: () => undefined }) }],
-])('a mistake in the arguments of forRootAsync fails the start with "%s"', async (message, given) => {
-  const start = async () => startApplication({ imports: [VerdictModule.forRootAsync(given)] })
+])('a mistake in the arguments of forRootAsync fails the start with "%s"', async (message, options) => {
+  const start = async () => startApplication({ imports: [VerdictModule.forRootAsync(options)] })
   await expect(start()).rejects.toThrow(message)
 })
 

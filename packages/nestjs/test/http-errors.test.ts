@@ -46,7 +46,7 @@ class SeatNotFound extends NotFoundException {}
 
 class CardDeclined extends Error {}
 
-/** What the route runs: each test gives its own. */
+/** The code that the route runs. Each test sets it. */
 let work: (verdict: Verdict<{ stock: typeof stock }>) => unknown
 
 @Controller('orders')
@@ -62,7 +62,7 @@ class OrdersController {
 @Module({ imports: [VerdictModule.forRoot({ owner: 'orders' })], controllers: [OrdersController] })
 class OrdersApp {}
 
-/** Filters of the application, as services have them: one for an error of its own, and one that catches all. */
+/** Filters of the application, as in a typical service: one for a custom error, and a catch-all filter. */
 @Catch(CardDeclined)
 class CardDeclinedFilter extends BaseExceptionFilter {
   override catch(_: CardDeclined, host: ArgumentsHost): void {
@@ -108,7 +108,7 @@ async function order(run: typeof work): Promise<[number, unknown]> {
   return [response.status, await response.json()]
 }
 
-test('a refusal of another service has its status and its text, for the filters of the application, too', async () => {
+test('a refusal by another service keeps its status and text, also for the filters of the application', async () => {
   const answer = await order((verdict) => verdict.transaction((tx) => tx.on('stock').reserve('mug')))
   expect(answer).toEqual([410, { statusCode: 410, code: 'sold-out', message: 'no mug is left' }])
   expect(seen).toHaveBeenCalledWith(expect.any(HttpException))
@@ -116,7 +116,7 @@ test('a refusal of another service has its status and its text, for the filters 
   expect(log).not.toHaveBeenCalled()
 })
 
-test('what the own code throws in a transaction is answered as without one', async () => {
+test('an error that the application throws in a transaction gets the same response as outside a transaction', async () => {
   const errors = [new NotFoundException('no such customer'), new CardDeclined(), new TypeError('x is undefined')]
   for (const error of errors) {
     const fail = (): never => {
@@ -127,7 +127,7 @@ test('what the own code throws in a transaction is answered as without one', asy
   }
 })
 
-test('the own answer to a refusal counts, not the refusal', async () => {
+test('an exception that the application throws in response to a refusal replaces the refusal', async () => {
   const answer = await order((verdict) =>
     verdict.transaction((tx) =>
       tx
@@ -141,7 +141,7 @@ test('the own answer to a refusal counts, not the refusal', async () => {
   expect(answer).toMatchObject([409, { message: 'please choose another cup' }])
 })
 
-test('what is for the log alone is logged, and not answered', async () => {
+test('internal details of a failure are logged, and left out of the response', async () => {
   const failed = await order((verdict) => verdict.transaction((tx) => tx.on('stock').count()))
   expect(failed).toEqual([500, { statusCode: 500, code: 'internal', message: expect.not.stringContaining('10.0.0.7') }])
   expect(log).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('10.0.0.7'), expect.any(String))
@@ -152,7 +152,7 @@ test('what is for the log alone is logged, and not answered', async () => {
   expect(log).toHaveBeenCalledTimes(2)
 })
 
-test('a failure after which a new attempt may succeed is answered with 503', async () => {
+test('a retryable failure is answered with 503', async () => {
   const answer = await order((verdict) =>
     verdict.transaction(() => {
       throw new ClientError('overloaded', 'too many')

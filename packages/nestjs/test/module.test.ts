@@ -157,7 +157,7 @@ test('a participant ends its branches before the database of its application clo
   expect(steps).toEqual(['1 left at the start', 'paid', 'database closed'])
 })
 
-test('a factory may give a database alone, which takes part under the name of the owner', async () => {
+test('a factory may return just a database, which takes part under the name of the owner', async () => {
   await using _ = await startInProcess()
   const useFactory = () => memoryResource()
   const app = await NestFactory.createApplicationContext(
@@ -170,7 +170,7 @@ test('a factory may give a database alone, which takes part under the name of th
   await app.close()
 })
 
-test('a factory that returns no participant is told so', async () => {
+test('a factory that returns no participant fails the start with an explanation', async () => {
   await using _ = await startInProcess()
   const useFactory = (() => undefined) as never
   class App {}

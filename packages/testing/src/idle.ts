@@ -11,7 +11,7 @@ export interface IdleOptions {
   readonly upTo?: Date
 }
 
-/** Longer than any test waits for its calls, and shorter than a person does. */
+/** Longer than the calls of any test take, but short enough that a developer waits for the error. */
 const longestMs = 30_000
 
 /**
@@ -22,20 +22,21 @@ export async function idle({ bus }: World, { upTo }: IdleOptions = {}): Promise<
   const late = Promise.withResolvers<never>()
   const timer = timers.setTimeout(() => late.reject(new Error(tooLong)), longestMs)
   try {
-    await Promise.race([settleAll(bus), late.promise])
-    // Delayed calls wait where they are made, so all are there by now.
-    if (upTo !== undefined) await Promise.race([settleAll(bus, upTo), late.promise])
+    await Promise.race([waitForInstances(bus), late.promise])
+    // A delayed call waits at the participant that runs it, so all delayed calls have been forwarded by now.
+    if (upTo !== undefined) await Promise.race([waitForInstances(bus, upTo), late.promise])
   } finally {
     timers.clearTimeout(timer)
   }
 }
 
-async function settleAll(bus: object, upTo?: Date): Promise<void> {
-  const served = [...localInstances].filter((one) => one.bus === bus)
-  const settle = async (one: LocalInstance): Promise<boolean> => one.calls.settle(upTo)
-  let hasMade = (await Promise.all(served.map(settle))).includes(true)
-  // A call may have begun others at a participant that was idle before.
-  while (hasMade) hasMade = (await Promise.all(served.map((one) => one.calls.settle()))).includes(true)
+async function waitForInstances(bus: object, upTo?: Date): Promise<void> {
+  const served = [...localInstances].filter((instance) => instance.bus === bus)
+  const waitUntilIdle = async (instance: LocalInstance): Promise<boolean> => instance.calls.settle(upTo)
+  let hasRunCalls = (await Promise.all(served.map(waitUntilIdle))).includes(true)
+  // A call may have deferred other calls at a participant that was idle before.
+  while (hasRunCalls)
+    hasRunCalls = (await Promise.all(served.map((instance) => instance.calls.settle()))).includes(true)
 }
 
 const tooLong =

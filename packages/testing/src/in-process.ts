@@ -87,8 +87,8 @@ export async function startInProcess(options: InProcessOptions = {}): Promise<In
   const alone = await startAlone(options)
   if (participants !== undefined) return await serveAll(alone, participants, options)
   // If the process names NATS servers, its other code keeps using them.
-  const isToldServers = envText(process.env[natsVariables.servers] ?? '') !== ''
-  return isToldServers ? alone : surrounding(alone, options)
+  const hasConfiguredServers = envText(process.env[natsVariables.servers] ?? '') !== ''
+  return hasConfiguredServers ? alone : surrounding(alone, options)
 }
 
 /** Makes this Verdict the default for `connect` and `serve` in this process. */
@@ -119,7 +119,7 @@ async function startAlone(options: InProcessOptions): Promise<InProcess> {
     await coordinator.stop()
     await world.bus.close()
   }
-  return { world, coordinator, idle: (given) => idle(world, given), stop, [Symbol.asyncDispose]: stop }
+  return { world, coordinator, idle: (idleOptions) => idle(world, idleOptions), stop, [Symbol.asyncDispose]: stop }
 }
 
 async function serveAll(

@@ -58,8 +58,8 @@ export function linearize<Input, Output>(
   let state = object.initial
   let longest: readonly number[] = []
   let moment = start.after
-  const orderOf = (places: readonly number[]): readonly ObservedOperation<Input, Output>[] =>
-    places.map((place) => operations[place] as ObservedOperation<Input, Output>)
+  const orderOf = (indexes: readonly number[]): readonly ObservedOperation<Input, Output>[] =>
+    indexes.map((index) => operations[index] as ObservedOperation<Input, Output>)
 
   while (open > 0) {
     if (visited.size > maxVisited) return { outcome: 'undecided', order: orderOf(longest) }
@@ -76,7 +76,7 @@ export function linearize<Input, Output>(
       } else moment = moment.after
       continue
     }
-    // An operation returns that has no place yet, or the history ends: an earlier choice was wrong.
+    // An operation returns before it has a position in the order, or the history ends, so an earlier choice was wrong.
     if (path.length > longest.length) longest = path.map((step) => step.moment.operation)
     for (;;) {
       const last = path.pop()

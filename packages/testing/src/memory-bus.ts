@@ -13,7 +13,7 @@ import { matchesSubject } from '@verdict/runtime/internal'
 /** The longest interval of Node's timers. */
 const maxIntervalMs = 2 ** 31 - 1
 
-const maxPayloadBytes = 1024 * 1024 // the default of NATS servers, so that tests meet the same limit
+const maxPayloadBytes = 1024 * 1024 // the default of NATS servers, so that tests have the same limit
 
 interface Interest {
   readonly tokens: readonly string[]
@@ -39,10 +39,10 @@ export class MemoryBus implements Bus {
     if (payload.length > maxPayloadBytes) throw new PayloadTooLargeError(subject, payload.length, maxPayloadBytes)
     if (this.#isClosed) return
     const bytes = new Uint8Array(payload) // the publisher may reuse its buffer
-    const unheard = onNoResponders && AsyncResource.bind(onNoResponders)
+    const reportNoResponders = onNoResponders && AsyncResource.bind(onNoResponders)
     this.#later(() => {
       const reached = this.#receivers(subject)
-      if (reached.length === 0) unheard?.()
+      if (reached.length === 0) reportNoResponders?.()
       for (const { handler } of reached) handler({ subject, payload: bytes.slice(), replyTo })
     })
   }

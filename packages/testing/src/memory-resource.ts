@@ -20,9 +20,9 @@ export interface MemoryResource extends Resource<SimulatedSession> {
  * @param values the initial contents of the table
  */
 export function memoryDatabase(values: Readonly<Record<string, SimulatedValue>> = {}): SimulatedDatabase {
-  const place = makeToken<Token>(systemRandom.bytes(12))
-  const text = `the database ${place} in the memory of a process`
-  const identity = { place, lineage: place, endsWithProcess: true, text } as const
+  const id = makeToken<Token>(systemRandom.bytes(12))
+  const text = `the database ${id} in the memory of a process`
+  const identity = { place: id, lineage: id, endsWithProcess: true, text } as const
   return new SimulatedDatabase({ clock: systemClock, random: systemRandom, faults, values, identity })
 }
 

@@ -15,13 +15,13 @@ const numberOf = (text: string): bigint =>
 
 /** Random numbers for a new group's manifest, whose incarnation contains the process id. */
 export function testGroupRandom(pid: number = process.pid): Random {
-  const known = BigInt(pid) < 1n << pidBits ? BigInt(pid) : 0n // 0 counts as running
+  const encodedPid = BigInt(pid) < 1n << pidBits ? BigInt(pid) : 0n // 0 counts as running
   return {
     ...systemRandom,
     bytes(length) {
       const bytes = Buffer.from(systemRandom.bytes(length))
       const chance = bytes.readBigUInt64BE() & ((1n << chanceBits) - 1n)
-      bytes.writeBigUInt64BE((((numberOf(testGroupPrefix) << pidBits) | known) << chanceBits) | chance)
+      bytes.writeBigUInt64BE((((numberOf(testGroupPrefix) << pidBits) | encodedPid) << chanceBits) | chance)
       return bytes
     },
   }
@@ -44,7 +44,7 @@ function isStale(group: GroupId): boolean {
 /** Younger branches may belong to a test in another container, which has other process ids. */
 const leastAgeMs = 1_000
 
-/** A running test makes its calls sooner, also one in another container. */
+/** A running test runs its calls sooner than this, even in another container. */
 const leastDueMs = 10_000
 
 /** More branches than a server prepares in a test. */
@@ -57,7 +57,7 @@ export async function rollBackStaleBranches(resource: Resource<object>): Promise
   await Promise.all(abandoned.map((branch) => resource.finish(branch, 'aborted')))
 }
 
-/** Deletes the deferred calls of killed tests. No other test makes them, since they belong to another group. */
+/** Deletes the deferred calls of killed tests. No other test runs them, since they belong to another group. */
 export async function dropStaleCalls({ bus }: World): Promise<void> {
-  for (const one of localInstances) if (one.bus === bus) await one.calls.drop(isStale, leastDueMs)
+  for (const instance of localInstances) if (instance.bus === bus) await instance.calls.drop(isStale, leastDueMs)
 }

@@ -46,7 +46,7 @@ beforeEach(() => {
   events.length = 0
 })
 
-test('the callbacks of the function run once its own database shows the commit, before the caller goes on', async () => {
+test('afterCommit in a transaction callback runs once the own database shows the commit, before the caller continues', async () => {
   const had = orders.value('orders')
   orders.on.finishing = async () => {
     for (let turns = 0; turns < 100; turns += 1) await turn() // the client knows the decision long before
@@ -68,17 +68,17 @@ test('the callbacks of the function run once its own database shows the commit, 
 test.each<[string, (tx: Tx) => Promise<unknown>]>([
   ['an operation that writes', (tx) => tx.on('stock').reserve(0)],
   ['an operation that reads', (tx) => tx.on('stock').look()],
-  ['one beside other branches', (tx) => Promise.all([orders.add('orders'), tx.on('stock').reserve(0)])],
-  ['a reading one beside other branches', (tx) => Promise.all([orders.add('orders'), tx.on('stock').look()])],
+  ['a writing operation beside other branches', (tx) => Promise.all([orders.add('orders'), tx.on('stock').reserve(0)])],
+  ['a reading operation beside other branches', (tx) => Promise.all([orders.add('orders'), tx.on('stock').look()])],
 ])('the callbacks of %s run after its commit', async (_, work) => {
   await verdict.client.transaction(work)
   await vi.waitFor(() => expect(ran).toEqual(['stock']))
 })
 
 test.each<[string, (tx: Tx) => Promise<unknown>]>([
-  ['the function throws', () => Promise.reject(new Error('no'))],
+  ['the transaction callback throws', () => Promise.reject(new Error('no'))],
   ['a service refuses', (tx) => tx.on('stock').refuse()],
-])('none runs where %s', async (_, fail) => {
+])('no afterCommit callback runs if %s', async (_, fail) => {
   const work = async (tx: Tx) => {
     afterCommit(note('function'))
     await orders.add('orders')
@@ -90,7 +90,7 @@ test.each<[string, (tx: Tx) => Promise<unknown>]>([
   await vi.waitFor(() => expect(ran).toEqual(['stock']))
 })
 
-test('those of an attempt that lost a lock are dropped', async () => {
+test('the callbacks of an attempt that lost a lock are dropped', async () => {
   let attempt = 0
   const work = async (tx: Tx) => {
     attempt += 1
@@ -101,7 +101,7 @@ test('those of an attempt that lost a lock are dropped', async () => {
   expect(ran).toEqual(['attempt 2'])
 })
 
-test('those since a savepoint go with it', async () => {
+test('callbacks registered after a savepoint are dropped when it is rolled back', async () => {
   await verdict.client.transaction(() => {
     afterCommit(note('before'))
     const rollBack = commitCallbackSavepoint()
@@ -112,7 +112,7 @@ test('those since a savepoint go with it', async () => {
   expect(ran).toEqual(['before', 'after'])
 })
 
-test('none runs where the outcome is in doubt', async () => {
+test('no callback runs if the outcome is in doubt', async () => {
   const giving = new AbortController()
   orders.on.ending = () => giving.abort()
   const work = async () => {
@@ -124,7 +124,7 @@ test('none runs where the outcome is in doubt', async () => {
   expect(ran).toEqual([])
 })
 
-test('one that throws changes no outcome, and is reported', async () => {
+test('a callback that throws is reported, and does not change the outcome', async () => {
   const wrong = new Error('no mail')
   const { outcome } = await verdict.client.transaction(async () => {
     await orders.add('orders')
@@ -137,7 +137,7 @@ test('one that throws changes no outcome, and is reported', async () => {
   )
 })
 
-test('outside of any transaction it runs at once, and its failure is warned of', async () => {
+test('outside a transaction a callback runs at once, and its failure causes a warning', async () => {
   const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
   afterCommit(note('free'))
   afterCommit(() => Promise.reject(new Error('no mail')))
@@ -152,7 +152,7 @@ test('outside of any transaction it runs at once, and its failure is warned of',
   warned.mockRestore()
 })
 
-test('it begins transactions, and writes, as any other code', async () => {
+test('a callback can begin transactions and write, like any other code', async () => {
   await verdict.client.transaction(() => {
     afterCommit(() => verdict.client.transaction(() => orders.add('other')))
     afterCommit(() => orders.add('alone'))
@@ -160,6 +160,6 @@ test('it begins transactions, and writes, as any other code', async () => {
   expect([orders.value('other'), orders.alone]).toEqual([1, ['alone']])
 })
 
-test('a promise in its place is refused with the cure', () => {
+test('a promise instead of a callback is refused with a message that explains the fix', () => {
   expect(() => afterCommit(Promise.resolve() as never)).toThrow(/given a Promise.*: expected a function/)
 })

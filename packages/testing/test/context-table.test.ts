@@ -41,7 +41,7 @@ const kinds = {
   outside: () => outside(inside),
 }
 
-/** Each action returns what became of it. If it throws, the answer is the code of the error. */
+/** Each action returns its outcome. If it throws, the outcome is the code of the error. */
 const actions: readonly ((tx: Tx) => Promise<string> | string)[] = [
   async function query() {
     await store.add('probe')
@@ -52,7 +52,7 @@ const actions: readonly ((tx: Tx) => Promise<string> | string)[] = [
     afterCommit(() => {
       hasRun = true
     })
-    return hasRun ? 'at once' : 'kept'
+    return hasRun ? 'at once' : 'queued'
   },
   async function transaction() {
     await verdict.client.transaction(() => undefined)
@@ -64,7 +64,7 @@ const actions: readonly ((tx: Tx) => Promise<string> | string)[] = [
   },
   function session() {
     currentSession(store.resource)
-    return 'given'
+    return 'available'
   },
 ]
 
@@ -102,18 +102,18 @@ async function answerOf(kind: keyof typeof kinds, moment: Moment, action: (typeo
 
 // The columns: a query, afterCommit, a new transaction, a call by the old `tx`, currentSession.
 test.each<[keyof typeof kinds, Moment, string]>([
-  ['callback', 'running', 'joins, kept, nested-transaction, joins, no-session'],
-  ['callback', 'returned', 'transaction-over, kept, begins, transaction-over, no-session'],
+  ['callback', 'running', 'joins, queued, nested-transaction, joins, no-session'],
+  ['callback', 'returned', 'transaction-over, queued, begins, transaction-over, no-session'],
   ['callback', 'committed', 'alone, at once, begins, transaction-over, no-session'],
-  ['callback', 'aborted', 'transaction-aborted, kept, begins, transaction-aborted, no-session'],
-  ['operation', 'running', 'joins, kept, nested-call, nested-call, given'],
-  ['operation', 'returned', 'unawaited-work, kept, begins, transaction-over, no-session'],
+  ['callback', 'aborted', 'transaction-aborted, queued, begins, transaction-aborted, no-session'],
+  ['operation', 'running', 'joins, queued, nested-call, nested-call, available'],
+  ['operation', 'returned', 'unawaited-work, queued, begins, transaction-over, no-session'],
   ['operation', 'committed', 'alone, at once, begins, transaction-over, no-session'],
-  ['operation', 'aborted', 'unawaited-work, kept, begins, transaction-aborted, no-session'],
-  ['local', 'running', 'joins, kept, nested-call, joins, given'],
-  ['local', 'returned', 'unawaited-work, kept, begins, transaction-over, no-session'],
+  ['operation', 'aborted', 'unawaited-work, queued, begins, transaction-aborted, no-session'],
+  ['local', 'running', 'joins, queued, nested-call, joins, available'],
+  ['local', 'returned', 'unawaited-work, queued, begins, transaction-over, no-session'],
   ['local', 'committed', 'alone, at once, begins, transaction-over, no-session'],
-  ['local', 'aborted', 'unawaited-work, kept, begins, transaction-aborted, no-session'],
+  ['local', 'aborted', 'unawaited-work, queued, begins, transaction-aborted, no-session'],
   ['outside', 'running', 'alone, at once, begins, joins, no-session'],
   ['outside', 'aborted', 'alone, at once, begins, transaction-aborted, no-session'],
 ])('code of kind %s, when its transaction is %s, gets: %s', async (kind, moment, expected) => {

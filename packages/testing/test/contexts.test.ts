@@ -41,7 +41,7 @@ const notes = defineParticipant({
       input: noting('input'),
       async run(text: string, { table, signal }: SimulatedSession & { readonly signal: AbortSignal }) {
         note('operation')
-        await table.put(text, 'kept')
+        await table.put(text, 'stored')
         note('operation, later')
         if (text !== 'too long') return
         signal.addEventListener('abort', () => note('signal of an operation'))
@@ -83,7 +83,7 @@ test('a migration runs in the context of the caller of serve', () => {
   expect(seen).toContain('migrate: anna')
 })
 
-test('an operation, its schema and events are of no request', async () => {
+test('an operation, its schema and events run outside the context of any request', async () => {
   const add = () => verdict.transaction((tx) => tx.on('notes').add('a note'))
   const found = await seenFor('ben', add)
   expect(found).toEqual(
@@ -92,19 +92,19 @@ test('an operation, its schema and events are of no request', async () => {
   expect(found.filter((one) => !one.endsWith('none'))).toEqual([])
 })
 
-test('the signal of an operation whose time is over is of no request', async () => {
+test('the abort listener of an operation that times out runs outside the context of any request', async () => {
   const add = () => verdict.transaction((tx) => tx.on('notes').add('too long'), { budgetMs: 300 })
   const found = await seenFor('ben', () => add().catch(() => undefined))
   await expect.poll(() => seen).toContain('signal of an operation: none')
   expect(found.filter((one) => !one.endsWith('none'))).toEqual([])
 })
 
-test('code of the caller runs for the caller: the function of a transaction, tx.local, and a change of a setting', async () => {
+test('the transaction callback, tx.local and a change of a setting run in the context of the caller', async () => {
   const found = await seenFor('ben', async () => {
     await verdict.transaction(async (tx) => {
       note('function')
       await tx.local(notes, async ({ table }) => {
-        await table.put('another', 'kept')
+        await table.put('another', 'stored')
         note('local')
       })
     })
@@ -116,7 +116,7 @@ test('code of the caller runs for the caller: the function of a transaction, tx.
   expect(found).toEqual(expect.arrayContaining(['function: ben', 'local: ben', 'change: ben']))
 })
 
-test('a watch checks values in the context of its own caller, not of the one that changes them', async () => {
+test('a watch validates values in the context of the code that watches, not of the code that changes them', async () => {
   const colour = verdict.setting('door', noting('value'))
   const watch = await requestOf('ben', () => colour.watch())
   const found = await seenFor('eve', async () => {
@@ -127,15 +127,15 @@ test('a watch checks values in the context of its own caller, not of the one tha
   watch[Symbol.dispose]()
 })
 
-test('the loss of a lock or of an office is told to its holder in the context of that one', async () => {
+test('the loss of a lock or of leadership is reported in the context of its holder', async () => {
   const hold = (name: string) =>
     requestOf(name, async () => {
       const lease = await verdict.lock(`lock/${name}`)
       lease.signal.addEventListener('abort', () => note(`lock of ${name}`))
-      const lead = verdict.election(`office/${name}`).lead(async (office) => {
+      const lead = verdict.election(`leader/${name}`).lead(async (leadership) => {
         note(`work of ${name}`)
-        await new Promise((resolve) => office.signal.addEventListener('abort', resolve))
-        note(`office of ${name}`)
+        await new Promise((resolve) => leadership.signal.addEventListener('abort', resolve))
+        note(`leadership of ${name}`)
       })
       lead.catch(() => undefined)
     })
@@ -143,11 +143,11 @@ test('the loss of a lock or of an office is told to its holder in the context of
   await Promise.all(['ben', 'eve'].map(hold))
   await expect.poll(() => seen).toContain('work of eve: eve')
   await running.stop() // leases are not renewed from now on
-  const lost = ['ben', 'eve'].flatMap((name) => [`lock of ${name}: ${name}`, `office of ${name}: ${name}`])
+  const lost = ['ben', 'eve'].flatMap((name) => [`lock of ${name}: ${name}`, `leadership of ${name}: ${name}`])
   await expect.poll(() => seen, { timeout: 5_000 }).toEqual(expect.arrayContaining(lost))
 })
 
-test('what a request connects and locks first keeps nothing of that request alive', async () => {
+test('the first request that connects and locks is not retained in memory', async () => {
   setFlagsFromString('--expose-gc')
   const collectGarbage = runInNewContext('gc') as () => void
   await using other = await startInProcess()

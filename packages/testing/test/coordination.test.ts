@@ -31,8 +31,9 @@ beforeAll(async () => {
 /** Runs an operator command. */
 async function operate(...args: string[]): Promise<void> {
   const terminal = { out: () => {}, err: () => {}, paint: (_: string, text: string) => text }
-  const asker = new GroupClient(running.world, namespace('verdict'), ownerName('operator'))
-  const withGroupClient = async <T>(_: object, use: (by: GroupClient) => Promise<T>): Promise<T> => await use(asker)
+  const groupClient = new GroupClient(running.world, namespace('verdict'), ownerName('operator'))
+  const withGroupClient = async <T>(_: object, use: (by: GroupClient) => Promise<T>): Promise<T> =>
+    await use(groupClient)
   const context = { terminal, wallMs: Date.now, random: systemRandom, withGroupClient }
   expect(await runProgram([...args, '--by', 'alice', '--because', 'a test', '--yes'], '1.2.3', context)).toBe(0)
 }
@@ -55,7 +56,7 @@ afterAll(async () => {
 })
 
 describe('a lock', () => {
-  test('is held by one at a time, in the order in which they came, with tokens that grow', async () => {
+  test('is granted to one holder at a time, in the order of the requests, with increasing tokens', async () => {
     const first = await verdict.lock('order')
     const waiting = [other.lock('order'), other.lock('order')] as const
     await first.release()
@@ -67,7 +68,7 @@ describe('a lock', () => {
     expect(tokens).toEqual(tokens.toSorted((a, b) => a - b))
   })
 
-  test('that is not free says who has it', async () => {
+  test('that is held reports its holder', async () => {
     await using _lease = await verdict.lock('busy')
     const refused = other.lock('busy', { waitMs: 0 })
     await expect(refused).rejects.toBeInstanceOf(LeaseUnavailable)
@@ -76,7 +77,7 @@ describe('a lock', () => {
     await expect(other.lock('busy', { waitMs: 20 })).rejects.toThrow('was not free within 20 ms (waitMs)')
   })
 
-  test('is not waited for after its signal was aborted', async () => {
+  test('stops waiting when its signal is aborted', async () => {
     await using lease = await verdict.lock('given-up')
     const ending = new AbortController()
     const waiting = other.lock('given-up', { signal: ending.signal })
@@ -86,14 +87,14 @@ describe('a lock', () => {
     await using _next = await verdict.lock('given-up', { waitMs: 1_000 })
   })
 
-  test('has as many holders as it has permits, and who asks for another number is told so', async () => {
+  test('has as many holders as permits, and refuses a request with a different number of permits', async () => {
     await using _one = await verdict.lock('four', { permits: 2 })
     await using _two = await other.lock('four', { permits: 2 })
     await expect(verdict.lock('four', { permits: 2, waitMs: 0 })).rejects.toBeInstanceOf(LeaseUnavailable)
     await expect(verdict.lock('four')).rejects.toThrow('has 2 permits')
   })
 
-  test('that an operator has ended is known to be lost also by who takes other locks all the time', async () => {
+  test('that an operator has ended is reported as lost, even to a client that keeps acquiring other locks', async () => {
     await using busy = await connect({ world: running.world, owner: 'busy', leaseTtlMs: 2_000 })
     await using lease = await busy.lock('ended')
     await operate('lock', 'end', 'ended')
@@ -102,7 +103,7 @@ describe('a lock', () => {
     expect(lease.signal.reason).toBeInstanceOf(LeaseLost)
   })
 
-  test('that was released is proof of nothing', async () => {
+  test('that was released cannot guard a transaction', async () => {
     const lease = await verdict.lock('gone')
     await lease.release()
     expect(lease.signal.reason).toBeInstanceOf(LeaseLost)
@@ -124,17 +125,17 @@ describe('a lock', () => {
     ['a', { waitMs: -1 }, 'waitMs is -1: expected milliseconds from 0 on'],
     ['a', { releaseWhen: 'never' }, "expected 'expired' or 'disconnected'"],
     ['a', { startWhen: 'soon' }, "expected 'settled' or 'granted'"],
-  ])('called %j with %j is refused before anything is asked', async (name, options, message) => {
+  ])('named %j with %j is refused before any request is sent', async (name, options, message) => {
     await expect(verdict.lock(name, options as object)).rejects.toThrow(message)
   })
 })
 
 describe('an election', () => {
-  test('has one leader, whom all see with what it says', async () => {
+  test('has one leader, which all clients see with its value', async () => {
     const election = verdict.election('run', z.object({ host: z.string() }))
     using seen = await other.election('run', z.object({ host: z.string() })).watch()
     expect(seen.current).toBeUndefined()
-    const leading = election.lead(async (office) => [await election.leader(), office.token] as const, {
+    const leading = election.lead(async (leadership) => [await election.leader(), leadership.token] as const, {
       value: { host: 'a' },
     })
     const [leader, token] = await leading
@@ -142,42 +143,42 @@ describe('an election', () => {
     expect(await election.leader()).toBeUndefined()
   })
 
-  test('lost while the work runs drops its result, and the process stands again', async () => {
+  test('that is lost while the work runs drops the result, and the process campaigns again', async () => {
     await using quick = await connect({ world: running.world, owner: 'shop', leaseTtlMs: 2_000 })
     const tokens: number[] = []
-    const result = await quick.election('twice').lead(async (office) => {
-      tokens.push(office.token)
+    const result = await quick.election('twice').lead(async (leadership) => {
+      tokens.push(leadership.token)
       if (tokens.length === 1) {
         await operate('election', 'end', 'twice')
-        await vi.waitFor(() => expect(office.signal.aborted).toBe(true), 5_000)
+        await vi.waitFor(() => expect(leadership.signal.aborted).toBe(true), 5_000)
       }
       return `run ${tokens.length}`
     })
     expect([result, tokens.length]).toEqual(['run 2', 2])
   })
 
-  test('that a transaction finds lost is lost for the work as well, and stood for again', async () => {
+  test('that a transaction finds to be lost is also lost for the work, and the process campaigns again', async () => {
     let runs = 0
-    const result = await verdict.election('found-lost').lead(async (office) => {
+    const result = await verdict.election('found-lost').lead(async (leadership) => {
       runs += 1
       if (runs === 1) await operate('election', 'end', 'found-lost')
-      await office.transaction((tx) => tx.on<Bank>('bank').add(0))
+      await leadership.transaction((tx) => tx.on<Bank>('bank').add(0))
       return runs
     })
     expect(result).toBe(2)
   })
 
-  test('that the work itself gives up is not stood for again', async () => {
+  test('does not campaign again after the work has released leadership', async () => {
     let runs = 0
-    const leading = verdict.election('given-up').lead(async (office) => {
+    const leading = verdict.election('given-up').lead(async (leadership) => {
       runs += 1
-      await office.release()
+      await leadership.release()
       return 'done'
     })
     expect([await leading, runs]).toEqual(['done', 1])
   })
 
-  test('rejects with what the work throws in office', async () => {
+  test('rejects with the error that the work throws as leader', async () => {
     await expect(verdict.election('fails').lead(() => Promise.reject(new Error('no paper')))).rejects.toThrow(
       'no paper',
     )
@@ -232,7 +233,7 @@ describe('a setting', () => {
     expect([runs, value, (await setting.get())?.value]).toEqual([2, 10, 11])
   })
 
-  test('refuses a value that does not pass its schema, and shows one that is there as it was before', async () => {
+  test('refuses a value that fails its schema, and keeps the previous value if the stored one fails it', async () => {
     const strict = verdict.setting('strict', z.object({ shard: z.string() }))
     await expect(strict.set({ shard: 1 } as never)).rejects.toThrow(
       'The setting strict was given a value that does not match its schema (at shard)',
@@ -250,7 +251,7 @@ describe('a setting', () => {
     await expect(strict.get()).rejects.toMatchObject({ code: 'bad-value' })
   })
 
-  test('is not set by mistake', async () => {
+  test('refuses invalid values and options, and stays unchanged', async () => {
     const setting = verdict.setting<{ n: number }>('careful')
     await setting.set({ n: 1 })
     const forgetful = (now: { n: number } | undefined) => {
@@ -269,7 +270,7 @@ describe('a setting', () => {
     expect((await setting.get())?.value).toEqual({ n: 1 })
   })
 
-  test('that is set after the function has returned is told to the process', async () => {
+  test('that is set after the transaction callback has returned causes a warning', async () => {
     const setting = verdict.setting<string>('late')
     const late = async () => {
       await verdict.transaction((tx) => void setTimeout(() => void tx.set(setting, 'late').catch(() => {}), 20))
@@ -289,17 +290,17 @@ describe('a setting', () => {
     await expect(whole).rejects.toThrow('have at most 131072 bytes in total')
   })
 
-  test('gives its values to loops until the watch ends', async () => {
+  test('yields its values to a for-await loop until the watch ends', async () => {
     const setting = verdict.setting<number>('watched')
     const ending = new AbortController()
     const seen = await other.setting<number>('watched').watch({ signal: ending.signal })
-    const told: (number | undefined)[] = []
+    const values: (number | undefined)[] = []
     for await (const now of seen) {
-      told.push(now?.value)
+      values.push(now?.value)
       if (now?.value === 3) ending.abort()
       else await setting.set((now?.value ?? 0) + 1)
     }
-    expect(told).toEqual([undefined, 1, 2, 3])
+    expect(values).toEqual([undefined, 1, 2, 3])
   })
 })
 
@@ -314,7 +315,7 @@ test('instances are found as long as they are registered', async () => {
   expect([...(await service.instances()).values()]).toEqual(['c'])
 })
 
-test('a client that is closed lets go of all that it holds, and its work hears of it', async () => {
+test('a closed client releases all its leases, and notifies the work that runs under them', async () => {
   const leaving = await connect({ world: running.world, owner: 'shop' })
   const lease = await leaving.lock('left')
   const waiting = other.lock('left')
@@ -324,26 +325,26 @@ test('a client that is closed lets go of all that it holds, and its work hears o
   await expect(leaving.lock('left')).rejects.toMatchObject({ code: 'closed' })
 })
 
-test('a lease of another owner is told from one that is lost', async () => {
+test('a lease of another owner is distinguished from a lost lease', async () => {
   await using stranger = await connect({ world: running.world, owner: 'stranger' })
   await using lease = await verdict.lock('own')
   const lent = stranger.transaction((tx) => tx.on<Bank>('bank').add(1), { under: lease })
   await expect(lent).rejects.toThrow('The lock own is held by shop, and only transactions of shop can stand under it')
 })
 
-test('a client that is closed inside its own transaction says why that takes so long', async () => {
+test('a client that is closed inside its own transaction warns why closing takes so long', async () => {
   const client = await connect({ world: running.world, owner: 'closing' })
   const closing = () => client.transaction(() => client.close(), { budgetMs: 200 }).catch(() => undefined)
   await warned(/close\(\) was called inside a transaction callback/, closing)
 })
 
-test('the name of the log is no name of a service', () => {
+test('the name of the log is refused as the name of a service', () => {
   expect(() => defineParticipant({ name: 'verdict--log', resource: money, operations: {} })).toThrow(
     'verdict--log is reserved for the log of a coordinator group',
   )
 })
 
-test('a transaction that sets more than one entry holds is refused, and not in doubt', async () => {
+test('a transaction whose settings exceed one log entry is refused, and is not in doubt', async () => {
   const text = 'x'.repeat(50_000)
   const setting = verdict.transaction(async (tx) => {
     await tx.on<Bank>('bank').add(1)
@@ -356,8 +357,8 @@ test('a transaction that sets more than one entry holds is refused, and not in d
   expect(next.outcome).toBe('committed')
 })
 
-test('a transaction with as many participants as it may have can stand under a lease, or leaves no lock behind', async () => {
-  const names = Array.from({ length: 128 }, (_, place) => `many-${place}`)
+test('a transaction with the maximum number of participants either commits under a lease or leaves no lock behind', async () => {
+  const names = Array.from({ length: 128 }, (_, index) => `many-${index}`)
   const table = new Map<string, ReturnType<typeof memoryResource>>()
   for (const name of names) {
     const resource = memoryResource({ balance: 0 })

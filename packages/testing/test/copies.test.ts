@@ -6,7 +6,7 @@ const resources = new AsyncDisposableStack()
 let verdict: InProcess
 let first: Copy
 
-/** Loads Verdict again, as another bundle of the process would, with a client and a participant of its own. */
+/** Loads Verdict again, as another bundle of the process would, with a separate client and participant. */
 async function load(name: string) {
   vi.resetModules()
   const sdk = await import('@verdict/client')

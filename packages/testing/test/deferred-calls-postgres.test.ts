@@ -24,7 +24,7 @@ afterAll(async () => {
   await server.stop()
 })
 
-/** An instance of the service, with a pool of its own. */
+/** An instance of the service, with a separate pool. */
 function define(by: string, own: pg.Pool) {
   return defineParticipant({
     name: 'orders',
@@ -38,7 +38,7 @@ function define(by: string, own: pg.Pool) {
 
 const published = async (id: string) => (await pool.query('select by, key from published where id = $1', [id])).rows
 
-test('a service writes its own database, and another instance makes the call', async () => {
+test('a service writes to its own database, and another instance runs the deferred call', async () => {
   const [front, back] = [new pg.Pool({ connectionString: server.url }), new pg.Pool({ connectionString: server.url })]
   const { world } = verdict
   const orders = define('front', front)
@@ -94,8 +94,8 @@ test('an instance that stops during a call leaves it to another one', async () =
   await Promise.all([mine.end(), others.end()])
 })
 
-// Both participants use one database, so a call stands in one table before and after it is passed on.
-test('a service writes its own database while the mailer is down, which makes the call once it is back', async () => {
+// Both participants use one database, so a call is in the same table before and after it is forwarded.
+test('a service writes to its own database while the mailer is down, and the mailer runs the call once it is back', async () => {
   const { world } = verdict
   const own = new pg.Pool({ connectionString: server.url })
   const orders = defineParticipant({
@@ -117,15 +117,15 @@ test('a service writes its own database while the mailer is down, which makes th
     tx.after('mailer').send('4')
   })
   expect(receipt).toMatchObject({ participants: ['orders'], path: 'lone' })
-  // An operation of this process has used the database, and not the function itself.
+  // An operation of this process has used the database, and not the transaction callback itself.
   await client.transaction(async (tx) => {
     await tx.on('orders').place('5')
     tx.after('mailer').send('5')
   })
   await verdict.idle()
   const rows = async () => (await pool.query('select participant, called from verdict.call')).rows
-  const kept = { participant: 'orders', called: 'mailer' }
-  expect(await rows()).toEqual([kept, kept])
+  const stored = { participant: 'orders', called: 'mailer' }
+  expect(await rows()).toEqual([stored, stored])
   await using __ = await mailer.serve({ world })
   await verdict.idle()
   const sent = (await pool.query('select id, key from sent order by id')).rows
@@ -134,7 +134,7 @@ test('a service writes its own database while the mailer is down, which makes th
   await own.end()
 })
 
-test('100,000 calls that wait for a service that is down hold up no call of another one', async () => {
+test('100,000 calls that wait for a service that is down do not delay a call to another service', async () => {
   const { world } = verdict
   const orders = defineParticipant({
     name: 'orders',

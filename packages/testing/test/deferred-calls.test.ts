@@ -11,7 +11,7 @@ import { type MemoryResource, memoryResource, startInProcess } from '../src/inde
 const folder = mkdtempSync(join(tmpdir(), 'verdict-after-'))
 const store = lmdb({ path: join(folder, 'orders'), durability: 'weak' })
 
-/** What reached the outside, under which key. */
+/** The messages that were published, with their keys. */
 const sent: { readonly event: string; readonly key: string }[] = []
 let failures = 0
 
@@ -75,7 +75,7 @@ const stock = defineParticipant({
 
 type Stock = typeof stock
 
-/** A resource that keeps no deferred calls. */
+/** A resource that cannot store deferred calls. */
 const simple = memoryResource()
 const startSimple = simple.start.bind(simple)
 simple.start = async (context) => {
@@ -111,7 +111,7 @@ async function abortedBy(work: Promise<unknown>): Promise<TransactionAborted> {
 }
 
 describe('a deferred call', () => {
-  test('is made once the transaction is committed, under a key of its own', async () => {
+  test('runs once the transaction is committed, with a unique key', async () => {
     let id = ''
     await verdict.client.transaction(async (tx) => {
       id = tx.id
@@ -129,13 +129,13 @@ describe('a deferred call', () => {
     expect(published('placed 7')).toBe(id)
   })
 
-  test('makes its participant take part, if that does nothing else', async () => {
+  test('adds its participant to the transaction, even if the participant does nothing else', async () => {
     const { receipt } = await verdict.client.transaction((tx) => tx.after('orders').publish('alone'))
     expect(receipt.participants).toEqual(['orders'])
     await untilPublished('alone')
   })
 
-  test('is made though the transaction has only read', async () => {
+  test('runs although the transaction has only read', async () => {
     const { receipt } = await verdict.client.transaction(async (tx) => {
       await tx.on('orders').find('1')
       await tx.on('stock').left()
@@ -145,14 +145,14 @@ describe('a deferred call', () => {
     await untilPublished('found')
   })
 
-  test('is made again after a failure, under the same key, and takes effect once', async () => {
+  test('is retried with the same key after a failure, and takes effect once', async () => {
     failures = 1
     await verdict.client.transaction((tx) => tx.after('orders').publish('again'))
     await untilPublished('again')
     expect(sent).toEqual([sent[0], sent[0]])
   })
 
-  test('may follow a one-shot', async () => {
+  test('can be deferred by a one-shot transaction', async () => {
     const [calls, stockCalls] = [verdict.client.call('orders'), verdict.client.call('stock')]
     const after = [calls.publish('submitted'), calls.publish('submitted, too')]
     const { values } = await verdict.client.submit([stockCalls.take(0), calls.place('9')], { after })
@@ -163,29 +163,29 @@ describe('a deferred call', () => {
     expect(sent.map(({ event }) => event)).not.toContain('refused')
   })
 
-  test('is made at a resource in memory, too', async () => {
+  test('also runs on an in-memory resource', async () => {
     await verdict.client.transaction((tx) => tx.after('stock').count())
     await vi.waitFor(() => expect(shelf.value('counted')).toBe(1), { timeout: 10_000 })
   })
 
-  test('is done, whatever its operation returns', async () => {
+  test('succeeds whatever its operation returns', async () => {
     await verdict.client.transaction((tx) => tx.after('orders').answer('answered'))
     await untilPublished('answered')
     expect(sent).toHaveLength(1)
   })
 
-  test('may be deferred by code of the own service', async () => {
+  test('can be deferred by local code of the same service', async () => {
     await verdict.client.transaction((tx) => tx.local(orders, () => tx.after('orders').publish('local')))
     await untilPublished('local')
   })
 
-  test('of any service may be deferred by the context of code of the own one', async () => {
+  test('to any service can be deferred through the context of local code', async () => {
     const before = shelf.value('counted') ?? 0
     await verdict.client.transaction((tx) => tx.local(orders, ({ after }) => after<Stock>('stock').count()))
     await vi.waitFor(() => expect(shelf.value('counted')).toBe(Number(before) + 1), { timeout: 10_000 })
   })
 
-  test('may be deferred by an operation of its service', async () => {
+  test('can be deferred by an operation of its service', async () => {
     await verdict.client.transaction((tx) => tx.on('orders').placeAndPublish('10'))
     await untilPublished('event of 10')
     await verdict.client.submit([verdict.client.call('orders').placeAndPublish('11')])
@@ -193,7 +193,7 @@ describe('a deferred call', () => {
     expect(new Set(sent.map(({ key }) => key)).size).toBe(2)
   })
 
-  test('may defer the next, which is made once it is done itself', async () => {
+  test('can defer another call, which runs after it has succeeded', async () => {
     failures = 2
     await verdict.client.transaction((tx) => tx.after('orders').publishEach(['one', 'two', 'three']))
     await untilPublished('three')
@@ -202,7 +202,7 @@ describe('a deferred call', () => {
     expect(new Set(sent.map(({ key }) => key)).size).toBe(3)
   })
 
-  test('waits for its time', async () => {
+  test('waits until it is due', async () => {
     const begunAtMs = Date.now()
     await verdict.client.transaction((tx) => tx.after('orders', { delayMs: 300 }).publish('later'))
     await untilPublished('later')
@@ -210,9 +210,9 @@ describe('a deferred call', () => {
   })
 })
 
-describe('the transaction aborts, and no call is made,', () => {
+describe('the transaction aborts, and no deferred call runs,', () => {
   const expectNone = async () => {
-    // What is deferred later is made, so what was deferred before would have been, too.
+    // A call that is deferred later runs, so an earlier call would have run too.
     await verdict.client.transaction((tx) => tx.after('orders').publish(`marker ${sent.length}`))
     await vi.waitFor(() => expect(sent).toHaveLength(1), { timeout: 10_000 })
   }
@@ -241,13 +241,13 @@ describe('the transaction aborts, and no call is made,', () => {
     ['to a wrong name', 'cannot be the name of a participant'],
     ['misspelt', 'Did you mean publish?'],
     ['a function', 'cannot be sent'],
-  ] as const)('if an operation defers one %s, though it ignores the error', async (how, message) => {
+  ] as const)('if an operation defers a call wrongly (%s), although it ignores the error', async (how, message) => {
     const work = verdict.client.transaction((tx) => tx.on('orders').deferWrongly(how))
     expect((await abortedBy(work)).message).toContain(message)
     expect(store.read('wrong')).toBeUndefined()
   })
 
-  test('if it may belong to a nested transaction that was rolled back', async () => {
+  test('if the call may belong to a nested transaction that was rolled back', async () => {
     const work = verdict.client.transaction(async (tx) => {
       tx.after('orders').publish('before')
       const rollBack = commitCallbackSavepoint()
@@ -258,7 +258,7 @@ describe('the transaction aborts, and no call is made,', () => {
     await expectNone()
   })
 
-  test('if the input cannot travel, though the error is caught', async () => {
+  test('if the input cannot be serialized, although the error is caught', async () => {
     const work = verdict.client.transaction(async (tx) => {
       await tx.on('orders').place('8')
       try {
@@ -269,7 +269,7 @@ describe('the transaction aborts, and no call is made,', () => {
     expect(store.read('order/8')).toBeUndefined()
   })
 
-  test('if it is given arguments that its operation would not get', async () => {
+  test('if the call has arguments that its operation would not receive', async () => {
     const publish = (tx: { after(name: 'orders'): unknown }) =>
       (tx.after('orders') as { publish: (...input: readonly unknown[]) => void }).publish
     const deferring = verdict.client.transaction((tx) => publish(tx)('never', 7))
@@ -279,7 +279,7 @@ describe('the transaction aborts, and no call is made,', () => {
     expect(sent.map(({ event }) => event).toSorted()).toEqual(['each', 'of two'])
   })
 
-  test('if the resource of the called service keeps none', async () => {
+  test('if the resource of the called service cannot store deferred calls', async () => {
     const work = verdict.client.transaction((tx) => tx.after('notes').add())
     expect((await abortedBy(work)).reason.code).toBe('keeps-no-calls')
   })
@@ -298,13 +298,13 @@ describe('the transaction aborts, and no call is made,', () => {
 describe('idle', () => {
   const hoursFromNow = (hours: number) => new Date(Date.now() + hours * 3_600_000)
 
-  test('waits until all deferred calls are made, and what they have deferred', async () => {
+  test('waits until all deferred calls have run, including the calls that they defer', async () => {
     await verdict.client.transaction((tx) => tx.after('orders').publishEach(['first', 'second', 'third']))
     await verdict.idle()
     expect(sent.map(({ event }) => event)).toEqual(['first', 'second', 'third'])
   })
 
-  test('lets delays pass up to a time', async () => {
+  test('runs calls that are delayed until the given time', async () => {
     const counted = () => Number(shelf.value('counted') ?? 0)
     const before = counted()
     await verdict.client.transaction((tx) => {
@@ -319,7 +319,7 @@ describe('idle', () => {
     expect(counted()).toBe(before + 1)
   })
 
-  test('lets the pause after a failure pass', async () => {
+  test('skips the pause after a failure', async () => {
     failures = 1
     await verdict.client.transaction((tx) => tx.after('orders').publish('once more'))
     await verdict.idle()
@@ -341,7 +341,7 @@ describe('an instance', () => {
       },
     })
 
-  test('does not log as failed what another try decides, since it has begun before the end of this one', async () => {
+  test('does not log a call as failed if a later attempt has already begun', async () => {
     const resource = memoryResource()
     const start = resource.start.bind(resource)
     const settle = vi.fn(() => Promise.resolve(false))
@@ -362,7 +362,7 @@ describe('an instance', () => {
     expect(events).not.toContain('failed')
   })
 
-  test('logs a call that has failed for good, without the text of the refusal', async () => {
+  test('logs a call that has failed permanently, without the text of the refusal', async () => {
     const failed = Promise.withResolvers<string>()
     const mailer = defineMailer(memoryResource())
     const onEvent: Observer = (event) => {
@@ -376,7 +376,7 @@ describe('an instance', () => {
     )
   })
 
-  test('reports a try that threw or timed out, with its call and the pause until the next', async () => {
+  test('reports an attempt that threw or timed out, with its call and the pause until the next attempt', async () => {
     const [thrown, late] = [Promise.withResolvers<unknown>(), Promise.withResolvers<unknown>()]
     const mailer = defineParticipant({
       name: 'mailer',
@@ -403,7 +403,7 @@ describe('an instance', () => {
     expect(await late.promise).toMatchObject({ id, call: `${id}.2`, retryInMs: 1_000, error: { message } })
   })
 
-  test('makes the calls that it has just kept before it stops', async () => {
+  test('runs the calls that it has just stored before it stops', async () => {
     const mailed: number[] = []
     const mailer = defineParticipant({
       name: 'mailer',
@@ -419,15 +419,15 @@ describe('an instance', () => {
     expect(mailed.toSorted((one, other) => one - other)).toEqual([1, 2, 3])
   })
 
-  test('stops though its store does not answer a try', async () => {
+  test('stops although its store does not reply during an attempt', async () => {
     const silent = memoryResource()
     const startSilent = silent.start.bind(silent)
-    const asked = Promise.withResolvers<void>()
+    const requested = Promise.withResolvers<void>()
     silent.start = async (context) => {
       const { calls, ...facts } = await startSilent(context)
       if (calls === undefined) throw new Error('the store keeps no deferred calls')
       const open = () => {
-        asked.resolve()
+        requested.resolve()
         return new Promise<never>(() => {})
       }
       return { ...facts, calls: { ...calls, open } }
@@ -436,7 +436,7 @@ describe('an instance', () => {
     const serving = await mailer.serve({ world: verdict.world, settings: { drainMs: 50 } })
     await using client = await connect<{ mailer: typeof mailer }>({ owner: 'shop', world: verdict.world })
     await client.transaction((tx) => tx.after('mailer').send())
-    await asked.promise
+    await requested.promise
     await serving.stop()
   })
 })

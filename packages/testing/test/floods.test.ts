@@ -105,7 +105,7 @@ const ofClient: Readonly<Record<string, (group: GroupId) => Flood>> = {
       leftMs: 10_000,
     }),
   }),
-  'questions after the status of a replica': (group) => ({
+  'requests for the status of a replica': (group) => ({
     subject: on.status(group, 'only', owner),
     count: 5_000,
     message: () => ({ type: 'status' }),
@@ -129,8 +129,8 @@ const ofService: Readonly<Record<string, (group: GroupId) => Omit<Flood, 'subjec
   inquiries: (group) => ({
     count: 300,
     message: (number) => {
-      const branches = many.map((place) => {
-        const id = idOf(group, number * many.length + place)
+      const branches = many.map((index) => {
+        const id = idOf(group, number * many.length + index)
         return { id, digest: digestOf(id, list), token }
       })
       return { type: 'inquiry', instance, branches }
@@ -170,7 +170,7 @@ function send({ world, coordinator }: InProcess, { subject, count, message }: Fl
 const longMs = 120_000 // a flood takes seconds, and on a busy machine a minute
 
 /** Transactions of another client, one after another, with two services each. None is retried. */
-async function goesOnBeside(floodOf: (group: GroupId) => Flood): Promise<void> {
+async function commitsDuring(floodOf: (group: GroupId) => Flood): Promise<void> {
   await using verdict = await startInProcess()
   const { world, coordinator } = verdict
   const options = { world, settings: { drainMs: 0 }, onEvent: () => undefined }
@@ -189,10 +189,10 @@ async function goesOnBeside(floodOf: (group: GroupId) => Flood): Promise<void> {
   await vi.waitFor(() => expect(flood.isOver).toBe(true), longMs)
 }
 
-describe('transactions go on, and none is refused, while another', () => {
-  test.each(Object.entries(ofClient))('client sends too many %s', (_, flood) => goesOnBeside(flood))
+describe('transactions continue, and none is refused, while another', () => {
+  test.each(Object.entries(ofClient))('client sends too many %s', (_, flood) => commitsDuring(flood))
 
   test.each(Object.entries(ofService))('service sends too many %s', (_, flood) =>
-    goesOnBeside((group) => ({ subject: on.vote(group, service), ...flood(group) })),
+    commitsDuring((group) => ({ subject: on.vote(group, service), ...flood(group) })),
   )
 })

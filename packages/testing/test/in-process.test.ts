@@ -22,7 +22,7 @@ function defineBank(name: string, resource: MemoryResource) {
 }
 type Bank = ReturnType<typeof defineBank>
 
-test('a transfer between two participants commits in this process, and one that is refused changes nothing', async () => {
+test('a transfer between two participants commits in this process, and a refused transfer changes nothing', async () => {
   await using verdict = await startInProcess()
   const { world } = verdict
   const [north, south] = [memoryResource({ anna: 100 }), memoryResource({ ben: 0 })]
@@ -52,12 +52,12 @@ test('an instance and a client are ready until they are stopped', async () => {
   expect([serving.isReady, client.isReady]).toEqual([false, false])
 })
 
-describe('code that is not told where Verdict runs', () => {
+describe('code that specifies neither servers nor a world', () => {
   afterEach(() => {
     vi.unstubAllEnvs()
   })
 
-  test('finds the one in its process, though no participants were given to it', async () => {
+  test('uses the in-process Verdict, even if that was started without participants', async () => {
     vi.stubEnv('VERDICT_NATS_URL', undefined)
     const verdict = await startInProcess()
     const serving = await defineBank('north', memoryResource({ anna: 0 })).serve()
@@ -70,7 +70,7 @@ describe('code that is not told where Verdict runs', () => {
     await expect(connect({ owner: 'test' })).rejects.toThrow('No NATS server is configured')
   })
 
-  test('goes where the environment says', async () => {
+  test('uses the servers in the environment', async () => {
     vi.stubEnv('VERDICT_NATS_URL', 'nats://[nowhere')
     await using _verdict = await startInProcess()
     await expect(connect({ owner: 'test' })).rejects.toMatchObject({ code: 'no-nats' })
@@ -88,7 +88,7 @@ describe('while a test has fake timers', () => {
     ['those that are usual', {}],
     ['all of them', { toFake: [...timers, 'clearImmediate', 'Date', 'performance', 'hrtime', 'queueMicrotask'] }],
     ['another year', { toFake: ['Date'], now: new Date('2001-01-01') }],
-  ])('transactions go on, and after it too: %s', { timeout: 10_000 }, async (_, fake) => {
+  ])('transactions continue, also after the test: %s', { timeout: 10_000 }, async (_, fake) => {
     await using verdict = await startInProcess()
     const { world } = verdict
     const north = memoryResource({ anna: 0 })

@@ -248,7 +248,7 @@ test.each<[string, () => Promise<undefined>]>([
   await eventually(() => expect(send).toHaveBeenCalledTimes(1))
 })
 
-test('a job with one attempt keeps its lease beyond its time limit, so that no instance takes it for interrupted after its rollback', async () => {
+test('a job with one attempt keeps its lease beyond its time limit, so that no instance treats it as interrupted after its rollback', async () => {
   const leases: number[] = []
   const store = (calls: DeferredCallStore): DeferredCallStore => ({
     ...calls,

@@ -69,7 +69,7 @@ async function abortedBy(work: Promise<unknown>): Promise<TransactionAborted> {
   return error
 }
 
-test('work of the service itself is committed with what it calls elsewhere', async () => {
+test('local work commits together with the calls to other services', async () => {
   const box = { pieces: 1, wrap: () => 'paper' }
   const { value, receipt } = await verdict.client.transaction(async (tx) => {
     const taken = await tx.local(shop, async (session) => {
@@ -85,7 +85,7 @@ test('work of the service itself is committed with what it calls elsewhere', asy
   expect(await left()).toEqual([2, 95])
 })
 
-test('it runs where it was asked for, and code far below finds its session', async () => {
+test('local work runs in the context of its caller, and nested code finds its session', async () => {
   const request = new AsyncLocalStorage<string>()
   const seen = await request.run('request 7', () =>
     verdict.client.transaction((tx) =>
@@ -98,8 +98,8 @@ test('it runs where it was asked for, and code far below finds its session', asy
   expect(seen.value).toEqual(['request 7', before[0], true])
 })
 
-describe('meanwhile', () => {
-  test('it may call others', async () => {
+describe('while it runs, local work', () => {
+  test('may call other services', async () => {
     await verdict.client.transaction((tx) =>
       tx.local(shop, async (session) => {
         await tx.on('payments').charge(5)
@@ -111,17 +111,17 @@ describe('meanwhile', () => {
 
   test.each([
     [
-      'itself',
+      'tx.local on the same participant',
       /shop was called inside the tx.local callback of shop, but the call would wait for that callback/,
       (tx: Transaction) => tx.local(shop, () => 1),
     ],
     [
-      'what comes back to it',
+      'tx.local that leads back to the same participant',
       /shop was called inside the tx.local callback of payments/,
       (tx: Transaction) => tx.local(payments, () => tx.local(shop, () => 1)),
     ],
     ['another transaction', /A transaction was requested inside/, () => verdict.client.transaction(() => 1)],
-  ])('it may not begin %s', async (_, message, nested) => {
+  ])('may not start %s', async (_, message, nested) => {
     const { reason } = await abortedBy(
       verdict.client.transaction((tx) => tx.local(shop, async () => void (await nested(tx)))),
     )
@@ -133,7 +133,7 @@ test.each<[string, (tx: Transaction) => Promise<unknown>]>([
   ['its context', (tx) => tx.local(shop, ({ id }) => id)],
   ['a copy of the transaction', async (tx) => ({ ...tx }).id],
   ['the transaction', async (tx) => tx.id],
-])('of a transaction whose id the function has read from %s there is a record', async (_, read) => {
+])('a transaction is recorded if its callback has read the id from %s', async (_, read) => {
   const { value, receipt } = await verdict.client.transaction(async (tx) => {
     await tx.local(shop, ({ table }) => table.get('tea'))
     const id = await read(tx)
@@ -144,7 +144,7 @@ test.each<[string, (tx: Transaction) => Promise<unknown>]>([
   expect(await verdict.client.look(receipt.id)).toMatchObject({ kind: 'recorded', outcome: 'committed' })
 })
 
-test('its context takes another id, as that of an order, and prints the one it has', async () => {
+test('the context of local work accepts another id, such as that of an order, and prints its current id', async () => {
   const { value, receipt } = await verdict.client.transaction((tx) =>
     tx.local(shop, (context) => {
       const printed = inspect(context)
@@ -160,7 +160,7 @@ test('its context takes another id, as that of an order, and prints the one it h
   ])
 })
 
-test('nothing is committed on what it has read in a branch that ended before', async () => {
+test('a transaction does not commit on data that local work read in a branch that has already ended', async () => {
   const prices = memoryResource({ tea: 3 })
   const menu = defineParticipant({ name: 'menu', resource: prices })
   await using _ = await menu.serve({ settings: { idleMs: 100 } })
@@ -177,14 +177,14 @@ test('nothing is committed on what it has read in a branch that ended before', a
   expect([prices.value('tea'), await left()]).toEqual([4, before])
 })
 
-test('two that wait for each other are told so, and not left to wait', async () => {
+test('two tx.local callbacks that wait for each other fail with an error instead of hanging', async () => {
   const run = verdict.client.transaction((tx) =>
     Promise.all([tx.local(shop, () => tx.on('payments').left()), tx.local(payments, () => tx.local(shop, () => 1))]),
   )
   expect((await abortedBy(run)).reason.message).toMatch(/would wait for that callback to finish/)
 })
 
-test('what it has left behind begins transactions as any other code', async () => {
+test('code that local work leaves running can begin transactions like any other code', async () => {
   let later: Promise<unknown> = Promise.resolve()
   let go = (): void => {}
   await verdict.client.transaction((tx) =>
@@ -199,13 +199,13 @@ test('what it has left behind begins transactions as any other code', async () =
   expect(await later).toMatchObject({ outcome: 'committed' })
 })
 
-test('who gives up does not leave its locks behind', async () => {
+test('a client that gives up releases its locks', async () => {
   const giving = new AbortController()
-  const told = Promise.withResolvers<void>()
+  const aborted = Promise.withResolvers<void>()
   const given = verdict.client.transaction(
     (tx) =>
       tx.local(shop, async (session) => {
-        session.signal.addEventListener('abort', () => told.resolve())
+        session.signal.addEventListener('abort', () => aborted.resolve())
         await take(1, session)
         giving.abort()
         await new Promise(() => undefined)
@@ -213,13 +213,13 @@ test('who gives up does not leave its locks behind', async () => {
     { signal: giving.signal },
   )
   expect((await abortedBy(given)).reason.code).toBe('client-aborted')
-  await told.promise
+  await aborted.promise
   const { value } = await verdict.client.transaction((tx) => tx.local(shop, ({ table }) => table.getForUpdate('tea')))
   expect(value).toBe(before[0])
 })
 
-describe('what it throws', () => {
-  test('reaches the function as it is, and ends the transaction', async () => {
+describe('an error of local work', () => {
+  test('reaches the transaction callback unchanged, and ends the transaction', async () => {
     let caught: unknown
     const run = verdict.client.transaction(async (tx) => {
       await tx.on('payments').charge(5)
@@ -239,14 +239,14 @@ describe('what it throws', () => {
   test.each([
     [0, /: nothing to pay\. A call that fails aborts the whole transaction/],
     [-1, /: Error: less than nothing\. Add its class to the refusals .* its HTTP status\. A call that fails aborts/],
-  ])('is a sentence of its own before the advice: %j', async (cents, told) => {
+  ])('appears as a complete message before the advice: %j', async (cents, pattern) => {
     const run = verdict.client.transaction(async (tx) => {
       await tx
         .on('payments')
         .charge(cents)
         .catch(() => undefined)
     })
-    expect((await abortedBy(run)).message).toMatch(told)
+    expect((await abortedBy(run)).message).toMatch(pattern)
   })
 
   test('causes no unhandled rejection', async () => {
@@ -258,7 +258,7 @@ describe('what it throws', () => {
     expect((await abortedBy(run)).reason.code).toBe('declined')
   })
 
-  test('that it cannot begin cannot be passed over', async () => {
+  test('cannot be ignored if the work could not start', async () => {
     const elsewhere = defineParticipant({ name: 'elsewhere', resource: memoryResource() })
     const run = verdict.client.transaction(async (tx) => {
       await tx.local(elsewhere, () => 1).catch(() => undefined)
@@ -267,7 +267,7 @@ describe('what it throws', () => {
     expect((await abortedBy(run)).reason.message).toMatch(/does not serve it/)
   })
 
-  test('is the cause where the function lets it pass', async () => {
+  test('is the cause of the abort if the transaction callback does not catch it', async () => {
     const wrong = new TypeError('not for customers')
     const throws = () => {
       throw wrong
@@ -278,7 +278,7 @@ describe('what it throws', () => {
   })
 })
 
-test('the status of a refusal is that of the error of the service that refused', async () => {
+test('the status of a refusal is the status of the error in the service that refused', async () => {
   const run = verdict.client.transaction(async (tx) => {
     await tx.local(shop, (session) => take(1, session))
     await tx.on('payments').charge(500)
@@ -288,23 +288,23 @@ test('the status of a refusal is that of the error of the service that refused',
   expect(await left()).toEqual(before)
 })
 
-test('code of one process runs for its own client alone', async () => {
+test('local work runs only for the client of its own process', async () => {
   await using stranger = await connect({ owner: 'stranger' })
   const { reason } = await abortedBy(stranger.transaction((tx) => tx.on('shop')['(local)']?.('guessed')))
   expect(reason).toMatchObject({ code: 'unknown-operation' })
 })
 
-describe('is refused', () => {
+describe('tx.local is refused', () => {
   const elsewhere = defineParticipant({ name: 'elsewhere', resource: memoryResource() })
 
   test.each<[string, RegExp, (tx: Transaction) => Promise<unknown>]>([
-    ['of a participant that is not served', /this process does not serve it/, (tx) => tx.local(elsewhere, () => 1)],
+    ['for a participant that is not served', /this process does not serve it/, (tx) => tx.local(elsewhere, () => 1)],
     [
-      'of none',
+      'without a participant',
       /given undefined: expected a participant from defineParticipant/,
       (tx) => tx.local(undefined as never, () => 1),
     ],
-    ['without work', /given undefined: expected a callback/, (tx) => tx.local(shop, undefined as never)],
+    ['without a callback', /given undefined: expected a callback/, (tx) => tx.local(shop, undefined as never)],
     [
       'after calls that may have gone to another process',
       /Call tx\.local first/,

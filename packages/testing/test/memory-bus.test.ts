@@ -5,14 +5,14 @@ import { beforeEach, expect, test } from 'vitest'
 import { MemoryBus } from '../src/memory-bus.ts'
 
 let bus: MemoryBus
-let heard: string[]
+let received: string[]
 
-const hear = (filter: string, name = filter, queue?: string) =>
-  bus.subscribe(filter, ({ subject }) => heard.push(`${name} ${subject}`), queue === undefined ? {} : { queue })
+const listen = (filter: string, name = filter, queue?: string) =>
+  bus.subscribe(filter, ({ subject }) => received.push(`${name} ${subject}`), queue === undefined ? {} : { queue })
 
 beforeEach(() => {
   bus = new MemoryBus()
-  heard = []
+  received = []
 })
 
 test.each([
@@ -23,14 +23,14 @@ test.each([
   ['*.b', 'a.c', false],
   ['a.>', 'a.b.c', true],
   ['a.>', 'a', false],
-])('a subscription to %s and a message for %s: %j', async (filter, subject, isHeard) => {
-  hear(filter)
+])('a subscription to %s and a message for %s: %j', async (filter, subject, isReceived) => {
+  listen(filter)
   bus.publish(subject, new Uint8Array())
   await bus.flush()
-  expect(heard.length === 1).toBe(isHeard)
+  expect(received.length === 1).toBe(isReceived)
 })
 
-test('everybody hears what was published, though others use the memory again', async () => {
+test('every subscriber receives the published bytes, even if their buffer is reused', async () => {
   const payload = Buffer.from('hello')
   const texts: string[] = []
   for (const _ of [1, 2])
@@ -44,14 +44,14 @@ test('everybody hears what was published, though others use the memory again', a
   expect(texts).toEqual(['hello', 'hello'])
 })
 
-test('everybody hears a message, but only one of each queue group, in turn', async () => {
-  hear('a', 'one')
-  hear('a', 'two', 'group')
-  hear('a', 'three', 'group')
+test('every subscriber receives a message, but only one member of each queue group, in turn', async () => {
+  listen('a', 'one')
+  listen('a', 'two', 'group')
+  listen('a', 'three', 'group')
   bus.publish('a', new Uint8Array())
   bus.publish('a', new Uint8Array())
   await bus.flush()
-  expect(heard.toSorted()).toEqual(['one a', 'one a', 'three a', 'two a'])
+  expect(received.toSorted()).toEqual(['one a', 'one a', 'three a', 'two a'])
 })
 
 test('messages arrive later and in order, with their own copy of the bytes', async () => {
@@ -70,25 +70,25 @@ test('messages arrive later and in order, with their own copy of the bytes', asy
   expect(bytes[0]).toBe(2)
 })
 
-test('no responders are reported, and only then', async () => {
-  hear('a')
-  const unheard: string[] = []
+test('no responders are reported only if there is no subscriber', async () => {
+  listen('a')
+  const noResponders: string[] = []
   for (const subject of ['a', 'b']) {
-    bus.publish(subject, new Uint8Array(), { replyTo: 'r', onNoResponders: () => unheard.push(subject) })
+    bus.publish(subject, new Uint8Array(), { replyTo: 'r', onNoResponders: () => noResponders.push(subject) })
   }
   await bus.flush()
-  expect(unheard).toEqual(['b'])
+  expect(noResponders).toEqual(['b'])
 })
 
-test('what is too large is refused, and nothing is heard after unsubscribe or close', async () => {
+test('an oversized message is refused, and nothing is received after unsubscribe or close', async () => {
   expect(() => bus.publish('a', new Uint8Array(bus.maxPayloadBytes + 1))).toThrow(PayloadTooLargeError)
-  hear('a').unsubscribe()
-  hear('a', 'closed')
+  listen('a').unsubscribe()
+  listen('a', 'closed')
   bus.publish('a', new Uint8Array())
   await bus.close()
   bus.publish('a', new Uint8Array())
   await nextTurn()
-  expect(heard).toEqual(['closed a'])
+  expect(received).toEqual(['closed a'])
   await expect(bus.flush()).rejects.toThrow('closed')
 })
 

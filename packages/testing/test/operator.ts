@@ -17,12 +17,12 @@ import {
 import { transactionOfCall } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 
-/** What an operator learns of a deferred call. */
+/** What an operator sees of a deferred call. */
 export interface OperatorAnswer extends Pick<CallEnded, 'ended' | 'refused'> {
   readonly shown: ShownCall | undefined
 }
 
-/** Asks for a deferred call as the operator `ops`, and stops or ends it, as `verdict call` does. The group is that of its transaction. */
+/** Looks up a deferred call as the operator `ops`, and stops or ends it, as `verdict call` does. The group is that of its transaction. */
 export async function endCall(
   { bus, random }: Pick<World, 'bus' | 'random'>,
   participant: string,

@@ -44,7 +44,7 @@ test('R9: a payment is in doubt, and not aborted, while its service is back on a
   await Promise.all([client.close(), other.close()])
 })
 
-test('R9: a one-shot whose answer was lost does not run again on another database', async () => {
+test('R9: a one-shot transaction whose reply was lost does not run again on another database', async () => {
   await using verdict = await startInProcess()
   const { world } = verdict
   const [right, wrong] = [memoryDatabase({ balance: 100 }), memoryDatabase({ balance: 100 })]

@@ -35,13 +35,13 @@ afterAll(async () => {
   vi.restoreAllMocks()
 })
 
-/** A write of the function, in a row of its own, and what its code was told. */
+/** A write of the transaction callback to a separate row, and the result that the callback saw. */
 interface Write {
   readonly row: string
-  became: 'open' | 'done' | 'failed'
+  result: 'open' | 'done' | 'failed'
 }
 
-/** Runs a function that a seed makes up, with mistakes, and says how it ended and what it was told of each write. */
+/** Runs a callback with mistakes that is generated from a seed. Returns the outcome, and the result that the callback saw for each write. */
 async function play(seed: number) {
   const random = new SeededRandom(seed)
   const writes: Write[] = []
@@ -51,14 +51,14 @@ async function play(seed: number) {
     for (let left = random.integer(0, most); left > 0; left -= 1) await turn()
   }
   const write = (how: (row: string) => Promise<unknown>) => {
-    const written: Write = { row: `${seed}.${writes.length}`, became: 'open' }
+    const written: Write = { row: `${seed}.${writes.length}`, result: 'open' }
     writes.push(written)
     const done = how(written.row).then(
       () => {
-        written.became = 'done'
+        written.result = 'done'
       },
       (error: unknown) => {
-        written.became = 'failed'
+        written.result = 'failed'
         throw error
       },
     )
@@ -106,29 +106,29 @@ async function play(seed: number) {
       throw error
     },
   )
-  const told = writes.map((one) => ({ ...one }))
+  const reported = writes.map((one) => ({ ...one }))
   for (let known = -1; known !== pending.length; ) {
     known = pending.length
     await Promise.all(pending)
   }
-  return { ended, told, isInside }
+  return { ended, reported, isInside }
 }
 
-test('a transaction commits each write that its function was told is done, or none, whatever the function does', async () => {
+test('a transaction commits either every write that succeeded in its callback or none, whatever the callback does', async () => {
   const endings: Record<string, number> = {}
   for (let seed = 1; seed <= 80; seed += 4) {
     const seeds = [seed, seed + 1, seed + 2, seed + 3]
-    for (const [nth, { ended, told, isInside }] of (await Promise.all(seeds.map(play))).entries()) {
+    for (const [nth, { ended, reported, isInside }] of (await Promise.all(seeds.map(play))).entries()) {
       endings[ended] = (endings[ended] ?? 0) + 1
       expect(ended === 'refused').toBe(isInside)
       if (ended === 'in doubt') continue // its branches may still be at work
-      const committed = told.map(({ row }) => store.value(row) + other.value(row))
-      const expected = told.map(({ became }) => (ended === 'committed' && became === 'done' ? 1 : 0))
+      const committed = reported.map(({ row }) => store.value(row) + other.value(row))
+      const expected = reported.map(({ result }) => (ended === 'committed' && result === 'done' ? 1 : 0))
       const alone = ended === 'aborted' ? aloneOf(seed + nth) : []
-      expect({ seed: seed + nth, ended, told, committed, alone }).toEqual({
+      expect({ seed: seed + nth, ended, reported, committed, alone }).toEqual({
         seed: seed + nth,
         ended,
-        told,
+        reported,
         committed: expected,
         alone: [],
       })
@@ -137,5 +137,5 @@ test('a transaction commits each write that its function was told is done, or no
   expect(Math.min(endings['committed'] ?? 0, endings['aborted'] ?? 0)).toBeGreaterThan(10)
 })
 
-/** Rows that a function wrote outside of its transaction. */
+/** Rows that a callback wrote outside of its transaction. */
 const aloneOf = (seed: number) => [...store.alone, ...other.alone].filter((row) => row.startsWith(`${seed}.`))

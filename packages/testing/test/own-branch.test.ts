@@ -67,7 +67,7 @@ afterAll(() => verdict.stop())
 
 const books = () => [orders.value('orders'), coins.value('coins'), Number(items.value('tea'))]
 let before: number[]
-/** What has changed since the test began. */
+/** The changes since the test began. */
 const changes = () => books().map((now, nth) => now - Number(before[nth]))
 beforeEach(() => {
   before = books()
@@ -92,7 +92,7 @@ async function abortedBy(work: Promise<unknown>): Promise<TransactionAborted> {
 type Tx = Transaction<{ shop: typeof shop; kiosk: typeof kiosk; stock: typeof stock }>
 const run = <T>(work: (tx: Tx) => Promise<T> | T) => verdict.client.transaction(work)
 
-test('what the function writes is committed with what it calls', async () => {
+test('the writes of a transaction callback commit together with its calls', async () => {
   const { receipt } = await run(async (tx) => {
     await orders.add('orders')
     await tx.on('stock').reserve(1)
@@ -101,7 +101,7 @@ test('what the function writes is committed with what it calls', async () => {
   expect(changes()).toEqual([1, 0, -1])
 })
 
-test('libraries can ask what became of it', async () => {
+test('a library can find out the outcome of the own branch', async () => {
   const outcomes: (() => unknown)[] = []
   const work = async (): Promise<void> => {
     const scope = transactionScope.getStore()
@@ -121,7 +121,7 @@ test('libraries can ask what became of it', async () => {
   expect(outcomes.map((outcome) => outcome())).toEqual(['aborted', 'aborted', 'committed', 'in-doubt'])
 })
 
-test('what the function has only read ends without a message, before the one that has written is committed', async () => {
+test('an own branch that has only read ends without a message, before the writing branch commits', async () => {
   const { receipt } = await run(async (tx) => {
     await orders.add('orders', 0)
     await tx.on('stock').reserve(1)
@@ -135,12 +135,12 @@ test('what the function has only read ends without a message, before the one tha
   expect(changes()).toEqual([0, 0, -2])
 })
 
-test('so it is at two databases of the process', async () => {
+test('a transaction callback commits its writes to two databases of the process', async () => {
   await run(() => Promise.all([orders.add('orders'), coins.add('coins')]))
   expect(changes()).toEqual([1, 1, 0])
 })
 
-test('it is refused inside a transaction that a library has begun, whose writes would stay or go without it', async () => {
+test('the own branch is refused inside a transaction of a library, whose writes would commit or roll back independently', async () => {
   const begin = () => run(() => orders.add('orders'))
   const inside = runInDatabaseTransaction('orm.transaction', begin)
   await expect(inside).rejects.toMatchObject({ code: 'nested-transaction' })
@@ -149,7 +149,7 @@ test('it is refused inside a transaction that a library has begun, whose writes 
   expect(changes()).toEqual([1, 0, 0])
 })
 
-describe('it is rolled back', () => {
+describe('the own branch is rolled back', () => {
   test('if another service refuses', async () => {
     const work = async (tx: Tx) => {
       await orders.add('orders')
@@ -158,7 +158,7 @@ describe('it is rolled back', () => {
     expect((await abortedBy(run(work))).reason.code).toBe('sold-out')
   })
 
-  test('if the function throws', async () => {
+  test('if the transaction callback throws', async () => {
     const wrong = new TypeError('no')
     const work = async () => {
       await orders.add('orders')
@@ -167,7 +167,7 @@ describe('it is rolled back', () => {
     expect((await abortedBy(run(work))).cause).toBe(wrong)
   })
 
-  test('if the caller cancels, and its locks are free', async () => {
+  test('if the caller cancels, and its locks are released', async () => {
     const giving = new AbortController()
     const work = async () => {
       await orders.add('orders')
@@ -179,8 +179,8 @@ describe('it is rolled back', () => {
     expect(changes()).toEqual([1, 0, 0])
   })
 
-  test('if the budget is spent, and what the function does then is refused', async () => {
-    const { promise: told, resolve } = Promise.withResolvers<unknown>()
+  test('if the budget is spent, and later queries of the callback are refused', async () => {
+    const { promise: result, resolve } = Promise.withResolvers<unknown>()
     const late = Promise.withResolvers<void>()
     const work = async () => {
       await orders.add('orders')
@@ -190,7 +190,7 @@ describe('it is rolled back', () => {
     const { reason } = await abortedBy(verdict.client.transaction(work, { budgetMs: 100 }))
     expect(reason.message).toMatch(/was spent before the transaction callback had returned/)
     late.resolve()
-    expect(await told).toMatchObject({ code: 'transaction-aborted' })
+    expect(await result).toMatchObject({ code: 'transaction-aborted' })
     expect(orders.alone).toEqual([])
   })
 
@@ -204,7 +204,7 @@ describe('it is rolled back', () => {
     expect(reason.message).toMatch(/the disk is full/)
   })
 
-  test('if the branch cannot be opened, though the function goes on', async () => {
+  test('if the branch cannot be opened, although the callback continues', async () => {
     orders.on.opening = () => Promise.reject(new Error('too many connections'))
     const work = async (tx: Tx) => {
       await failureOf(orders.add('orders'))
@@ -214,7 +214,7 @@ describe('it is rolled back', () => {
   })
 })
 
-test('a lock that the function waits for in vain is told as in an operation, and retried', async () => {
+test('a lock timeout in the transaction callback is reported as in an operation, and retried', async () => {
   const held = Promise.withResolvers<void>()
   const other = run(async () => {
     await orders.add('orders')
@@ -234,7 +234,7 @@ test('a lock that the function waits for in vain is told as in an operation, and
   expect([made, ...changes()]).toEqual([2, 2, 0, 0])
 })
 
-describe('there is one branch, in a database with room for one', () => {
+describe('a transaction uses a single branch in a database with capacity for one', () => {
   const add = () => coins.add('coins')
   const inLocal = (tx: Tx) => tx.local(kiosk, ({ table }) => table.add('coins', 1))
   test.each<[string, (tx: Tx) => Promise<number[]>]>([
@@ -262,17 +262,17 @@ describe('there is one branch, in a database with room for one', () => {
     expect(order).toEqual(['first', 'second'])
   })
 
-  test('and who waits for it gets it', async () => {
+  test('and a transaction that waits for the branch gets it', async () => {
     await Promise.all(Array.from({ length: 5 }, () => run((tx) => Promise.all([add(), tx.on('stock').reserve(0)]))))
     expect(changes()).toEqual([0, 5, 0])
   })
 })
 
-test('what the own service refuses aborts all, though the function goes on', async () => {
-  const told: unknown[] = []
+test('a refusal by the own service aborts the whole transaction, although the callback continues', async () => {
+  const result: unknown[] = []
   const work = async (tx: Tx) => {
     await coins.add('coins')
-    told.push(await failureOf(tx.on('kiosk').refuse()), await failureOf(coins.add('coins')), await failureOf(left))
+    result.push(await failureOf(tx.on('kiosk').refuse()), await failureOf(coins.add('coins')), await failureOf(left))
   }
   expect((await abortedBy(run(work))).reason).toMatchObject({
     code: 'closed',
@@ -280,11 +280,11 @@ test('what the own service refuses aborts all, though the function goes on', asy
     operation: 'refuse',
   })
   const [refused, next, late] = ['transaction-aborted', expect.any(String), 'unawaited-work']
-  expect(told).toMatchObject([{ code: refused }, { code: next }, { code: late }])
+  expect(result).toMatchObject([{ code: refused }, { code: next }, { code: late }])
 })
 
-describe('what the function leaves behind', () => {
-  test('aborts it while a statement has no answer', async () => {
+describe('work that the transaction callback leaves running', () => {
+  test('aborts the transaction while a statement has no reply', async () => {
     const held = Promise.withResolvers<void>()
     const locked = Promise.withResolvers<void>()
     const other = run(async () => {
@@ -303,7 +303,7 @@ describe('what the function leaves behind', () => {
     await other
   })
 
-  test('is not left out of a commit, though a library asks for its connection only after some promises', async () => {
+  test('is not left out of a commit, even if a library requests its connection only after several promises', async () => {
     const work = async (tx: Tx) => {
       await tx.on('stock').reserve(1)
       void (async () => {
@@ -315,11 +315,11 @@ describe('what the function leaves behind', () => {
     expect(changes()).toEqual(error === undefined ? [1, 0, -1] : [0, 0, 0])
   })
 
-  test('is not written while the commit is on its way', async () => {
-    let told: unknown
+  test('is not written while the commit is in progress', async () => {
+    let result: unknown
     orders.on.ending = async () => {
       go.resolve()
-      told = await late
+      result = await late
     }
     const go = Promise.withResolvers<void>()
     let late: Promise<unknown> = Promise.resolve()
@@ -327,11 +327,11 @@ describe('what the function leaves behind', () => {
       late = go.promise.then(() => failureOf(orders.add('orders')))
       await orders.add('orders')
     }).finally(() => delete orders.on.ending)
-    expect(told).toMatchObject({ code: 'transaction-over', message: expect.stringContaining('nothing was executed') })
+    expect(result).toMatchObject({ code: 'transaction-over', message: expect.stringContaining('nothing was executed') })
     expect([...changes(), ...orders.alone]).toEqual([1, 0, 0])
   })
 
-  test('is refused after an abort, and lives on after a commit', async () => {
+  test('is refused after an abort, and continues after a commit', async () => {
     const go = Promise.withResolvers<void>()
     let late: Promise<unknown> = Promise.resolve()
     const work = async (tx: Tx) => {
@@ -347,14 +347,14 @@ describe('what the function leaves behind', () => {
         .then(() => turn())
         .then(() => done)
         .then(() => orders.add('late'))
-    }).then(finished.resolve)
+    }).then(ended.resolve)
     await late
     expect(orders.alone).toEqual(['late'])
   })
-  const finished = Promise.withResolvers<unknown>()
-  const done = finished.promise
+  const ended = Promise.withResolvers<unknown>()
+  const done = ended.promise
 
-  test('of an attempt that lost does not join the next one', async () => {
+  test('in a failed attempt does not join the next attempt', async () => {
     const go = Promise.withResolvers<void>()
     let late: Promise<unknown> | undefined
     const work = async (tx: Tx) => {
@@ -371,7 +371,7 @@ describe('what the function leaves behind', () => {
   })
 })
 
-describe('who asks for the database gets', () => {
+describe('code that uses the database gets', () => {
   test('the branch, in an operation and in tx.local', async () => {
     const { value } = await run((tx) =>
       tx.local(kiosk, async () => ambientSessionNow(coins.resource) === currentSession(coins.resource)),
@@ -390,13 +390,13 @@ describe('who asks for the database gets', () => {
     expect(reason.message).toMatch(/an add was still running/)
   })
 
-  test('an error that names tx.local where a branch cannot be waited for', async () => {
-    const askNow = async () => ambientSessionNow(coins.resource)
-    const { reason } = await abortedBy(run(() => failureOf(askNow())))
+  test('an error that names tx.local if it cannot wait for a branch', async () => {
+    const sessionNow = async () => ambientSessionNow(coins.resource)
+    const { reason } = await abortedBy(run(() => failureOf(sessionNow())))
     expect(reason.message).toMatch(/Wrap the code in tx\.local\(kiosk, /)
   })
 
-  test('an error where a transaction would begin inside of another one', async () => {
+  test('an error if a transaction would begin inside another one', async () => {
     const { reason } = await abortedBy(
       run(async () => {
         await orders.add('orders')
@@ -406,7 +406,7 @@ describe('who asks for the database gets', () => {
     expect(reason.message).toMatch(/would stay committed if the outer transaction aborts.*outside\(/)
   })
 
-  test('an error where this process serves nobody on it', async () => {
+  test('an error if this process serves no participant on that database', async () => {
     const { reason } = await abortedBy(
       run(() => Promise.allSettled([orders.add('orders'), new AmbientStore().add('x')])),
     )
@@ -418,7 +418,7 @@ describe('who asks for the database gets', () => {
     expect(reason.message).toMatch(/kiosk\.elsewhere used a database other than.*outside\(/)
   })
 
-  test('the database itself anywhere else, and outside', async () => {
+  test('the database itself anywhere else, and in outside()', async () => {
     await orders.add('free')
     await abortedBy(
       run(async () => {
@@ -433,16 +433,16 @@ describe('who asks for the database gets', () => {
   })
 })
 
-test('a session that was kept from another transaction writes nothing for the function, which aborts', async () => {
-  const kept = Promise.withResolvers<SimulatedSession | undefined>()
+test('a session that was retained from another transaction writes nothing for the callback, whose transaction aborts', async () => {
+  const retained = Promise.withResolvers<SimulatedSession | undefined>()
   const held = Promise.withResolvers<void>()
   const owner = run(async () => {
-    kept.resolve(await ambientSession(orders.resource))
+    retained.resolve(await ambientSession(orders.resource))
     await held.promise
   })
   const stranger = run(async (tx) => {
     await tx.on('stock').reserve(1)
-    const session = await kept.promise
+    const session = await retained.promise
     await failureOf(Promise.resolve(session?.table.add('orders', 1)))
   }).finally(held.resolve)
   expect((await abortedBy(stranger)).reason.message).toMatch(/which belongs to another transaction/)
@@ -453,7 +453,7 @@ test('a session that was kept from another transaction writes nothing for the fu
 test.each([
   ['was refused', true],
   ['has returned', false],
-])('a transaction that an operation left behind which %s is one of its own', async (_, isRefused) => {
+])('a transaction that an operation leaves running is independent if the operation %s', async (_, isRefused) => {
   const had = orders.value('left')
   const outer = run(async (tx) => {
     await orders.add('orders')
@@ -465,15 +465,15 @@ test.each([
   expect([orders.value('left') - had, ...changes()]).toEqual([1, isRefused ? 0 : 1, 0, 0])
 })
 
-test('a silent service leaves room in the own database for what does not need it', async () => {
-  const silentService = defineParticipant({ name: 'silent', resource: memoryResource(), operations: { ask: () => 1 } })
+test('a service that does not reply leaves capacity in the own database for transactions that do not need it', async () => {
+  const silentService = defineParticipant({ name: 'silent', resource: memoryResource(), operations: { ping: () => 1 } })
   const place = (nth: number) => async (tx: Transaction) => {
     await orders.add(`order ${nth}`)
-    await tx.on<typeof silentService>('silent').ask() // it is not served
+    await tx.on<typeof silentService>('silent').ping() // it is not served
   }
   const silent = Array.from({ length: 8 }, (_, nth) => failureOf(run(place(nth))))
   await run(() => orders.add('orders')) // waits until some have given up
-  const told = (await Promise.all(silent)).map((error) => isTransactionAborted(error) && error.reason.code)
+  const result = (await Promise.all(silent)).map((error) => isTransactionAborted(error) && error.reason.code)
   const [waited, gaveUp] = ['unreachable', 'overloaded']
-  expect(told).toEqual([waited, waited, gaveUp, gaveUp, gaveUp, gaveUp, gaveUp, gaveUp])
+  expect(result).toEqual([waited, waited, gaveUp, gaveUp, gaveUp, gaveUp, gaveUp, gaveUp])
 })

@@ -86,7 +86,7 @@ const listed = async (participant: string): Promise<CallReport> =>
   (await callReserved(participant, callsOperation, {})) as CallReport
 
 describe('a call to a service that is down', () => {
-  test('is kept by the database that the caller works on, and made once the service is back', async () => {
+  test('is stored in the database of the caller, and runs once the service is back', async () => {
     const { receipt } = await verdict.client.transaction(async (tx) => {
       await tx.local(orders, ({ store }) => store.put('order/1', 'placed'))
       tx.after<Mailer>('mailer').send('ada')
@@ -100,7 +100,7 @@ describe('a call to a service that is down', () => {
     expect(await listed('orders')).toMatchObject({ waiting: 0 })
   })
 
-  test('is kept though local work has only read', async () => {
+  test('is stored although local work has only read', async () => {
     await verdict.client.transaction(async (tx) => {
       await tx.local(orders, ({ store, after }) => {
         after<Mailer>('mailer').send('bea')
@@ -112,7 +112,7 @@ describe('a call to a service that is down', () => {
     expect(sent).toMatchObject([{ to: 'bea' }])
   })
 
-  test('is kept by the operation that makes it, also if that is a deferred call itself', async () => {
+  test('is stored by the operation that defers it, even if that is itself a deferred call', async () => {
     await verdict.client.transaction(async (tx) => {
       await tx.on('orders').confirm('2')
       await tx.on('orders').confirmLater('3')
@@ -124,7 +124,7 @@ describe('a call to a service that is down', () => {
     expect(new Set(sent.map(({ key }) => key)).size).toBe(2)
   })
 
-  test('is never made if the transaction aborts', async () => {
+  test('never runs if the transaction aborts', async () => {
     const aborted = verdict.client.transaction(async (tx) => {
       await tx.local(orders, ({ store }) => store.put('order/4', 'placed'))
       tx.after<Mailer>('mailer').send('eve')
@@ -137,7 +137,7 @@ describe('a call to a service that is down', () => {
   })
 })
 
-test('an instance that stops passes on what it has just kept', async () => {
+test('an instance that stops forwards the calls that it has just stored', async () => {
   const shop = defineParticipant({
     name: 'shop',
     resource: memoryResource(memoryDatabase()),
@@ -154,7 +154,7 @@ test('an instance that stops passes on what it has just kept', async () => {
   expect(sent).toMatchObject([{ to: 'eve' }])
 })
 
-test('a delayed call is passed on at once, and waits where it is made', async () => {
+test('a delayed call is forwarded at once, and waits at the service that runs it', async () => {
   await startMailer()
   await verdict.client.transaction(async (tx) => {
     await tx.local(orders, ({ store }) => store.put('order/5', 'placed'))
@@ -166,7 +166,7 @@ test('a delayed call is passed on at once, and waits where it is made', async ()
   expect(sent).toMatchObject([{ to: 'fay' }])
 })
 
-test('the called service keeps the call if it takes part anyway, or if the caller has no database', async () => {
+test('the called service stores the call if it takes part anyway, or if the caller has no database', async () => {
   await startMailer()
   const both = await verdict.client.transaction(async (tx) => {
     await tx.local(orders, ({ store }) => store.put('order/6', 'placed'))
@@ -179,7 +179,7 @@ test('the called service keeps the call if it takes part anyway, or if the calle
   expect(sent.map(({ key }) => key).toSorted()).toEqual([`${both.receipt.id}.1`, `${alone.receipt.id}.1`].toSorted())
 })
 
-test('a client cannot have a participant keep a call for another one, nor take the key of a call', async () => {
+test('a client can neither make a participant store a call for another participant, nor reuse the key of a call', async () => {
   await startMailer()
   const key = `${verdict.client.newId()}.1`
   const call = { key, operation: 'send', input: encodePayload('ivo', 'an input') }
@@ -196,7 +196,7 @@ test('a client cannot have a participant keep a call for another one, nor take t
   expect(sent).toEqual([{ to: 'ivo', key: `${key}.test` }])
 })
 
-test('hundreds of calls are passed on, and each is made once', async () => {
+test('hundreds of calls are forwarded, and each runs once', async () => {
   const all = Array.from({ length: 300 }, (_, n) => `order ${n}`)
   await verdict.client.transaction(async (tx) => {
     await tx.local(orders, ({ store }) => store.put('order/7', 'placed'))
@@ -207,9 +207,9 @@ test('hundreds of calls are passed on, and each is made once', async () => {
   expect(sent.map(({ to }) => to).toSorted()).toEqual(all.toSorted())
 })
 
-test('a misspelt operation is named once by each instance of its service, also if the call waits there already', async () => {
-  const told: unknown[] = []
-  const onEvent: Observer = (event) => void (event.kind === 'failed' && told.push(String(event.error)))
+test('a misspelt operation is reported once by each instance of its service, even if the call is already waiting there', async () => {
+  const errors: unknown[] = []
+  const onEvent: Observer = (event) => void (event.kind === 'failed' && errors.push(String(event.error)))
   const misspelt = () =>
     verdict.client.transaction(async (tx) => {
       await tx.local(orders, ({ store }) => store.put('order/4', 'placed'))
@@ -220,10 +220,10 @@ test('a misspelt operation is named once by each instance of its service, also i
   await misspelt()
   await misspelt()
   await verdict.idle()
-  expect(told).toEqual([expect.stringContaining('There is no operation mailer.sned')])
-  expect(told[0]).toContain('Did you mean send?')
+  expect(errors).toEqual([expect.stringContaining('There is no operation mailer.sned')])
+  expect(errors[0]).toContain('Did you mean send?')
   await serving?.stop()
   await startMailer(onEvent)
   await verdict.client.transaction((tx) => tx.on<Mailer>('mailer').count())
-  await vi.waitFor(() => expect(told).toEqual([told[0], told[0]]), { timeout: 10_000 })
+  await vi.waitFor(() => expect(errors).toEqual([errors[0], errors[0]]), { timeout: 10_000 })
 })

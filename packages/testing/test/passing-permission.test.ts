@@ -41,7 +41,7 @@ interface Mailer {
   readonly operations: { readonly send: OperationContract<string, void> }
 }
 
-test('a service that may not begin transactions says so where it would keep a call for another one', async () => {
+test('a service that may not begin transactions reports that when it would store a call for another service', async () => {
   await using nats = await startConfiguredNats(allowing(participant))
   const servers = (user: string) => `nats://${user}:secret@127.0.0.1:${nats.port}`
   const replica = 'only' as ReplicaId
@@ -83,13 +83,13 @@ test('a service that may not begin transactions says so where it would keep a ca
   await expect(place()).rejects.toMatchObject({ reason })
   expect(serving.isReady).toBe(true)
 
-  // Another service passes a call on whose undo is elsewhere. It is committed, so it is too late to refuse it.
+  // Another service forwards a call whose compensation runs at a third service. It is committed, so it is too late to refuse it.
   const undo = encodePayload({ calls: [client.call<Mailer>('mailer').send('2')] }, 'an undo')
   const call = { key: `${client.newId()}.1`, operation: 'charge', input: encodePayload('2', 'an input'), undo }
-  const ask = (operation: string, input: unknown) =>
+  const request = (operation: string, input: unknown) =>
     client.transaction((tx) => tx.on<ParticipantContract>('orders')[operation]?.(input))
-  await ask(receiveOperation, [call])
-  const show = async () => (await ask(callsOperation, { show: `${call.key}.shop` })).value as CallReport
+  await request(receiveOperation, [call])
+  const show = async () => (await request(callsOperation, { show: `${call.key}.shop` })).value as CallReport
   await vi.waitFor(
     async () =>
       expect((await show()).shown).toMatchObject({

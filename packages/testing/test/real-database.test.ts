@@ -30,7 +30,7 @@ afterAll(async () => {
   await server.stop()
 })
 
-test('a service is tested with its own database, again and again', async () => {
+test('a service can be tested repeatedly with its own database', async () => {
   const { payments } = services
   for (const left of [99, 98]) {
     await using verdict = await startInProcess({ participants: { payments } })
@@ -40,7 +40,7 @@ test('a service is tested with its own database, again and again', async () => {
   }
 })
 
-test('code that names no servers reaches the Verdict of the test, whatever the environment says', async () => {
+test('code that specifies no servers uses the Verdict of the test, regardless of the environment', async () => {
   let calls = 0
   await using elsewhere = createServer((socket) => {
     calls += 1
@@ -83,7 +83,7 @@ test('tests that run at the same time share a database and the name of a partici
 test.each<NonNullable<Parameters<typeof vi.useFakeTimers>[0]>>([
   {},
   { toFake: ['performance', 'hrtime', 'queueMicrotask', 'Date'] },
-])('fake timers of a test hold up no transaction: %j', async (fake) => {
+])('fake timers of a test do not block a transaction: %j', async (fake) => {
   vi.useFakeTimers(fake)
   const { payments } = services
   await using verdict = await startInProcess({ participants: { payments } })

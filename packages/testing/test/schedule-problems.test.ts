@@ -39,7 +39,7 @@ interface Options {
   readonly groups?: readonly GroupId[]
 }
 
-/** One instance in virtual time, which begins at midnight, and idle groups that only reply when they are asked. */
+/** One instance in virtual time, which begins at midnight, and idle groups that only reply to requests. */
 class Scene {
   readonly simulation = new Simulation({ seed: 1 })
   readonly machine: SimulatedProcess = this.simulation.process('database')
@@ -49,7 +49,7 @@ class Scene {
   requests = 0
   isHanging = false
   reconnect: () => void = () => {}
-  /** The scheduled time of each run that has finished, or `deferred` for another job. */
+  /** The scheduled time of each completed run, or `deferred` for another job. */
   readonly runs: string[] = []
   readonly log: string[] = []
   #facts: ResourceFacts | undefined
@@ -127,7 +127,7 @@ class Scene {
 
 const everyMinute = '* * * * *'
 
-test('a healthy schedule logs nothing, and its instance asks for the group once', async () => {
+test('a healthy schedule logs nothing, and its instance queries the group once', async () => {
   const scene = new Scene({ schedule: everyMinute })
   await scene.passTo(2)
   expect([scene.runs, scene.log, scene.requests]).toEqual([['00:01', '00:02'], [], 1])
@@ -164,7 +164,7 @@ test('a stored job runs when its group becomes reachable, although another group
   expect(scene.runs).toEqual(['deferred'])
 })
 
-test('an instance asks for groups again when it reconnects', async () => {
+test('an instance queries the groups again when it reconnects', async () => {
   const scene = new Scene({})
   await scene.passTo(0)
   scene.reconnect()

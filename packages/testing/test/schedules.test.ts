@@ -82,7 +82,7 @@ interface Mailer {
   readonly operations: { readonly send: OperationContract<string, void> }
 }
 
-test('a store that cannot be copied makes the call that an earlier process has left, and passes on what that defers', async () => {
+test('a store that cannot be copied runs the call that an earlier process left, and forwards the calls that it defers', async () => {
   const group = 'memory' as GroupName
   const incarnation = makeIncarnation(new Uint8Array(8))
   const parts = { group, incarnation, epoch: 0 as Epoch, owner: 'schedule' as OwnerName, mark: 'once' } as const
@@ -104,7 +104,7 @@ test('a store that cannot be copied makes the call that an earlier process has l
   await vi.waitFor(() => expect(sent).toHaveBeenCalledWith(key), { timeout: 10_000 })
 })
 
-test('a service with schedules does not start on a resource that cannot keep them', async () => {
+test('a service with schedules does not start on a resource that cannot store them', async () => {
   const resource = memoryResource()
   const start = resource.start.bind(resource)
   resource.start = async (context) => {

@@ -60,10 +60,10 @@ class Scene {
   /** Advances virtual time until the promise has settled. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false
-    const settle = (): void => {
+    const onSettled = (): void => {
       isSettled = true
     }
-    promise.then(settle, settle)
+    promise.then(onSettled, onSettled)
     await this.simulation.runUntil(() => isSettled, { withinMs: 60_000 })
     return promise
   }
@@ -73,7 +73,7 @@ class Scene {
   }
 }
 
-test('a prepared branch cannot be seen, keeps its locks and outlives a crash', async () => {
+test('a prepared branch is invisible, keeps its locks and survives a crash', async () => {
   const scene = new Scene(1)
   const resource = await scene.instance('p1')
   const note = scene.note()
@@ -91,7 +91,7 @@ test('a prepared branch cannot be seen, keeps its locks and outlives a crash', a
   expect(scene.database.locks()).toEqual([])
 })
 
-test('a prepare whose answer is lost is busy, and happens at once or later', async () => {
+test('a prepare whose reply is lost returns busy, and takes effect at once or later', async () => {
   const shown = new Set<boolean>()
   for (let seed = 1; seed <= 20; seed += 1) {
     const scene = new Scene(seed, { uncertainPrepare: 1 })
@@ -104,7 +104,7 @@ test('a prepare whose answer is lost is busy, and happens at once or later', asy
   expect(shown).toEqual(new Set([true, false]))
 })
 
-test('what a dead instance had open is rolled back after a while, what it had prepared stays', async () => {
+test('the open branches of a dead instance are rolled back after a while, and its prepared branches stay', async () => {
   const scene = new Scene(2, { noticeMs: [200, 300] })
   const [first, second] = [await scene.instance('p1'), await scene.instance('p2')]
   const note = scene.note()
@@ -133,7 +133,7 @@ test('a failover that lost COMMIT PREPARED shows the branch prepared again, unde
   expect(scene.database.value('a')).toBe(99)
 })
 
-test('a copy of the disk shows as prepared what was committed before others were', async () => {
+test('a restored snapshot of the disk shows a committed branch as prepared again, and loses later branches', async () => {
   const scene = new Scene(3)
   const resource = await scene.instance('p1')
   const notes = [scene.note(), scene.note(), scene.note()]
@@ -159,7 +159,7 @@ test('a failover that lost a prepare leaves nothing of it', async () => {
   expect(scene.database.locks()).toEqual([])
 })
 
-test('a database whose place another one took is back as it was left, and what the other one was told is lost', async () => {
+test('a replaced database returns unchanged, and the writes to its replacement are lost', async () => {
   const scene = new Scene(5)
   const resource = await scene.instance('p1')
   const [before, meanwhile] = [scene.note(), scene.note()]
@@ -174,7 +174,7 @@ test('a database whose place another one took is back as it was left, and what t
   expect(scene.database.switchBack()).toBeUndefined()
 })
 
-test('a crash loses what was not flushed, even if it was read before', async () => {
+test('a crash loses unflushed writes, even if they were read before', async () => {
   const states = new Set<number>()
   for (let seed = 1; seed <= 20; seed += 1) {
     const scene = new Scene(seed, { flushMs: [50, 50] })
@@ -191,7 +191,7 @@ test('a crash loses what was not flushed, even if it was read before', async () 
   expect(states).toEqual(new Set([0, 1]))
 })
 
-test('a branch that a look has shown outlives a crash, though its own flush was still under way', async () => {
+test('a branch that look has returned survives a crash, although its own flush was still in progress', async () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const scene = new Scene(seed, { flushMs: [50, 50] })
     const [first, second] = [await scene.instance('p1'), await scene.instance('p2')]
@@ -207,7 +207,7 @@ test('a branch that a look has shown outlives a crash, though its own flush was 
   }
 })
 
-test('a tombstone waits for a branch that is about to write its row, and one of both wins', async () => {
+test('a tombstone waits for a branch that is about to write its row, and exactly one of them wins', async () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const scene = new Scene(seed)
     const [first, second] = [await scene.instance('p1'), await scene.instance('p2')]
@@ -222,7 +222,7 @@ test('a tombstone waits for a branch that is about to write its row, and one of 
   }
 })
 
-test('a server without room for another prepared branch refuses it for certain', async () => {
+test('a server without room for another prepared branch definitely refuses it', async () => {
   const scene = new Scene(5, {}, 1)
   const resource = await scene.instance('p1')
   expect(await scene.prepare(resource, scene.note())).toBe('prepared')
@@ -232,7 +232,7 @@ test('a server without room for another prepared branch refuses it for certain',
   expect(scene.database.locks().some(({ key }) => key === 'data b')).toBe(false)
 })
 
-test('an operator ends a branch by hand', async () => {
+test('an operator can end a branch manually', async () => {
   const scene = new Scene(6)
   const resource = await scene.instance('p1')
   const note = scene.note()
@@ -247,7 +247,7 @@ test('a history under all faults at once keeps its invariants, and is the same f
   const live = async (seed: number): Promise<string> => {
     const scene = new Scene(seed, faults)
     const resource = await scene.instance('p1').catch(() => undefined)
-    const told: string[] = []
+    const outcomes: string[] = []
     for (let round = 0; resource && round < 30; round += 1) {
       const note = scene.note()
       const kind = await scene.prepare(resource, note).catch(() => 'failed')
@@ -259,7 +259,7 @@ test('a history under all faults at once keeps its invariants, and is the same f
       if (kind === 'failed') continue
       for (let attempt = 0; attempt < 50; attempt += 1) {
         const answer = await scene.run(resource.finish(note, 'committed')).catch(() => 'busy')
-        told.push(`${kind} ${answer}`)
+        outcomes.push(`${kind} ${answer}`)
         if (answer !== 'busy') break
       }
       await scene.pass(200)
@@ -268,14 +268,14 @@ test('a history under all faults at once keeps its invariants, and is the same f
     const applied = database.effects().map(({ name }) => name.token)
     expect(new Set(applied).size).toBe(applied.length)
     expect(database.value('a')).toBe(100 - applied.length)
-    return told.join()
+    return outcomes.join()
   }
   for (let seed = 1; seed <= 10; seed += 1) expect(await live(seed)).toBe(await live(seed))
 })
 
 /** The requests of a slow branch arrive one after another, and rows are deleted at once at each moment between them. */
 test.each(['prepare', 'commit'] as const)(
-  'whenever a row is deleted while a copy of its branch is to %s, the copy does not',
+  'a copy of a branch that is about to %s fails, whenever the row of the original is deleted',
   async (end) => {
     const slowMs = 10
     for (let atMs = slowMs / 2; atMs < 12 * slowMs; atMs += slowMs) {

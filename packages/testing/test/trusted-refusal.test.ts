@@ -94,7 +94,7 @@ const declined = { code: 'declined', message: 'The card has expired.', retryable
 const genuine = { ...declined, participant: 'cards', operation: 'charge', deferredBy: 'checkout', byOperator: false }
 
 describe('a compensation', () => {
-  test('learns which call was refused, by which service, and which client deferred it', async () => {
+  test('receives which call was refused, by which service, and which client deferred it', async () => {
     const key = await defer(checkout, 'cards', 'charge')
     expect([refusals, cancelled]).toEqual([[{ ...genuine, key }], [1]])
   })
@@ -108,7 +108,7 @@ describe('a compensation', () => {
     expect(refusals).toMatchObject([{ participant, deferredBy, operation: 'charge' }])
   })
 
-  test('learns that an operator started it, and passes the check, if the call was never forwarded', async () => {
+  test('sees that an operator started it, and passes the check, if the call was never forwarded', async () => {
     await send(support, 'checkout', 'pay', 'down')
     const { calls } = (await send(support, 'checkout', callsOperation, {})) as CallReport
     const key = calls[0]?.key ?? ''
@@ -121,7 +121,7 @@ describe('a compensation', () => {
     expect(cancelled).toEqual([1])
   })
 
-  test('is not told that an operator started it if an operation only uses that code', async () => {
+  test('is not marked as started by an operator if an operation merely uses that code', async () => {
     await defer(checkout, 'cards', 'forgetCard')
     expect(refusals).toMatchObject([{ code: 'operator-aborted', byOperator: false }])
   })
@@ -163,7 +163,11 @@ describe('the check in the manual refuses a client that', () => {
   })
 
   test.each<[string, () => Promise<unknown>, object]>([
-    ['attaches it to a charge of its own', () => defer(support, 'cards', 'charge'), { deferredBy: 'support' }],
+    [
+      'attaches it to a charge that it defers itself',
+      () => defer(support, 'cards', 'charge'),
+      { deferredBy: 'support' },
+    ],
     ['attaches it to another operation', () => defer(checkout, 'cards', 'forgetCard'), { operation: 'forgetCard' }],
     [
       'attaches it to a call to the trusted service',
@@ -176,12 +180,12 @@ describe('the check in the manual refuses a client that', () => {
       { participant: 'cards', deferredBy: 'support' },
     ],
     [
-      'relays a charge whose key names another keeper',
+      'relays a charge whose key names another storing participant',
       () => send(support, 'cards', receiveOperation, forged(`${checkout.newId()}.1.checkout`)),
       { participant: 'cards', deferredBy: 'support' },
     ],
     [
-      'relays a charge whose compensation names another keeper',
+      'relays a charge whose compensation names another storing participant',
       () => {
         const note = { calls: [{ ...cancelling(1), keeper: 'checkout' }] }
         return send(support, 'cards', receiveOperation, forged(`${checkout.newId()}.1`, note))

@@ -25,27 +25,27 @@ import { endCall, type OperatorAnswer } from './operator.ts'
 let provider: 'pays' | 'declines' | 'is down' = 'pays'
 /** It replies after that. */
 let reply: Promise<void> | undefined
-/** The keys under which it was asked. */
-const asked: string[] = []
-/** What was undone, why, and under which key. */
+/** The keys of the requests that it has received. */
+const chargedKeys: string[] = []
+/** The compensations that have run, with their reasons and keys. */
 const undone: {
   readonly order: string
   readonly why: string | undefined
   readonly by?: string
   readonly key: string
 }[] = []
-/** Runs before a try or an undo opens a call. */
+/** Runs before an attempt or a compensation opens a call. */
 let beforeOpen: ((of: CallTry, calls: DeferredCallStore) => Promise<void>) | undefined
 
 /** The calls in the database of the cards. */
-let kept: DeferredCallStore | undefined
+let callStore: DeferredCallStore | undefined
 
 const resource = memoryResource(memoryDatabase())
 const startResource = resource.start.bind(resource)
 resource.start = async (...given) => {
   const facts = await startResource(...given)
   const { calls } = facts
-  kept = calls
+  callStore = calls
   if (calls === undefined) return facts
   const open: DeferredCallStore['open'] = async (of, options) => {
     await beforeOpen?.(of, calls)
@@ -59,7 +59,7 @@ const cards = defineParticipant({
   resource,
   operations: {
     async charge(order: string, { table, key }) {
-      asked.push(key)
+      chargedKeys.push(key)
       await reply
       if (provider === 'is down') throw new Error('no answer')
       if (provider === 'declines') throw refuse('declined', 'The card has expired.')
@@ -97,7 +97,7 @@ beforeEach(() => {
   provider = 'pays'
   reply = undefined
   beforeOpen = undefined
-  asked.length = 0
+  chargedKeys.length = 0
   undone.length = 0
 })
 
@@ -111,7 +111,7 @@ async function order(name: string): Promise<string> {
   return `${receipt.id}.1`
 }
 
-async function askCards(input: object): Promise<CallReport> {
+async function queryCards(input: object): Promise<CallReport> {
   const { value } = await verdict.client.transaction((tx) =>
     tx.on<ParticipantContract>('cards')[callsOperation]?.(input),
   )
@@ -123,40 +123,44 @@ const by = { by: 'alice', because: 'the provider has no such payment' }
 /** The reason that is recorded: with the owner's name under which NATS has let the request in. */
 const why = `alice (ops): ${by.because}`
 
-/** What an operator decides of a call. */
+/** Applies the decision of an operator to a call. */
 const decide = (key: string, how: CallEnd['how']): Promise<OperatorAnswer> =>
   endCall(verdict.world, 'cards', key, { how, ...by })
 
-/** Ends the tries of a call. That is refused while it is being tried. */
+/** Stops the attempts of a call. That is refused while an attempt is running. */
 const stop = (key: string): Promise<void> =>
   vi.waitFor(async () => expect(await decide(key, 'stopped')).toMatchObject({ ended: true }))
 
-describe('a call with an undo', () => {
-  test('is undone at another service if it is refused for good, under a key of its own', async () => {
+describe('a call with a compensation', () => {
+  test('is compensated at another service, with a separate key, if it is refused permanently', async () => {
     provider = 'declines'
     const key = await order('7')
     await verdict.idle()
     expect(undone).toMatchObject([{ order: '7', why: 'The card has expired.', by: 'cards' }])
-    expect([asked, undone[0]?.key === key]).toEqual([[key], false])
-    expect(await askCards({})).toMatchObject({ waiting: 0, failed: 0 })
+    expect([chargedKeys, undone[0]?.key === key]).toEqual([[key], false])
+    expect(await queryCards({})).toMatchObject({ waiting: 0, failed: 0 })
   })
 
-  test('is not undone if it is done', async () => {
+  test('is not compensated if it succeeds', async () => {
     await order('8')
     await verdict.idle()
     expect([resource.value('8'), undone]).toEqual(['paid', []])
   })
 
-  test('takes its undo along if another database has kept it, and passes it on', async () => {
+  test('is forwarded together with its compensation if another database has stored it', async () => {
     provider = 'declines'
     const { receipt } = await verdict.client.transaction((tx) => tx.on('orders').placeAndCharge('16'))
     expect(receipt.participants).toEqual(['orders'])
     await verdict.idle()
     expect(undone).toMatchObject([{ order: '16', why: 'The card has expired.' }])
-    expect([asked.length, asked[0]?.endsWith('.orders'), undone[0]?.key.endsWith('.cards')]).toEqual([1, true, true])
+    expect([chargedKeys.length, chargedKeys[0]?.endsWith('.orders'), undone[0]?.key.endsWith('.cards')]).toEqual([
+      1,
+      true,
+      true,
+    ])
   })
 
-  test('may have several calls as its undo, also to its own service', async () => {
+  test('may have several compensating calls, including calls to its own service', async () => {
     provider = 'declines'
     const { client } = verdict
     const otherwise = [client.call('cards').release('9'), client.call('orders').cancel('9')]
@@ -166,8 +170,8 @@ describe('a call with an undo', () => {
     expect(new Set(undone.map(({ key }) => key)).size).toBe(2)
   })
 
-  // The first process is refused. Before it can write the undo, another one tries again, is paid, and dies before its commit.
-  test('is never undone by a try that was refused, once another process has tried it again', async () => {
+  // The first process is refused. Before it can write the compensation, another process retries, charges the card, and dies before its commit.
+  test('is never compensated by a refused attempt once another process has retried it', async () => {
     provider = 'declines'
     let opened = 0
     beforeOpen = async (of, calls) => {
@@ -189,19 +193,19 @@ describe('a call with an undo', () => {
   })
 })
 
-describe('what is no undo', () => {
+describe('an invalid compensation', () => {
   test.each([
-    ['a call that is made', (tx: Tx) => tx.on('orders').place('11'), 'a Promise'],
+    ['a direct call', (tx: Tx) => tx.on('orders').place('11'), 'a Promise'],
     ['a call that is deferred', (tx: Tx) => tx.after('orders').cancel('11'), 'undefined'],
     ['a text', () => 'orders.cancel', "the text 'orders.cancel'"],
     ['an empty list', () => [], '0 calls'],
-  ])('is refused by name: %s', async (_, otherwise, named) => {
+  ])('is refused with a message that describes it: %s', async (_, otherwise, named) => {
     const aborted = verdict.client.transaction((tx) =>
       tx.after('cards', { otherwise: otherwise(tx) as never }).charge('11'),
     )
     await expect(aborted).rejects.toThrow(`otherwise ${named === '0 calls' ? 'has' : 'is'} ${named}`)
     await verdict.idle()
-    expect([asked, undone]).toEqual([[], []])
+    expect([chargedKeys, undone]).toEqual([[], []])
   })
 
   test('aborts the transaction if the operation is misspelt', async () => {
@@ -214,7 +218,7 @@ describe('what is no undo', () => {
 
   const refusal = { code: 'declined', message: 'The card has expired.', retryable: false }
 
-  test('names the client that has sent it, though it says that cards has refused', async () => {
+  test('that claims a refusal by cards names the client that sent it', async () => {
     const { client } = verdict
     const undo = encodeRefusal(refusal, participantName('cards'))
     const call = { key: `${client.newId()}.1`, operation: 'cancel', input: encodePayload('19', 'an input'), undo }
@@ -223,14 +227,14 @@ describe('what is no undo', () => {
     expect(undone).toMatchObject([{ order: '19', by: 'test' }])
   })
 
-  test('is a refusal that no service has given', async () => {
+  test('with a refusal that no service has given is refused', async () => {
     const undo = encodeRefusal(refusal, participantName('cards'))
     const call = { n: 1, operation: 'cancel', input: encodePayload('12', 'an input'), undo }
     const aborted = verdict.client.transaction((tx) => tx.on<ParticipantContract>('orders')[deferOperation]?.([call]))
     await expect(aborted).rejects.toThrow(/as if the original call had been refused/)
   })
 
-  test('counts into the limit of the input', async () => {
+  test('aborts the transaction if it exceeds the input limit together with the call', async () => {
     const { client } = verdict
     const half = 'x'.repeat(maxDeferredInputBytes / 2)
     const aborted = client.transaction((tx) =>
@@ -242,12 +246,12 @@ describe('what is no undo', () => {
 type Tx = Parameters<Parameters<typeof verdict.client.transaction>[0]>[0]
 
 describe('an operator', () => {
-  test('undoes a call that fails without a refusal, and only once', async () => {
+  test('compensates a call that fails without a refusal, and only once', async () => {
     provider = 'is down'
     const key = await order('13')
     await verdict.idle()
     expect(undone).toEqual([])
-    expect((await askCards({ show: key })).shown?.reason).toContain('no answer')
+    expect((await queryCards({ show: key })).shown?.reason).toContain('no answer')
     await stop(key)
     expect(await decide(key, 'undone')).toMatchObject({
       ended: true,
@@ -259,44 +263,44 @@ describe('an operator', () => {
     expect([again.shown, again.ended]).toEqual([undefined, undefined])
   })
 
-  test('discards a call, which neither an undo nor a retry begins again', async () => {
+  test('discards a call, which neither a compensation nor a retry starts again', async () => {
     provider = 'is down'
     const key = await order('14')
     await verdict.idle()
     await stop(key)
     expect(await decide(key, 'discarded')).toMatchObject({ ended: true })
-    const tries = asked.length
+    const tries = chargedKeys.length
     for (const how of ['stopped', 'undone', 'discarded'] as const)
       expect(await decide(key, how)).toMatchObject({ ended: false, shown: { state: 'discarded', reason: why } })
-    expect(await askCards({ retry: 'all' })).toMatchObject({ retried: 0 })
+    expect(await queryCards({ retry: 'all' })).toMatchObject({ retried: 0 })
     await verdict.idle({ upTo: new Date(Date.now() + 60_000) })
-    expect([asked.length, undone]).toEqual([tries, []])
+    expect([chargedKeys.length, undone]).toEqual([tries, []])
   })
 
-  // While the operator looks at the provider, another try charges the card, and its reply is lost.
-  test('ends no call that may be tried after the operator has looked for its effect', async () => {
+  // While the operator looks at the provider, another attempt charges the card, and its reply is lost.
+  test('cannot end a call that may be retried after the operator has checked for its effect', async () => {
     provider = 'is down'
     const key = await order('17')
     await verdict.idle()
-    const { shown } = await askCards({ show: key })
+    const { shown } = await queryCards({ show: key })
     await verdict.idle({ upTo: new Date(Date.now() + 60_000) })
-    expect(asked.length).toBeGreaterThan(shown?.tries ?? 0)
+    expect(chargedKeys.length).toBeGreaterThan(shown?.tries ?? 0)
     for (const how of ['undone', 'discarded'] as const) expect(await decide(key, how)).toMatchObject({ ended: false })
     await stop(key)
-    const tries = asked.length
+    const tries = chargedKeys.length
     provider = 'pays'
     await verdict.idle({ upTo: new Date(Date.now() + 60_000) })
-    expect([asked.length, undone]).toEqual([tries, []])
-    expect(await askCards({ retry: [key] })).toMatchObject({ retried: 1 })
+    expect([chargedKeys.length, undone]).toEqual([tries, []])
+    expect(await queryCards({ retry: [key] })).toMatchObject({ retried: 1 })
     await verdict.idle()
     expect([resource.value('17'), undone]).toEqual(['paid', []])
   })
 
-  test('changes nothing while the call is being made', async () => {
+  test('changes nothing while the call is running', async () => {
     const gate = Promise.withResolvers<void>()
     reply = gate.promise
     const key = await order('15')
-    await vi.waitFor(() => expect(asked).toEqual([key]))
+    await vi.waitFor(() => expect(chargedKeys).toEqual([key]))
     const ended: unknown[] = []
     for (const how of ['stopped', 'undone', 'discarded'] as const) ended.push((await decide(key, how)).ended)
     gate.resolve()
@@ -304,7 +308,7 @@ describe('an operator', () => {
     expect([ended, resource.value('15'), undone]).toEqual([[false, false, false], 'paid', []])
   })
 
-  test('undoes a call of a group that is gone', async () => {
+  test('compensates a call of a group that no longer exists', async () => {
     provider = 'is down'
     const { client } = verdict
     const otherwise = [client.call('cards').release('18'), client.call('orders').cancel('18')]
@@ -312,8 +316,8 @@ describe('an operator', () => {
     const key = `${receipt.id}.1` as CallKey
     await verdict.idle()
     const gone = groupIdOf(makeManifest('gone', ['only' as ReplicaId], systemRandom))
-    await vi.waitFor(async () => expect(await kept?.retry([key], gone)).toBe(1))
-    expect(await askCards({})).toMatchObject({ foreign: 1 })
+    await vi.waitFor(async () => expect(await callStore?.retry([key], gone)).toBe(1))
+    expect(await queryCards({})).toMatchObject({ foreign: 1 })
     await stop(key)
     expect(await decide(key, 'undone')).toMatchObject({ ended: true, shown: { group: gone } })
     await verdict.idle()

@@ -59,7 +59,7 @@ function defineShelf(resource: LmdbResource) {
 }
 type Shelf = ReturnType<typeof defineShelf>
 
-/** The places where services and clients exchange values. */
+/** The message buses over which services and clients exchange values. */
 const buses: Record<string, (end: AsyncDisposableStack) => Promise<Pick<ConnectOptions, 'world' | 'servers'>>> = {
   async 'a bus in memory'(end) {
     const { world } = end.use(await startInProcess())
@@ -78,7 +78,7 @@ const buses: Record<string, (end: AsyncDisposableStack) => Promise<Pick<ConnectO
   },
 }
 
-describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
+describe.each(Object.entries(buses))('over %s, a value that arrives', (_, start) => {
   const folder = mkdtempSync(join(tmpdir(), 'verdict-values-'))
   const end = new AsyncDisposableStack()
   const resource = lmdb({ path: join(folder, 'store'), durability: 'weak' })
@@ -87,9 +87,9 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
 
   beforeAll(async () => {
     end.defer(() => rmSync(folder, { recursive: true, force: true }))
-    const place = await start(end)
-    end.use(await participant.serve(place))
-    client = end.use(await connect({ ...place, owner: 'test' }))
+    const connection = await start(end)
+    end.use(await participant.serve(connection))
+    client = end.use(await connect({ ...connection, owner: 'test' }))
   })
   afterAll(() => end.disposeAsync())
 
@@ -115,7 +115,7 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
     return result && contentOf(decodePayload(result, 'the result'))
   }
 
-  /** The ways on which a value travels between two programs, or to the same one later. */
+  /** The ways in which a value travels between two programs, or to the same one later. */
   const directions: Record<string, (value: unknown) => Promise<unknown>> = {
     'as an input': async (value) => {
       await client.transaction((tx) => handing(value, (input) => tx.on<Shelf>('shelf').keep(input)))
@@ -191,11 +191,11 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
   }
 
   describe.each(Object.entries(directions))('%s', (__, carry) => {
-    test.each(Object.entries(values))('is %s still', async (___, make) => {
+    test.each(Object.entries(values))('is still %s', async (___, make) => {
       expect(await carry(make())).toStrictEqual(make())
     })
 
-    test('is what the types promise, or refused by its place', async () => {
+    test('matches its type, or is refused with its path', async () => {
       const arrives = fc.asyncProperty(anyValue, async (sample) => {
         const expected = promised(sample)
         if (expected instanceof Stuck) {
@@ -208,7 +208,7 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
     })
   })
 
-  test('as a setting whose schema takes longer is what was given', async () => {
+  test('as a setting with a slow schema equals the value that was set', async () => {
     // The first schema makes a copy of the list at once, the second passes it on.
     for (const list of [z.array(z.string()), z.custom<string[]>()]) {
       const setting = client.setting(
@@ -223,14 +223,14 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
     }
   })
 
-  test('in one shot is what was in the list of calls', async () => {
+  test('in a one-shot transaction equals the value in the list of calls', async () => {
     const calls = [shelf().keep({ value: 1 })]
     const submitted = client.submit(calls)
     calls.length = 0
     expect((await submitted).values).toEqual([{ value: 1 }])
   })
 
-  test('as a reason is told alike to everybody', async () => {
+  test('as a reason is the same for every recipient', async () => {
     const aborted = async () => {
       const error: unknown = await client
         .transaction(() => undefined, { signal: AbortSignal.abort() })
@@ -238,12 +238,12 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
       return (error as TransactionAborted).reason
     }
     const reason = await aborted()
-    const told = { ...reason }
+    const original = { ...reason }
     Object.assign(reason, { message: 'hidden in a log' })
-    expect(await aborted()).toEqual(told)
+    expect(await aborted()).toEqual(original)
   })
 
-  test('as the details of a refusal never hides what was refused', async () => {
+  test('as the details of a refusal never hides the refusal', async () => {
     const refuses = fc.asyncProperty(anyValue, async (sample) => {
       toGive = sample.make()
       await expect(client.submit([shelf().refuse()])).rejects.toMatchObject({ reason: { code: 'sold-out' } })
@@ -251,7 +251,7 @@ describe.each(Object.entries(buses))('over %s, what comes', (_, start) => {
     await fc.assert(refuses, { numRuns: 25 })
   })
 
-  test('has the types of what arrives, and none of what cannot', async () => {
+  test('has the type that it has after decoding, and unsupported types do not compile', async () => {
     const call = () =>
       client.transaction((tx) =>
         tx.on<Shelf>('shelf').typed({ file: Buffer.from('a'), tags: new Set(['b']), at: new Date(0) }),

@@ -33,56 +33,58 @@ beforeAll(async () => {
 })
 afterAll(() => end.disposeAsync())
 
-const told = (code: string): string[] =>
+const warningsWith = (code: string): string[] =>
   warned.mock.calls.flatMap(([text, options]) =>
     typeof options === 'object' && 'code' in options && options.code === code ? [String(text)] : [],
   )
 
-test('a request that an operation sends is warned of once, and answered', async () => {
+test('an HTTP request from an operation causes one warning, and succeeds', async () => {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/?secret`
   for (let round = 0; round < 2; round += 1) {
     const { value } = await client.transaction((tx) => tx.on<Payments>('payments').notify(url))
     expect(value).toBe('ok')
   }
   await (await fetch(url)).text()
-  expect(told('VERDICT_REQUEST')).toEqual([expect.stringMatching(/^payments\.notify sends an HTTP request/)])
+  expect(warningsWith('VERDICT_REQUEST')).toEqual([expect.stringMatching(/^payments\.notify sends an HTTP request/)])
 })
 
-test('a request that the function of a transaction sends is warned of once', async () => {
+test('an HTTP request from a transaction callback causes one warning', async () => {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-  const before = told('VERDICT_REQUEST')
+  const before = warningsWith('VERDICT_REQUEST')
   for (let round = 0; round < 2; round += 1) await client.transaction(async () => (await fetch(url)).text())
   await (await fetch(url)).text()
-  const since = told('VERDICT_REQUEST').slice(before.length)
+  const since = warningsWith('VERDICT_REQUEST').slice(before.length)
   expect(since).toEqual([expect.stringMatching(/^The transaction callback sends an HTTP request/)])
 })
 
-test('a transaction inside the function of another one is warned of, one after it is not', async () => {
+test('a transaction inside the callback of another transaction causes a warning, and one after it does not', async () => {
   const charge = () => client.transaction((tx) => tx.on<Payments>('payments').charge())
   await charge()
   await charge()
-  expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([])
+  expect(warningsWith('VERDICT_NESTED_TRANSACTION')).toEqual([])
   const { value } = await client.transaction(async () => (await charge()).value)
   expect(value).toBe('charged')
-  expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([
+  expect(warningsWith('VERDICT_NESTED_TRANSACTION')).toEqual([
     expect.stringContaining('inside the callback of another transaction'),
   ])
 })
 
-test('a lock that is given back before the commit is warned of, one around the transaction is not', async () => {
+test('a lock that is released before the commit causes a warning, and a lock around the transaction does not', async () => {
   warned.mockClear()
   const underLock = async (work: (lease: Lease) => Promise<unknown>): Promise<void> => {
     await using lease = await client.lock('stock')
     await work(lease)
   }
   await underLock((lease) => lease.transaction((tx) => tx.on<Payments>('payments').charge()))
-  expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([])
+  expect(warningsWith('VERDICT_NESTED_TRANSACTION')).toEqual([])
   await client.transaction((tx) => underLock(() => tx.on<Payments>('payments').charge()))
-  expect(told('VERDICT_NESTED_TRANSACTION')).toEqual([expect.stringContaining('The lock stock was acquired inside')])
+  expect(warningsWith('VERDICT_NESTED_TRANSACTION')).toEqual([
+    expect.stringContaining('The lock stock was acquired inside'),
+  ])
 })
 
-test('an isolation that a transaction is given is warned of, since it has no effect there', async () => {
+test('an isolation option on a transaction causes a warning, since it has no effect there', async () => {
   const options = { wait: 'visible' as const, isolation: 'serializable' }
   await client.transaction((tx) => tx.on<Payments>('payments').charge(), options)
-  expect(told('VERDICT_UNKNOWN_OPTION')).toEqual([expect.stringContaining('Set default_transaction_isolation')])
+  expect(warningsWith('VERDICT_UNKNOWN_OPTION')).toEqual([expect.stringContaining('Set default_transaction_isolation')])
 })

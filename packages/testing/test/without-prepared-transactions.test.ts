@@ -105,7 +105,7 @@ test('the service reads in transactions that the log decides', async () => {
   expect(await taken('read')).toBe(2)
 })
 
-test('the service makes its own deferred calls, compensations and scheduled calls', async () => {
+test('the service runs its own deferred calls, compensations and scheduled calls', async () => {
   await client.transaction(async (tx) => {
     await place('a')
     tx.after('orders').place('b')
@@ -170,17 +170,17 @@ test('a deferred call that defers to another service fails with a logged reason,
 test('a call that another service stored while this one was down is delivered', async () => {
   await servingOrders.stop()
   await client.transaction(async (tx) => {
-    await tx.local(stock, ({ table }) => table.add('kept', 1))
-    tx.after('orders').place('kept')
+    await tx.local(stock, ({ table }) => table.add('stored', 1))
+    tx.after('orders').place('stored')
   })
   servingOrders = await serveOrders()
   await verdict.idle()
-  expect([await placed(), await waiting()]).toEqual([['kept'], []])
+  expect([await placed(), await waiting()]).toEqual([['stored'], []])
 })
 
-test('a received call whose compensation cannot be passed on stays, with its compensation and the reason', async () => {
+test('a received call whose compensation cannot be forwarded stays, with its compensation and the reason', async () => {
   await client.transaction(async (tx) => {
-    await tx.local(stock, ({ table }) => table.add('kept', 1))
+    await tx.local(stock, ({ table }) => table.add('stored', 1))
     tx.after('orders', { otherwise: client.call('stock').take('undone') }).decline('undone')
   })
   const stays = { operation: 'decline', otherwise: expect.any(Buffer), reason: { message: namesSetting } }

@@ -25,7 +25,7 @@ export type Placed =
       readonly participant: string | undefined
       readonly code: string
       readonly message: string
-      /** Whether another attempt can help, and under which key: a recorded outcome stays with its key for good. */
+      /** Whether another attempt can help, and under which key: a recorded outcome stays with its key permanently. */
       readonly tryAgain: 'no' | 'with-this-key' | 'with-a-new-key'
     }
   | { readonly outcome: 'in-doubt'; readonly id: string; readonly message: string }

@@ -16,13 +16,13 @@ interface Reply extends Answered {
 const routes: readonly (string | undefined)[] = ['/keys', '/orders']
 
 /**
- * The shop's door:
+ * The HTTP API of the shop:
  *   POST /keys     → 201 { key }: a fresh idempotency key, which is a transaction id
- *   POST /orders   with the header Idempotency-Key → 201 committed, 409 refused, 503 in doubt: ask again with the same key
+ *   POST /orders   with the header Idempotency-Key → 201 committed, 409 refused, 503 in doubt: retry with the same key
  */
 export function serveHttp(verdict: Verdict, log: Log, shop: ShopOptions): Server {
   return createServer((request, response) => {
-    const route = routes.find((known) => known === request.url)
+    const route = routes.find((path) => path === request.url)
     void traced(request, route, () => answer(verdict, log, shop, request)).then((reply) => send(response, reply))
   })
 }

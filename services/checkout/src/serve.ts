@@ -9,13 +9,13 @@ const environment = z.object({
   NATS_URL: z.string().default('nats://127.0.0.1:4222'),
   GROUP: z.string().default('main'),
   HTTP_HOST: z.string().default('127.0.0.1'),
-  /** 0 lets the system choose; the log says which. */
+  /** With 0 the system chooses a port, which is logged. */
   HTTP_PORT: z.coerce.number().int().min(0).max(65_535).default(8080),
   /** Whether the shop has the service `loyalty`. */
   HAS_LOYALTY: z.stringbool().default(false),
 })
 
-/** Serves until a signal arrives, then finishes the requests that have begun. */
+/** Serves until a signal arrives, then completes the requests that have begun. */
 export async function serve(log: Log): Promise<void> {
   const settings = environment.parse(envOf(process.env))
   await using verdict = await connect({ servers: settings.NATS_URL, owner: 'checkout', group: settings.GROUP })

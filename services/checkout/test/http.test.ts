@@ -27,7 +27,7 @@ function spans() {
 
 const order = { orderId: 'o1', customer: 'anna', sku: 'tea', quantity: 2, cents: 900 }
 
-/** Checkout at its door, with participants in memory that have the names and operations of the real ones. */
+/** The HTTP server of checkout, with participants in memory that have the names and operations of the real ones. */
 async function openShop() {
   const stack = new AsyncDisposableStack()
   const { world } = stack.use(await startInProcess())
@@ -67,8 +67,8 @@ async function openShop() {
   const post = async (path: string, headers: Record<string, string> = {}, body?: unknown) => {
     const init = { method: 'POST', headers, ...(body === undefined ? {} : { body: JSON.stringify(body) }) }
     const response = await fetch(url + path, init)
-    const told = response.headers.get('traceresponse')
-    return { status: response.status, body: (await response.json()) as Record<string, unknown>, told }
+    const traceresponse = response.headers.get('traceresponse')
+    return { status: response.status, body: (await response.json()) as Record<string, unknown>, traceresponse }
   }
   const freshKey = async (): Promise<string> => String((await post('/keys')).body['key'])
   return { stack, stock, money, book, points, post, freshKey, lines, close: () => verdict.close() }
@@ -86,7 +86,7 @@ describe('checkout over HTTP', () => {
     expect(points.value('anna')).toBe(9)
   })
 
-  test('tells who refused and why, and changes nothing', async () => {
+  test('reports which service refused and why, and changes nothing', async () => {
     const { stack, stock, money, post, freshKey } = await openShop()
     await using _ = stack
     const refused = await post('/orders', { 'idempotency-key': await freshKey() }, { ...order, cents: 2_000 })
@@ -97,7 +97,7 @@ describe('checkout over HTTP', () => {
     expect([stock.value('tea'), money.value('anna')]).toEqual([5, 1_000])
   })
 
-  test('says what is wrong with a request before anything is begun', async () => {
+  test('rejects an invalid request with the reason before a transaction begins', async () => {
     const { stack, post, freshKey } = await openShop()
     await using _ = stack
     const key = await freshKey()
@@ -115,13 +115,13 @@ describe('checkout over HTTP', () => {
   })
 })
 
-describe('a request at the door', () => {
-  test('is a span of kind SERVER, below that of the caller, and says which', async () => {
+describe('an HTTP request', () => {
+  test('has a SERVER span below the span of the caller, and returns its id in traceresponse', async () => {
     const { stack, post } = await openShop()
     await using _ = stack
     spans()
     const [traceId, parentId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331']
-    const { told } = await post('/keys', { traceparent: `00-${traceId}-${parentId}-01` })
+    const { traceresponse } = await post('/keys', { traceparent: `00-${traceId}-${parentId}-01` })
     const [span] = spans()
     expect(span).toMatchObject({
       name: 'POST /keys',
@@ -135,10 +135,10 @@ describe('a request at the door', () => {
         'http.response.status_code': 201,
       },
     })
-    expect(told).toBe(`00-${traceId}-${span?.spanContext().spanId}-01`)
+    expect(traceresponse).toBe(`00-${traceId}-${span?.spanContext().spanId}-01`)
   })
 
-  test('is named after nothing that a stranger can choose', async () => {
+  test('has a span name that the client cannot choose', async () => {
     const { stack, post } = await openShop()
     await using _ = stack
     spans()
@@ -148,7 +148,7 @@ describe('a request at the door', () => {
     expect(span?.attributes).not.toHaveProperty('http.route')
   })
 
-  test('that is refused leaves one line with the trace, and no failed span: the shop has done its work', async () => {
+  test('that is refused logs one line with the trace, and has no failed span', async () => {
     const { stack, post, freshKey, lines } = await openShop()
     await using _ = stack
     const key = await freshKey()
@@ -169,7 +169,7 @@ describe('a request at the door', () => {
     ])
   })
 
-  test('that fails here is an error, with its cause', async () => {
+  test('that fails in checkout has a span with an error and its cause', async () => {
     const { stack, post, freshKey, lines, close } = await openShop()
     await using _ = stack
     const key = await freshKey()

@@ -33,5 +33,5 @@ describe.skipIf(programs === undefined)('with MariaDB', () => {
       ],
     })
     report.assert()
-  }, 120_000) // dozens of lives of the service, each with connections of its own
+  }, 120_000) // the service starts dozens of times, each time with new connections
 })

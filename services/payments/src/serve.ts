@@ -34,7 +34,7 @@ async function openAccounts({ DATABASE_URL, ACCOUNTS_FILE }: Settings): Promise<
   await client.connect()
   try {
     await client.query(`begin; select pg_advisory_xact_lock(1); ${schema}; commit`)
-    // Inserts missing rows only. An insert that meets a row which a prepared branch has changed waits for that branch, which stays prepared while no
+    // Inserts missing rows only. An insert that conflicts with a row which a prepared branch has changed waits for that branch, which stays prepared while no
     // instance runs.
     await client.query(
       `insert into account (id, cents) select key, value::bigint from json_each_text($1)

@@ -97,16 +97,16 @@ export class CallIndex implements Iterable<readonly [CallKey, CallStatus]> {
   }
 
   set(key: CallKey, status: CallStatus): void {
-    const known = this.#calls.get(key)
-    const sequence = known?.sequence ?? this.#sequence++
-    if (known) this.#update('remove', key, known.status, sequence)
+    const existing = this.#calls.get(key)
+    const sequence = existing?.sequence ?? this.#sequence++
+    if (existing) this.#update('remove', key, existing.status, sequence)
     this.#calls.set(key, { status, sequence })
     this.#update('add', key, status, sequence)
   }
 
   delete(key: CallKey): void {
-    const known = this.#calls.get(key)
-    if (known) this.#update('remove', key, known.status, known.sequence)
+    const existing = this.#calls.get(key)
+    if (existing) this.#update('remove', key, existing.status, existing.sequence)
     this.#calls.delete(key)
   }
 
@@ -114,8 +114,8 @@ export class CallIndex implements Iterable<readonly [CallKey, CallStatus]> {
   countDue(of: DueOptions, nowMs: number, limit: number): DueCalls & CallBacklog {
     const all = new Map([...this.#ready.labels(), ...this.#begun.labels()].map((queue) => [queueName(queue), queue]))
     const queues = Array.from(all.values(), (queue) => {
-      const isAsked = of.groups.includes(queue.group) && of.operations.includes(queue.operation)
-      return this.#describe(queue, nowMs, isAsked ? limit : 0)
+      const isRequested = of.groups.includes(queue.group) && of.operations.includes(queue.operation)
+      return this.#describe(queue, nowMs, isRequested ? limit : 0)
     })
     const failed = [...new Set(of.groups)].reduce((sum, group) => sum + (this.#failedCounts.get(group) ?? 0), 0)
     return { ...summarizeQueues(queues, of, limit), isEmpty: this.#calls.size === 0, failed }

@@ -19,18 +19,18 @@ import { bytesOfCall } from '@verdict/protocol/internal'
 /** What decides whether and when a call is tried. */
 export interface CallStatus {
   readonly operation: string
-  /** The participant that makes the call, if it is another one. */
+  /** The participant that runs the call, if that is not the one that stores it. */
   readonly called?: ParticipantName
-  /** The group whose calls an instance has to make to find this one. */
+  /** The coordinator group of the call. Only instances that run this group's calls find it. */
   readonly group: GroupId
   /** When an instance may try it, by the wall clock. */
   readonly dueMs: number
-  /** What its caller set: no operator brings it forward. */
+  /** The earliest time, as set by the caller. An operator's retry does not bring it forward. */
   readonly atMs?: number
   readonly tries: number
-  /** Tries before an operator had the call tried again. */
+  /** The number of attempts before an operator retried the call. */
   readonly forgiven: number
-  /** Whether a try was counted that has no end yet. */
+  /** Whether an attempt was counted and has not ended yet. */
   readonly begun: boolean
   readonly state: CallState['state']
 }
@@ -76,7 +76,7 @@ export function newRow(
   }
 }
 
-/** The calls of a schedule that have failed, but for those of the newest times. */
+/** The failed calls of a schedule, except for the newest ones. */
 export function oldFailures(calls: Calls<CallStatus>, { call, maxFailed }: DueTime): readonly CallKey[] {
   const failed = [...calls].flatMap(([key, { operation, called, state }]) => {
     const time = called === undefined && state === 'failed' && operation === call.operation && dueTimeOf(key)
@@ -126,8 +126,8 @@ export function countDue(
 }
 
 /**
- * Derives the totals of a poll from all queues, and selects the queues that the poll returns. Of the queues that the poll did not ask for, those of its own
- * groups come first, and then those that have been due for the longest time.
+ * Derives the totals of a poll from all queues, and selects the queues that the poll returns. Among the queues that were not requested, the queues of the
+ * polling instance's groups come first, and then the queues that have been due for the longest time.
  */
 export function summarizeQueues(
   queues: readonly CallQueue[],
@@ -135,7 +135,7 @@ export function summarizeQueues(
   limit: number,
 ): Omit<DueCalls & CallBacklog, 'isEmpty' | 'failed'> {
   const isOwn = ({ group }: CallQueue): boolean => groups.includes(group)
-  const isAsked = (queue: CallQueue): boolean => isOwn(queue) && operations.includes(queue.operation)
+  const isRequested = (queue: CallQueue): boolean => isOwn(queue) && operations.includes(queue.operation)
   const age = ({ first, interrupted }: CallQueue): number =>
     Math.max(first?.dueForMs ?? Number.MIN_SAFE_INTEGER, interrupted ? 0 : Number.MIN_SAFE_INTEGER)
   const name = ({ group, operation }: CallQueue): string => `${group} ${operation}`
@@ -143,13 +143,13 @@ export function summarizeQueues(
     (one, other) =>
       Number(isOwn(other)) - Number(isOwn(one)) || age(other) - age(one) || (name(one) < name(other) ? -1 : 1),
   )
-  const asked = sorted.filter(isAsked)
-  const total = asked.reduce((sum, { count }) => sum + count, 0)
+  const requested = sorted.filter(isRequested)
+  const total = requested.reduce((sum, { count }) => sum + count, 0)
   return {
     count: Math.min(limit, total),
-    hasInterrupted: asked.some(({ interrupted }) => interrupted !== undefined),
+    hasInterrupted: requested.some(({ interrupted }) => interrupted !== undefined),
     dueForMs: sorted.filter(isOwn).reduce((longestMs, { first }) => Math.max(longestMs, first?.dueForMs ?? 0), 0),
-    queues: [...asked, ...sorted.filter((queue) => !isAsked(queue)).slice(0, limit)],
+    queues: [...requested, ...sorted.filter((queue) => !isRequested(queue)).slice(0, limit)],
   }
 }
 
@@ -174,7 +174,7 @@ export function isNew({ called, state, tries }: CallStatus): boolean {
   return called === undefined && state === 'waiting' && tries === 0
 }
 
-/** The participants for which calls are due to be passed on. */
+/** The participants for which calls are due to be forwarded. */
 export function findDestinations(
   calls: Calls<CallStatus>,
   groups: readonly GroupId[],
@@ -185,9 +185,9 @@ export function findDestinations(
   for (const [, { called, group, state, dueMs }] of calls) {
     if (called === undefined || state !== 'waiting' || dueMs > nowMs || !groups.includes(group)) continue
     const name = `${called} ${group}`
-    const known = found.get(name)
-    if (known === undefined && found.size >= limit) continue
-    found.set(name, { called, group, dueForMs: Math.max(known?.dueForMs ?? 0, nowMs - dueMs) })
+    const existing = found.get(name)
+    if (existing === undefined && found.size >= limit) continue
+    found.set(name, { called, group, dueForMs: Math.max(existing?.dueForMs ?? 0, nowMs - dueMs) })
   }
   return [...found.values()]
 }
@@ -229,7 +229,7 @@ export function passedCall(key: CallKey, { operation, input, atMs, trace, undo }
   }
 }
 
-/** Whether the row shows this try as the last one. */
+/** Whether this attempt is the latest one in the row. */
 export function showsTry(row: CallStatus | undefined, { tries, isCounted, hasFailed }: CallTry): boolean {
   if (row?.state !== (hasFailed ? 'failed' : 'waiting')) return false
   return row.begun === isCounted && row.tries === (isCounted ? tries : tries - 1)

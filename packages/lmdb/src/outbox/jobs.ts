@@ -40,14 +40,14 @@ import {
   tryAgain,
 } from './operator.ts'
 
-/** The deferred calls of a store. One process owns that, so locks and the order of calls are in memory. Inputs are on disk only. */
+/** The deferred calls of a store. One process owns the store, so locks and the order of calls are in memory. Inputs are on disk only. */
 export class DeferredCalls {
   readonly #environment: Environment
   readonly #wallMs: () => number
-  readonly #known = new CallIndex((key) => this.#locked.has(key))
+  readonly #index = new CallIndex((key) => this.#locked.has(key))
   /** Calls whose rows a local transaction has locked, or whose rows are being written. */
   readonly #locked = new Set<CallKey>()
-  /** Calls for others that a branch deletes when it is committed, by its transaction. */
+  /** Calls for other participants that a branch deletes when it commits, by transaction id. */
   readonly #taken = new Map<object, readonly CallKey[]>()
 
   constructor(environment: Environment, wallMs: () => number) {
@@ -63,39 +63,39 @@ export class DeferredCalls {
   added(calls: readonly NewCall[] | undefined, origin: CallOrigin): readonly Change[] {
     const nowMs = this.#wallMs()
     return (calls ?? [])
-      .filter(({ key }) => !this.#known.has(key))
+      .filter(({ key }) => !this.#index.has(key))
       .map((call) => ({ space: 'call', key: call.key, value: encode(newRow(call, origin, nowMs)) }))
   }
 
-  /** The changes that delete what a schedule has left, but for the newest failures. */
+  /** The changes that delete the failed runs of a schedule, except for the newest ones. */
   withoutOldFailures(due: DueTime): readonly Change[] {
-    return this.#known.oldFailures(due).map((key) => ({ space: 'call', key, value: null }))
+    return this.#index.oldFailures(due).map((key) => ({ space: 'call', key, value: null }))
   }
 
-  /** These changes are durable. */
+  /** Updates the index once these changes are durable. */
   written(changes: readonly Change[]): void {
     for (const { space, key, value } of changes) {
       if (space !== 'call') continue
-      if (value === null) this.#known.delete(key as CallKey)
+      if (value === null) this.#index.delete(key as CallKey)
       else this.#note(key as CallKey, decode(value) as CallRow)
     }
   }
 
   look(options: DueOptions, limit: number): DueCalls & CallBacklog {
-    return this.#known.countDue(options, this.#wallMs(), limit)
+    return this.#index.countDue(options, this.#wallMs(), limit)
   }
 
   async claim(options: ClaimOptions): Promise<CallTry | undefined> {
-    const first = this.#known.firstDue(options, this.#wallMs())
+    const first = this.#index.firstDue(options, this.#wallMs())
     return first && this.#begin(...first, options.leaseMs)
   }
 
   async claimNew(key: CallKey, leaseMs: number): Promise<CallTry | undefined> {
-    const call = this.#known.get(key)
+    const call = this.#index.get(key)
     return call && isNew(call) && !this.#locked.has(key) ? this.#begin(key, call, leaseMs) : undefined
   }
 
-  /** Locks the row of a call, and reads it. Undefined if it is locked, gone, or another try has begun. */
+  /** Locks the row of a call, and reads it. Undefined if it is locked, gone, or another attempt has begun. */
   lock(of: CallTry): CallRow | undefined {
     if (!this.#isFree(of)) return undefined
     this.#locked.add(of.key)
@@ -107,12 +107,12 @@ export class DeferredCalls {
   }
 
   destinations(groups: readonly GroupId[], limit: number): readonly FoundDestination[] {
-    return this.#known.destinations(groups, this.#wallMs(), limit)
+    return this.#index.destinations(groups, this.#wallMs(), limit)
   }
 
   /** Locks calls for another participant until the branch of this transaction has ended, and reads them. */
   take(transaction: object, of: TakeOptions): readonly PassedCall[] {
-    const keys = this.#known.firstForOthers(of, this.#wallMs())
+    const keys = this.#index.firstForOthers(of, this.#wallMs())
     const calls = whileTheyFit(
       keys.map((key) => passedCall(key, this.#read(key))),
       of.maxBytes,
@@ -132,13 +132,13 @@ export class DeferredCalls {
     for (const key of keys) this.#locked.add(key)
   }
 
-  /** The branch of this transaction has ended. */
+  /** Unlocks the calls that the branch of this transaction took, once it has ended. */
   release(transaction: object): void {
     for (const key of this.takenBy(transaction)) this.#locked.delete(key)
     this.#taken.delete(transaction)
   }
 
-  async settle(of: CallTry, to: CallState): Promise<boolean> {
+  async endAttempt(of: CallTry, to: CallState): Promise<boolean> {
     if (!this.#isFree(of)) return false
     await this.#change(of.key, endTry(of, to, this.#wallMs()))
     return true
@@ -150,24 +150,24 @@ export class DeferredCalls {
   }
 
   list(group: GroupId): CallReport {
-    return reportCalls(this.#known, group, (key) => this.#find(key)?.reason)
+    return reportCalls(this.#index, group, (key) => this.#find(key)?.reason)
   }
 
   async retry(calls: RetriedCalls, group: GroupId): Promise<number> {
-    const meant = selectCalls(this.#free(), calls, group)
-    await Promise.all(meant.map(([key, call]) => this.#change(key, tryAgain(call, group, this.#wallMs()))))
-    return meant.length
+    const selected = selectCalls(this.#free(), calls, group)
+    await Promise.all(selected.map(([key, call]) => this.#change(key, tryAgain(call, group, this.#wallMs()))))
+    return selected.length
   }
 
   readonly bulk: BulkCallStore = {
     search: async (filter, group, limit, after) =>
       pageOfCalls(
-        matchingCalls(this.#known, filter, group, this.#wallMs()),
+        matchingCalls(this.#index, filter, group, this.#wallMs()),
         limit,
         after,
         (key) => this.#find(key)?.reason,
       ),
-    count: async (filter, group) => [...matchingCalls(this.#known, filter, group, this.#wallMs())].length,
+    count: async (filter, group) => [...matchingCalls(this.#index, filter, group, this.#wallMs())].length,
     stop: (keys, reason) => this.#changeFree(keys, (row) => stopRow(row, reason, this.#wallMs())),
     discard: (keys, reason) => this.#changeFree(keys, (row) => discardRow(row, reason)),
   }
@@ -202,7 +202,7 @@ export class DeferredCalls {
 
   /** Scans all calls, so it is only for operators and tests. */
   *#free(): Iterable<readonly [CallKey, CallStatus]> {
-    for (const one of this.#known) if (!this.#locked.has(one[0])) yield one
+    for (const one of this.#index) if (!this.#locked.has(one[0])) yield one
   }
 
   async #begin(key: CallKey, call: CallStatus, leaseMs: number): Promise<CallTry> {
@@ -211,7 +211,7 @@ export class DeferredCalls {
   }
 
   #isFree(of: CallTry): boolean {
-    return !this.#locked.has(of.key) && showsTry(this.#known.get(of.key), of)
+    return !this.#locked.has(of.key) && showsTry(this.#index.get(of.key), of)
   }
 
   async #change(key: CallKey, changed: Partial<CallRow>): Promise<void> {
@@ -238,6 +238,6 @@ export class DeferredCalls {
   }
 
   #note(key: CallKey, { input: _input, trace: _trace, undo: _undo, reason: _reason, ...status }: CallRow): void {
-    this.#known.set(key, status)
+    this.#index.set(key, status)
   }
 }

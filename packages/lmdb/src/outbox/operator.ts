@@ -30,8 +30,8 @@ export function foundCall(key: CallKey, row: CallRow): FoundCall {
 
 function shownCall(key: CallKey, call: CallStatus, reason: string | undefined): Omit<ListedCall, 'state'> {
   const { tries, forgiven, dueMs, group } = call
-  const known = { key, operation: shownOperation(call), tries: tries - forgiven, due: new Date(dueMs), group }
-  return { ...known, ...(reason !== undefined && { reason }) }
+  const fields = { key, operation: shownOperation(call), tries: tries - forgiven, due: new Date(dueMs), group }
+  return { ...fields, ...(reason !== undefined && { reason }) }
 }
 
 /** The operation, with the participant before it if that is another one. */
@@ -40,23 +40,23 @@ function shownOperation({ called, operation }: CallStatus): string {
 }
 
 function listedCall(key: CallKey, call: CallStatus, reason: Reason | undefined): MatchingCall {
-  const shown = shownCall(key, call, reason?.message.slice(0, maxReportedReason))
+  const summary = shownCall(key, call, reason?.message.slice(0, maxReportedReason))
   const { state, begun, called } = call
-  return { ...shown, state, ...(begun && { isBegun: true }), ...(called !== undefined && { called }) }
+  return { ...summary, state, ...(begun && { isBegun: true }), ...(called !== undefined && { called }) }
 }
 
-/** The calls that an operator has meant. */
+/** The calls that an operator has selected for a retry. */
 export function selectCalls<Status extends CallStatus>(
   calls: Calls<Status>,
-  meant: RetriedCalls,
-  own: GroupId,
+  selection: RetriedCalls,
+  ownGroup: GroupId,
 ): readonly (readonly [CallKey, Status])[] {
-  const keys = new Set(typeof meant === 'string' ? [] : meant)
+  const keys = new Set(typeof selection === 'string' ? [] : selection)
   return [...calls].filter(([key, { state, group }]) => {
     if (state === 'discarded') return false
-    if (typeof meant !== 'string') return keys.has(key)
-    if (meant === 'all') return group === own
-    return meant === 'failed' ? state === 'failed' && group === own : group !== own
+    if (typeof selection !== 'string') return keys.has(key)
+    if (selection === 'all') return group === ownGroup
+    return selection === 'failed' ? state === 'failed' && group === ownGroup : group !== ownGroup
   })
 }
 
@@ -66,7 +66,7 @@ export function tryAgain({ tries, atMs = 0 }: CallStatus, group: GroupId, nowMs:
 
 export function reportCalls(
   calls: Calls<CallStatus>,
-  own: GroupId,
+  ownGroup: GroupId,
   reasonOf: (key: CallKey) => Reason | undefined,
 ): CallReport {
   const all = [...calls].filter(([, { state }]) => state !== 'discarded')
@@ -80,7 +80,7 @@ export function reportCalls(
   return {
     waiting: count(({ state }) => state === 'waiting'),
     failed: count(({ state }) => state === 'failed'),
-    foreign: count(({ group }) => group !== own),
+    foreign: count(({ group }) => group !== ownGroup),
     calls: shareReport(first('failed'), first('waiting')),
   }
 }
@@ -89,7 +89,7 @@ export function reportCalls(
 export function* matchingCalls(
   calls: Calls<CallStatus>,
   filter: CallFilter,
-  own: GroupId,
+  ownGroup: GroupId,
   nowMs: number,
 ): Calls<CallStatus> {
   const { state, operation, isForeign, dueForMs } = filter
@@ -98,7 +98,7 @@ export function* matchingCalls(
     const [, call] = one
     if (!states.includes(call.state) || (state === 'started' && !call.begun)) continue
     if (operation !== undefined && shownOperation(call) !== operation) continue
-    if (isForeign !== undefined && (call.group !== own) !== isForeign) continue
+    if (isForeign !== undefined && (call.group !== ownGroup) !== isForeign) continue
     if (dueForMs === undefined || call.dueMs <= nowMs - dueForMs) yield one
   }
 }

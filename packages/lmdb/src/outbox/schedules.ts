@@ -4,7 +4,7 @@ import { decode, encode } from '../codec.ts'
 import type { Change, Environment } from '../environment.ts'
 import type { DeferredCalls } from './jobs.ts'
 
-/** The schedules of a store. One process owns that, so a schedule whose rows are being written is marked in memory. */
+/** The schedules of a store. One process owns the store, so a schedule whose rows are being written is marked in memory. */
 export class Schedules implements ScheduleStore {
   readonly acceptsAnyName = true
   readonly #environment: Environment
@@ -50,22 +50,22 @@ export class Schedules implements ScheduleStore {
   }
 }
 
-/** The rows that a change of a schedule writes, by their keys. Undefined if its row is not as it was read, or another group has done the time. */
+/** The rows that a change of a schedule writes, by their keys. Undefined if its row is not as it was read, or another group has handled that time. */
 export function movedRows(
   { group, name, from, to, due }: ScheduleChange,
   find: (key: string) => ScheduleRow | undefined,
 ): readonly (readonly [key: string, row: ScheduleRow])[] | undefined {
   const [row, common] = [find(rowKey(group, name)), find(rowKey(anyGroup, name))]
   if (row?.text !== from?.text || row?.lastMs !== from?.lastMs) return undefined
-  const own = [rowKey(group, name), to] as const
-  if (common !== undefined && due === undefined) return [own]
+  const groupRow = [rowKey(group, name), to] as const
+  if (common !== undefined && due === undefined) return [groupRow]
   const lastMs = due?.atMs ?? to.lastMs
   return common !== undefined && common.lastMs >= lastMs
     ? undefined
-    : [own, [rowKey(anyGroup, name), { text: '', lastMs }]]
+    : [groupRow, [rowKey(anyGroup, name), { text: '', lastMs }]]
 }
 
-/** Stands for the group in the row that has the last time that was done, whichever group has done it. */
+/** Stands for the group in the row that stores the last time that any group has handled. */
 const anyGroup = ''
 
 /**

@@ -29,12 +29,12 @@ interface Outbox {
 
 /** A rule for stores that implement `bulk`. It starts with these calls in the outbox. */
 function bulkRule(
-  sentence: string,
-  given: readonly Partial<NewCall>[],
+  title: string,
+  overrides: readonly Partial<NewCall>[],
   check: (outbox: Outbox) => Promise<void>,
 ): Rule {
   return rule(
-    sentence,
+    title,
     async <Session extends object>(
       fixture: StoreFixture<Session>,
       resource: Resource<Session>,
@@ -43,7 +43,7 @@ function bulkRule(
       if (calls.bulk === undefined) return
       const note = fixture.note()
       const key = (n: number): CallKey => callKey(note.id, n)
-      const added = given.map((call, index) => ({ key: key(index + 1), operation: 'publish', input, ...call }))
+      const added = overrides.map((call, index) => ({ key: key(index + 1), operation: 'publish', input, ...call }))
       const branch = await fixture.open(resource)
       assert.deepEqual(await branch.commit({ ...note, calls: added, rowAlways: false }), { kind: 'committed' })
       await check({ calls, bulk: calls.bulk, group: groupOf(note.id), key })
@@ -84,10 +84,10 @@ export const bulkCallRules: readonly Rule[] = [
         [{ isForeign: false }, [], other],
         [{ isForeign: true, state: 'failed' }, [5], other],
       ]
-      for (const [filter, expected, asking = group] of cases) {
-        const found = (await bulk.search(filter, asking, 10)).map((call) => call.key)
+      for (const [filter, expected, requestGroup = group] of cases) {
+        const found = (await bulk.search(filter, requestGroup, 10)).map((call) => call.key)
         assert.deepEqual(
-          [filter, found, await bulk.count(filter, asking)],
+          [filter, found, await bulk.count(filter, requestGroup)],
           [filter, expected.map(key), expected.length],
         )
       }
@@ -161,10 +161,10 @@ export const bulkCallRules: readonly Rule[] = [
       assert.deepEqual(await bulk.discard(keys, reason), [])
       for (const one of keys) assert.equal((await calls.find(one))?.undo, undefined)
       assert.equal(await calls.retry([...keys, key(3)], group), 1)
-      const kept = await opened(calls, first(key(3)))
-      await kept.rollback()
+      const stored = await opened(calls, first(key(3)))
+      await stored.rollback()
       assert.deepEqual(
-        [new Uint8Array(kept.input), new Uint8Array(kept.undo ?? [])],
+        [new Uint8Array(stored.input), new Uint8Array(stored.undo ?? [])],
         [new Uint8Array(input), new Uint8Array(undo)],
       )
     },

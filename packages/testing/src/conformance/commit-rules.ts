@@ -106,13 +106,13 @@ export const commitRules: readonly Rule[] = [
     async check(fixture, resource) {
       const branch = await fixture.written(resource, 'a', 'new')
       const note = fixture.note()
-      const [{ kind }, buried] = await Promise.all([
+      const [{ kind }, tombstoneResult] = await Promise.all([
         branch.commit({ ...note, rowAlways: false }),
         resource.tombstone(note.id, note.digest),
       ])
       const { state } = await fixture.look(resource, note.id)
-      assert.equal(state === 'committed', kind === 'committed', `the branch says ${kind}, its row says ${state}`)
-      assert.ok(buried !== 'done' || state === 'aborted', `the tombstone is done, the row says ${state}`)
+      assert.equal(state === 'committed', kind === 'committed', `the branch returned ${kind}, but its row is ${state}`)
+      assert.ok(tombstoneResult !== 'done' || state === 'aborted', `the tombstone was written, but the row is ${state}`)
       await fixture.assertFree(resource, 'a')
       await fixture.assertCommitted('a', kind === 'committed' ? 'new' : undefined)
     },
@@ -125,13 +125,13 @@ export const commitRules: readonly Rule[] = [
       const note = fixture.note()
       fixture.store.loseCommitAnswer?.()
       assert.deepEqual(await branch.commit({ ...note, rowAlways: false }), { kind: 'busy' })
-      const buried = await until(
+      const tombstoneResult = await until(
         () => resource.tombstone(note.id, note.digest),
         (answer) => answer !== 'busy',
         'the tombstone never knows',
       )
       const { state } = await fixture.look(resource, note.id)
-      assert.equal(state, buried === 'done' ? 'aborted' : 'committed')
+      assert.equal(state, tombstoneResult === 'done' ? 'aborted' : 'committed')
       await fixture.assertCommitted('a', state === 'committed' ? 'new' : undefined)
     },
   },
@@ -143,11 +143,11 @@ export const commitRules: readonly Rule[] = [
       if (store.notify === undefined) return // the harness is older than this rule
       const notified = async (): Promise<readonly string[]> => (await store.notified?.()) ?? []
       const branch = await fixture.open(resource)
-      await store.notify(branch.session, 'heard')
+      await store.notify(branch.session, 'sent')
       const note = fixture.note()
       assert.deepEqual(await branch.commit({ ...note, rowAlways: false }), { kind: 'committed' })
       assert.equal((await fixture.look(resource, note.id)).state, 'committed')
-      await until(notified, (texts) => texts.includes('heard'), 'no notification arrives')
+      await until(notified, (texts) => texts.includes('sent'), 'no notification arrives')
     },
   },
   {

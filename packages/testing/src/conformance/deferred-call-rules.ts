@@ -20,11 +20,11 @@ const input = encodePayload({ order: 7 }, 'an input')
 /** A note of a branch that defers one call. */
 function deferring<Session extends object>(
   fixture: StoreFixture<Session>,
-  given: Pick<NewCall, 'at' | 'undo'> = {},
+  overrides: Pick<NewCall, 'at' | 'undo'> = {},
 ): BranchNote & { readonly key: CallKey } {
   const note = fixture.note()
   const key = callKey(note.id, 1)
-  return { ...note, key, calls: [{ key, operation: 'publish', input, ...given }] }
+  return { ...note, key, calls: [{ key, operation: 'publish', input, ...overrides }] }
 }
 
 /** The calls that are due, as an instance of the note's group finds them. */
@@ -53,9 +53,9 @@ export async function opened(calls: DeferredCallStore, of: CallTry): Promise<Ope
 export async function deferred<Session extends object>(
   fixture: StoreFixture<Session>,
   resource: Resource<Session>,
-  given: Pick<NewCall, 'undo'> = {},
+  overrides: Pick<NewCall, 'undo'> = {},
 ): Promise<BranchNote & { readonly key: CallKey }> {
-  const note = deferring(fixture, given)
+  const note = deferring(fixture, overrides)
   const branch = await fixture.open(resource)
   assert.deepEqual(await branch.commit({ ...note, rowAlways: false }), { kind: 'committed' })
   return note
@@ -67,10 +67,10 @@ type Check = <Session extends object>(
   calls: DeferredCallStore,
 ) => Promise<void>
 
-/** A rule for deferred calls, which a resource need not keep. */
-export function rule(sentence: string, check: Check): Rule {
+/** A rule for deferred calls, which are optional for a resource. */
+export function rule(title: string, check: Check): Rule {
   return {
-    sentence,
+    sentence: title,
     needs: 'calls',
     async check(fixture, resource) {
       const { calls } = fixture.facts

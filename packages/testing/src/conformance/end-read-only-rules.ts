@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import type { Rule } from './rule.ts'
 import { until } from './store-fixture.ts'
 
-/** Rules of the contract for `endReadOnly`. A resource may be without it. */
+/** Rules of the contract for `endReadOnly`. The method is optional. */
 export const endReadOnlyRules: readonly Rule[] = [
   {
     sentence: 'endReadOnly of a branch that wrote nothing: read-only, locks are gone, no row is kept',
@@ -93,11 +93,11 @@ export const endReadOnlyRules: readonly Rule[] = [
       const { store } = fixture
       if (store.notify === undefined) return // the harness is older than this rule
       const branch = await fixture.open(resource)
-      await store.notify(branch.session, 'heard')
+      await store.notify(branch.session, 'sent')
       if (branch.endReadOnly !== undefined) assert.deepEqual(await branch.endReadOnly(), { kind: 'written' })
       assert.equal((await branch.commit({ ...fixture.note(), rowAlways: false })).kind, 'committed')
       const notified = async (): Promise<readonly string[]> => (await store.notified?.()) ?? []
-      await until(notified, (texts) => texts.includes('heard'), 'no notification arrives')
+      await until(notified, (texts) => texts.includes('sent'), 'no notification arrives')
     },
   },
   {

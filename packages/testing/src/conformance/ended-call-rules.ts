@@ -43,7 +43,7 @@ export const endedCallRules: readonly Rule[] = [
     await open.rollback()
     assert.equal(await calls.settle(found.last, { state: 'discarded', reason }), true)
     assert.equal(await calls.settle(found.last, { state: 'discarded', reason }), false)
-    for (const meant of ['all', 'failed', [note.key]] as const) assert.equal(await calls.retry(meant, group), 0)
+    for (const selection of ['all', 'failed', [note.key]] as const) assert.equal(await calls.retry(selection, group), 0)
     await assertDue(calls, note, 0)
     const { waiting, failed, calls: listed } = await calls.list(group)
     assert.deepEqual([waiting, failed, listed], [0, 0, []])

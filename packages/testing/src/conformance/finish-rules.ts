@@ -140,14 +140,17 @@ export const finishRules: readonly Rule[] = [
     async check(fixture, resource) {
       const branch = await fixture.written(resource, 'a', 'new')
       const note = fixture.note()
-      const [{ kind }, buried] = await Promise.all([branch.prepare(note), resource.tombstone(note.id, note.digest)])
+      const [{ kind }, tombstoneResult] = await Promise.all([
+        branch.prepare(note),
+        resource.tombstone(note.id, note.digest),
+      ])
       const { state } = await fixture.look(resource, note.id)
       if (kind === 'prepared') {
-        assert.notEqual(buried, 'done')
+        assert.notEqual(tombstoneResult, 'done')
         assert.equal(state, 'prepared')
       } else {
         assert.ok(kind === 'exists' || kind === 'busy', `the branch is ${kind}`)
-        if (buried === 'done') assert.equal(state, 'aborted')
+        if (tombstoneResult === 'done') assert.equal(state, 'aborted')
         await fixture.assertFree(resource, 'a')
       }
       assert.notEqual(state, 'committed')

@@ -6,7 +6,7 @@ import type { Rule } from './rule.ts'
 const floor = 1_000 // the epochs below it differ in all relevant digits of an id
 const below = [1, 31, 32, 999, 1_000]
 const above = [1_001, 1_024, 40_000]
-const race = 24 // enough that a preparation meets each moment of a deletion, which takes a few milliseconds
+const race = 24 // enough that a prepare coincides with each moment of a deletion, which takes a few milliseconds
 const momentsMs = 8
 
 /** Rules of the contract for floors, and for the deletion of rows below them. */
@@ -87,14 +87,14 @@ export const journalCleanupRules: readonly Rule[] = [
   {
     sentence: 'finish: what was prepared before the floor was raised ends as it is told, after a crash too',
     async check(fixture, before) {
-      const [kept, dropped] = [fixture.aged(1), fixture.aged(2)]
-      await fixture.prepared(before, 'kept', 'new', kept)
+      const [committed, dropped] = [fixture.aged(1), fixture.aged(2)]
+      await fixture.prepared(before, 'committed', 'new', committed)
       await fixture.prepared(before, 'dropped', 'new', dropped)
       await fixture.raise(before, floor)
       const resource = await fixture.crash()
-      assert.equal(await resource.finish(kept, 'committed'), 'done')
+      assert.equal(await resource.finish(committed, 'committed'), 'done')
       assert.equal(await resource.finish(dropped, 'aborted'), 'done')
-      await fixture.assertCommitted('kept', 'new')
+      await fixture.assertCommitted('committed', 'new')
       await fixture.assertCommitted('dropped', undefined)
       const { kind } = await fixture.prepare(resource, dropped, 'dropped', 'again')
       assert.ok(kind === 'exists' || kind === 'expired', `a branch that was aborted is ${kind}`)

@@ -21,7 +21,7 @@ export const openRules: readonly Rule[] = [
     async check(fixture) {
       const { facts } = fixture
       if (facts.store === undefined) return
-      assert.ok(facts.store.place !== '' && facts.store.text !== '', 'a store has a place, and a text for people')
+      assert.ok(facts.store.place !== '' && facts.store.text !== '', 'store.place and store.text must not be empty')
       if (!fixture.store.isShared) return
       const { place } = facts.store
       await fixture.start()
@@ -87,9 +87,9 @@ export const openRules: readonly Rule[] = [
       const { store } = fixture
       if (store.readBytes === undefined) return // the harness is older than this rule
       const branch = await fixture.open(resource)
-      const given = Uint8Array.of(1, 2, 3)
-      await store.writeBytes?.(branch.session, 'a', given)
-      given.fill(0)
+      const bytes = Uint8Array.of(1, 2, 3)
+      await store.writeBytes?.(branch.session, 'a', bytes)
+      bytes.fill(0)
       const read = async ({ session }: typeof branch): Promise<void> => {
         const found = await store.readBytes?.(session, 'a')
         assert.deepEqual(found && bytesOf(found), [1, 2, 3])

@@ -10,13 +10,13 @@ const mailer = participantName('mailer')
 const stock = participantName('stock')
 const trace = { traceparent: '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01' }
 
-function calling(note: BranchNote, n: number, given: Partial<NewCall> = {}): NewCall {
+function calling(note: BranchNote, n: number, overrides: Partial<NewCall> = {}): NewCall {
   const input = encodePayload({ order: n }, 'an input')
-  return { key: callKey(note.id, n), operation: 'send', input, called: mailer, ...given }
+  return { key: callKey(note.id, n), operation: 'send', input, called: mailer, ...overrides }
 }
 
-/** Commits a branch that keeps these calls for others. */
-async function kept<Session extends object>(
+/** Commits a branch that stores these calls for other participants. */
+async function storeCalls<Session extends object>(
   fixture: StoreFixture<Session>,
   resource: Resource<Session>,
   callsOf: (note: BranchNote) => readonly NewCall[],
@@ -28,31 +28,31 @@ async function kept<Session extends object>(
   return note
 }
 
-interface Taking {
+interface TakeLimits {
   readonly limit?: number
   readonly skip?: number
   readonly maxBytes?: number
 }
 
-/** The keys of the calls to the mailer that a branch takes along. */
+/** The keys of the calls to the mailer that a branch takes in order to forward them. */
 async function take(
   { session }: OpenBranch<object>,
   calls: DeferredCallStore,
   group: GroupId,
-  { limit = 10, skip = 0, maxBytes = 100_000 }: Taking = {},
+  { limit = 10, skip = 0, maxBytes = 100_000 }: TakeLimits = {},
 ): Promise<readonly CallKey[]> {
   const taken = await calls.take(session, { called: mailer, group, limit, skip, maxBytes })
   return taken.map(({ key }) => key)
 }
 
-/** Rules of the contract for calls that a store keeps for other participants (rule R31). */
+/** Rules of the contract for calls that are stored for other participants (rule R31). */
 export const passedCallRules: readonly Rule[] = [
-  rule('a call for another participant is due to be passed on at once, and not made here', async (...given) => {
-    const [fixture, resource, calls] = given
+  rule('a call for another participant is due to be passed on at once, and not made here', async (...args) => {
+    const [fixture, resource, calls] = args
     const at = new Date(Date.UTC(2100, 0, 1))
-    const note = await kept(fixture, resource, (own) => [
-      calling(own, 1, { at, trace }),
-      calling(own, 2, { called: stock }),
+    const note = await storeCalls(fixture, resource, (branchNote) => [
+      calling(branchNote, 1, { at, trace }),
+      calling(branchNote, 2, { called: stock }),
     ])
     const group = groupOf(note.id)
     const { count } = await calls.look({ groups: [group], operations: ['send'] }, 10)
@@ -73,9 +73,9 @@ export const passedCallRules: readonly Rule[] = [
     assert.deepEqual(listed.map(({ operation }) => operation).toSorted(), ['mailer.send', 'stock.send'])
   }),
   ...(['committed', 'aborted'] as const).map((outcome) =>
-    rule(`a call that a prepared branch takes along, if that is ${outcome} after a crash`, async (...given) => {
-      const [fixture, resource, calls] = given
-      const { id } = await kept(fixture, resource, (own) => [calling(own, 1)])
+    rule(`a call that a prepared branch takes along, if that is ${outcome} after a crash`, async (...args) => {
+      const [fixture, resource, calls] = args
+      const { id } = await storeCalls(fixture, resource, (branchNote) => [calling(branchNote, 1)])
       const group = groupOf(id)
       const branch = await fixture.open(resource)
       assert.deepEqual(await take(branch, calls, group), [callKey(id, 1)])
@@ -94,12 +94,12 @@ export const passedCallRules: readonly Rule[] = [
     }),
   ),
   rule('two branches never take the same call along', async (fixture, resource, calls) => {
-    const { id } = await kept(fixture, resource, (own) => [calling(own, 1), calling(own, 2)])
+    const { id } = await storeCalls(fixture, resource, (branchNote) => [calling(branchNote, 1), calling(branchNote, 2)])
     const group = groupOf(id)
     const [first, second] = [await fixture.open(resource), await fixture.open(resource)]
-    const mine = await take(first, calls, group, { limit: 1 })
+    const firstKeys = await take(first, calls, group, { limit: 1 })
     const others = await take(second, calls, group)
-    assert.deepEqual([...mine, ...others].toSorted(), [callKey(id, 1), callKey(id, 2)])
+    assert.deepEqual([...firstKeys, ...others].toSorted(), [callKey(id, 1), callKey(id, 2)])
     await second.rollback()
     assert.deepEqual(await first.commit({ ...fixture.note(), rowAlways: false }), { kind: 'committed' })
     const third = await fixture.open(resource)
@@ -107,9 +107,9 @@ export const passedCallRules: readonly Rule[] = [
     await third.rollback()
   }),
   rule('a branch takes as many calls along as it may, and skips the first', async (fixture, resource, calls) => {
-    const { id } = await kept(fixture, resource, (own) => [1, 2, 3].map((n) => calling(own, n)))
+    const { id } = await storeCalls(fixture, resource, (branchNote) => [1, 2, 3].map((n) => calling(branchNote, n)))
     const bytes = calling({ ...fixture.note(), id }, 1).input.length
-    const taken = async (options: Taking): Promise<readonly CallKey[]> => {
+    const taken = async (options: TakeLimits): Promise<readonly CallKey[]> => {
       const branch = await fixture.open(resource)
       try {
         return await take(branch, calls, groupOf(id), options)
@@ -126,8 +126,8 @@ export const passedCallRules: readonly Rule[] = [
     assert.equal((await taken({ maxBytes: 1 })).length, 1, 'the first is taken in any case')
   }),
   rule('a call that exists under its key stays as it is', async (fixture, resource, calls) => {
-    const { id } = await kept(fixture, resource, (own) => [calling(own, 1)])
-    await kept(fixture, resource, () => [calling({ ...fixture.note(), id }, 1, { operation: 'sendAgain' })])
+    const { id } = await storeCalls(fixture, resource, (branchNote) => [calling(branchNote, 1)])
+    await storeCalls(fixture, resource, () => [calling({ ...fixture.note(), id }, 1, { operation: 'sendAgain' })])
     const { waiting, calls: listed } = await calls.list(groupOf(id))
     assert.equal(waiting, 1)
     assert.equal(listed[0]?.operation, 'mailer.send')

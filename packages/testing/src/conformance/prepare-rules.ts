@@ -113,7 +113,7 @@ export const prepareRules: readonly Rule[] = [
       if (store.notify === undefined) return // the harness is older than this rule
       const notified = async (): Promise<readonly string[]> => (await store.notified?.()) ?? []
       const branch = await fixture.open(resource)
-      await store.notify(branch.session, 'heard')
+      await store.notify(branch.session, 'sent')
       const note = fixture.note()
       const result = await branch.prepare(note)
       assert.ok(result.kind === 'prepared' || result.kind === 'refused', `it is ${result.kind}`)
@@ -123,7 +123,7 @@ export const prepareRules: readonly Rule[] = [
         return
       }
       assert.equal(await resource.finish(note, 'committed'), 'done')
-      await until(notified, (texts) => texts.includes('heard'), 'no notification arrives')
+      await until(notified, (texts) => texts.includes('sent'), 'no notification arrives')
     },
   },
   {
@@ -178,7 +178,7 @@ export const prepareRules: readonly Rule[] = [
       async check(fixture, before) {
         const first = await fixture.prepared(before, 'a', 'first')
         assert.equal(await before.finish(first, state), 'done')
-        const message = `a branch whose row says ${state} is prepared again`
+        const message = `a branch whose row is ${state} was prepared again`
         assert.deepEqual(await fixture.prepare(before, first, 'b', 'again'), { kind: 'exists' }, message)
         await fixture.assertFree(before, 'b')
         const after = await fixture.crash()
@@ -195,7 +195,7 @@ export const prepareRules: readonly Rule[] = [
       const first = fixture.note()
       const notes = [first, fixture.note({ id: first.id })]
       const results = await Promise.all(
-        branches.map(async (branch, place) => (await branch.prepare(notes[place] ?? first)).kind),
+        branches.map(async (branch, index) => (await branch.prepare(notes[index] ?? first)).kind),
       )
       const winner = results.indexOf('prepared')
       assert.notEqual(winner, -1, `none is prepared: ${results.join(', ')}`)

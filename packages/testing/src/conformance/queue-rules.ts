@@ -50,27 +50,27 @@ const hoursAgo = (hours: number): Date => new Date(timers.wallMs() - hours * hou
 const only = (group: GroupId, ...operations: string[]): DueOptions => ({ groups: [group], operations })
 
 /** Polls, and returns the queue of one operation. */
-async function queueOf(calls: DeferredCallStore, asked: DueOptions, operation: string) {
-  const { queues = [] } = await calls.look(asked, limit)
+async function queueOf(calls: DeferredCallStore, dueOptions: DueOptions, operation: string) {
+  const { queues = [] } = await calls.look(dueOptions, limit)
   const found = queues.filter((queue) => queue.operation === operation)
   assert.ok(found.length <= 1, `a poll lists the queue of ${operation} once`)
   return found[0]
 }
 
-function claim(calls: DeferredCallStore, asked: DueOptions, leaseMs = hourMs): Promise<CallTry | undefined> {
-  return calls.claim({ ...asked, isInterrupted: false, leaseMs })
+function claim(calls: DeferredCallStore, dueOptions: DueOptions, leaseMs = hourMs): Promise<CallTry | undefined> {
+  return calls.claim({ ...dueOptions, isInterrupted: false, leaseMs })
 }
 
 /** A rule that applies only to a store whose polls return `queues`. */
-const queueRule: typeof rule = (sentence, check) =>
-  rule(sentence, async (fixture, resource, calls) => {
+const queueRule: typeof rule = (title, check) =>
+  rule(title, async (fixture, resource, calls) => {
     const { queues } = await calls.look(only(fixture.group, 'mail'), limit)
     if (queues !== undefined) await check(fixture, resource, calls)
   })
 
 /** A rule that applies only to a store that has `claimNew`. */
-const claimNewRule: typeof rule = (sentence, check) =>
-  rule(sentence, async (fixture, resource, calls) => {
+const claimNewRule: typeof rule = (title, check) =>
+  rule(title, async (fixture, resource, calls) => {
     if (calls.claimNew !== undefined) await check(fixture, resource, calls)
   })
 
@@ -118,10 +118,10 @@ export const queueRules: readonly Rule[] = [
     ])
     assert.equal((await claim(calls, only(group, 'mail'), 0))?.key, crashed)
     assert.ok(await claim(calls, only(group, 'charge')))
-    const asked = only(group, 'mail', 'charge')
-    const mail = await queueOf(calls, asked, 'mail')
+    const dueOptions = only(group, 'mail', 'charge')
+    const mail = await queueOf(calls, dueOptions, 'mail')
     assert.deepEqual([mail?.count, mail?.first?.key, mail?.interrupted], [1, next, { key: crashed, tries: 1 }])
-    const charge = await queueOf(calls, asked, 'charge')
+    const charge = await queueOf(calls, dueOptions, 'charge')
     assert.deepEqual(
       [charge?.count ?? 0, charge?.interrupted],
       [0, undefined],
@@ -137,11 +137,11 @@ export const queueRules: readonly Rule[] = [
       ...times(2 * limit, { operation: '' }).map((_, n) => ({ operation: `abandoned${n}`, at: hoursAgo(3) })),
     ])
     const key = await storeOne(fixture, resource, { operation: 'charge' })
-    const asked = only(group, 'hang', 'charge')
-    assert.equal((await queueOf(calls, asked, 'hang'))?.count, limit)
-    const charge = await queueOf(calls, asked, 'charge')
+    const dueOptions = only(group, 'hang', 'charge')
+    assert.equal((await queueOf(calls, dueOptions, 'hang'))?.count, limit)
+    const charge = await queueOf(calls, dueOptions, 'charge')
     assert.deepEqual([charge?.count, charge?.first?.key], [1, key])
-    const { queues = [] } = await calls.look(asked, limit)
+    const { queues = [] } = await calls.look(dueOptions, limit)
     assert.ok(queues.length <= 2 + limit, `a poll with a limit of ${limit} lists ${queues.length - 2} other queues`)
     assert.equal((await claim(calls, only(group, 'charge')))?.key, key)
     assert.equal(await claim(calls, only(group, 'charge')), undefined)
@@ -218,14 +218,14 @@ export const queueRules: readonly Rule[] = [
   ),
 ]
 
-/** Keeps several calls open while new ones are stored, claimed and settled. No handler uses the database, so any conflict comes from the store itself. */
+/** Keeps several calls open while new ones are stored, claimed and recorded as failed. No handler uses the database, so any conflict comes from the store itself. */
 async function runConcurrently<Session extends object>(
   fixture: StoreFixture<Session>,
   resource: Resource<Session>,
 ): Promise<void> {
   const { calls } = fixture.facts
   assert.ok(calls)
-  const asked = only(fixture.group, 'mail')
+  const dueOptions = only(fixture.group, 'mail')
   const running: OpenCall[] = []
   const commitOldest = async (): Promise<void> => {
     const next = { key: callKey(fixture.aged(1).id, 1), operation: 'follow', input }
@@ -235,8 +235,8 @@ async function runConcurrently<Session extends object>(
     for (let round = 0; round < 12; round += 1) {
       const [key, failing] = await store(fixture, resource, [{ operation: 'mail' }, { operation: 'fail' }])
       assert.ok(key && failing)
-      await calls.look(asked, limit)
-      const of = round % 2 === 0 && calls.claimNew ? await calls.claimNew(key, hourMs) : await claim(calls, asked)
+      await calls.look(dueOptions, limit)
+      const of = round % 2 === 0 && calls.claimNew ? await calls.claimNew(key, hourMs) : await claim(calls, dueOptions)
       assert.ok(of?.key === key, 'the new call is claimed')
       running.push(await opened(calls, of))
       assert.equal(await calls.settle(first(failing), { state: 'waiting', pauseMs: hourMs, reason }), true)

@@ -2,8 +2,9 @@ import type { Resource } from '@verdict/participant'
 import type { Capability } from './harness.ts'
 import type { StoreFixture } from './store-fixture.ts'
 
-/** One sentence of the contract, and the check of a resource for it. */
+/** One rule of the `Resource` contract, and the check that a resource follows it. */
 export interface Rule {
+  /** The title. Users of `rulesFor` may select or skip rules by it, so it must not change. */
   readonly sentence: string
   readonly needs?: Capability
   /** @param resource an instance that was started on an empty store. A rule that needs `unfit` starts it itself. */

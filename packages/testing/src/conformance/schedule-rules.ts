@@ -9,7 +9,7 @@ const name = 'closeBooks'
 const newRow = { text: '0 3 * * * UTC', lastMs: Date.UTC(2026, 0, 1, 2, 15, 0, 7) }
 const movedRow = { text: '0 4 * * * UTC', lastMs: Date.UTC(2026, 0, 1, 3) }
 
-/** A schedule that has a row, and the call that is kept when that moves. */
+/** A schedule that has a row, and the call that is stored when the row advances. */
 interface Scheduled {
   readonly group: GroupId
   readonly other: GroupId
@@ -21,10 +21,10 @@ interface Scheduled {
   readonly due: () => Promise<number>
 }
 
-/** A resource may keep no schedules. */
-function rule(sentence: string, check: (scheduled: Scheduled, crash: () => Promise<unknown>) => Promise<void>): Rule {
+/** A rule for schedules, which are optional for a resource. */
+function rule(title: string, check: (scheduled: Scheduled, crash: () => Promise<unknown>) => Promise<void>): Rule {
   return {
-    sentence,
+    sentence: title,
     needs: 'calls',
     async check(fixture) {
       if (fixture.facts.schedules !== undefined) await check(await schedule(fixture), () => fixture.crash())

@@ -42,7 +42,7 @@ export class StoreFixture<Session extends object> {
     this.group = groupId(groupName('main'), this.#incarnation)
   }
 
-  /** What the last instance said when it was started. */
+  /** What `start` of the last instance returned. */
   get facts(): ResourceFacts {
     assert.ok(this.#facts, 'no instance was started')
     return this.#facts
@@ -78,8 +78,8 @@ export class StoreFixture<Session extends object> {
   }
 
   /** Makes a branch note with unique values, except for the given ones. */
-  note(given: Partial<BranchNote> = {}): BranchNote {
-    return { id: makeTransactionId(), digest: makeDigest(), token: makeToken<Token>(randomBytes(12)), ...given }
+  note(overrides: Partial<BranchNote> = {}): BranchNote {
+    return { id: makeTransactionId(), digest: makeDigest(), token: makeToken<Token>(randomBytes(12)), ...overrides }
   }
 
   /** Makes a note of the fixture's group with this epoch. */
@@ -98,7 +98,10 @@ export class StoreFixture<Session extends object> {
     let after: TransactionId | undefined
     do {
       const { deleted, logged, last } = await resource.collect(this.group, limit, after)
-      assert.ok(deleted + logged.length <= limit, `a page of ${limit} has ${deleted} deleted and ${logged.length} kept`)
+      assert.ok(
+        deleted + logged.length <= limit,
+        `a page of ${limit} has ${deleted} deleted and ${logged.length} retained`,
+      )
       all.deleted += deleted
       all.logged.push(...logged.map(({ id }) => id))
       after = last
@@ -163,7 +166,7 @@ export class StoreFixture<Session extends object> {
     return until(
       () => resource.look(id),
       (row) => row.state !== 'underway',
-      'look still says underway',
+      'look still returns underway',
     )
   }
 
@@ -217,13 +220,17 @@ function makeDigest(): Digest {
   return text.slice(0, digestLength) as Digest
 }
 
-/** Repeats a request until its result is good. */
-export async function until<T>(ask: () => Promise<T>, isGood: (answer: T) => boolean, complaint: string): Promise<T> {
+/** Repeats a request until it has the expected result. */
+export async function until<T>(
+  request: () => Promise<T>,
+  isExpected: (answer: T) => boolean,
+  failureMessage: string,
+): Promise<T> {
   const endMs = timers.nowMs() + patienceMs
   for (;;) {
-    const answer = await ask()
-    if (isGood(answer)) return answer
-    assert.ok(timers.nowMs() < endMs, complaint)
+    const answer = await request()
+    if (isExpected(answer)) return answer
+    assert.ok(timers.nowMs() < endMs, failureMessage)
     await new Promise((resolve) => timers.setTimeout(resolve, 5))
   }
 }

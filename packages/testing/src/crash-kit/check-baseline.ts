@@ -6,7 +6,7 @@ import type { Observation } from './observation.ts'
 
 /** Code of `@verdict/postgres` for a statement that would end the transaction. */
 const misused = 'branch-misused'
-const unplainCodes: ReadonlySet<string> = new Set(['bad-payload', 'payload-too-large'])
+const unserializableCodes: ReadonlySet<string> = new Set(['bad-payload', 'payload-too-large'])
 
 /** The example, committed without a crash. */
 export interface Trial {
@@ -63,7 +63,7 @@ function checkRefusal({ called, runs, state }: Observation, { subject, before }:
   }
   if (called === undefined || called.kind === 'value') return undefined
   const why = called.kind === 'refused' ? `${called.reason.code}, ${called.reason.message}` : called.kind
-  if (called.kind === 'refused' && unplainCodes.has(called.reason.code)) return faults.unplain(subject, why)
+  if (called.kind === 'refused' && unserializableCodes.has(called.reason.code)) return faults.unplain(subject, why)
   if (isDeepStrictEqual(state, before[0])) return faults.refused(subject, why)
   return faults.left(subject, 'When it is refused', difference(before[0], state))
 }

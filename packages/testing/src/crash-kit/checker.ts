@@ -39,8 +39,8 @@ export function checkRuns(
   }
   if (called?.kind !== 'stuck') return undefined
   const { waitsFor } = called
-  const what = waitsFor === undefined ? 'something other than its statements' : `a statement (${waitsFor})`
-  return faults.slow(subject, budgetMs, what)
+  const blocker = waitsFor === undefined ? 'something other than its statements' : `a statement (${waitsFor})`
+  return faults.slow(subject, budgetMs, blocker)
 }
 
 function checkNetwork({ runs }: Observation, { subject }: Pick<Baseline, 'subject'>): Fault | undefined {
@@ -50,7 +50,7 @@ function checkNetwork({ runs }: Observation, { subject }: Pick<Baseline, 'subjec
 
 function checkState(point: CrashPoint, seen: Observation, baseline: Baseline): Fault | undefined {
   const { subject, before, after } = baseline
-  const early = seen.early.filter((picture) => !isDeepStrictEqual(picture, before))
+  const early = seen.early.filter((snapshot) => !isDeepStrictEqual(snapshot, before))
   const isEarly = early.length > 0
   if (point.kind === 'at-once') return checkRace(seen, baseline)
   if (seen.outcome !== 'committed') {
@@ -60,9 +60,9 @@ function checkState(point: CrashPoint, seen: Observation, baseline: Baseline): F
   }
   const isSame = isDeepStrictEqual(seen.state, after)
   if (isSame && isEarly) return faults.early(subject, difference(before, early[0]))
-  const isAnswer =
+  const isExpected =
     isSame && (seen.called === undefined || isDeepStrictEqual(seen.called, baseline.called ?? seen.called))
-  if (isAnswer) return undefined
+  if (isExpected) return undefined
   const found = isSame ? difference(baseline.called, seen.called) : difference(after, seen.state)
   if (point.kind === 'failing') {
     const text = seen.runs[0]?.statements[point.statement - 1]?.text ?? ''

@@ -12,9 +12,9 @@ export interface TransactionPoint {
   /** The instance crashes at this moment, and another one continues. */
   readonly hold?: CrashMoment
   /** The instance crashes, or is stopped, after it has sent this message, and another one continues. */
-  readonly gone?: { readonly after: 'answer' | 'vote' | 'acknowledgement'; readonly how: 'crash' | 'stop' }
+  readonly replaced?: { readonly after: 'answer' | 'vote' | 'acknowledgement'; readonly how: 'crash' | 'stop' }
   /** The new instance is not sent the outcome, and has to inquire. */
-  readonly asks?: true
+  readonly inquires?: true
   /** Every message is sent twice. */
   readonly doubled?: true
 }
@@ -23,20 +23,20 @@ export interface TransactionPoint {
 export interface LonePoint {
   readonly kind: 'lone'
   readonly path: Path
-  /** Before its commit, the branch is asked to end if it has only read. */
-  readonly finishes?: true
+  /** Before the commit, the client sends a request to end the branch if it has only read. */
+  readonly endsReadOnly?: true
   readonly hold?: CrashMoment
   /** The instance crashes after it has sent this message, and another one continues. */
-  readonly gone?: 'answer' | 'decision'
+  readonly replaced?: 'answer' | 'decision'
   readonly doubled?: true
 }
 
 /** A deferred call. Its transaction has committed, so it takes effect in any case. */
 export interface DeferredPoint {
   readonly kind: 'deferred'
-  /** Another service has kept the call, and passes it on. */
+  /** Another service has stored the call, and forwards it. */
   readonly isPassed?: true
-  /** The instance crashes at this moment, and another one makes the call. */
+  /** The instance crashes at this moment, and another one runs the call. */
   readonly hold?: CrashMoment
   /** The statement, from 1, that fails the first time. */
   readonly fail?: number
@@ -44,9 +44,9 @@ export interface DeferredPoint {
 
 /** One crash point, with its texts in the report. */
 export type CrashPoint = {
-  /** Line of the report. */
+  /** Line of the report. It is public as `CrashLine.point`, so it must not change. */
   readonly title: string
-  /** Beginning of a sentence about it. */
+  /** The start of a fault message, such as "After a crash before the vote". */
   readonly when: string
 } & (
   | TransactionPoint
@@ -111,8 +111,8 @@ export function deferredPointsOf(statements: readonly string[]): readonly CrashP
       point(`crash in the operation, after statement ${index + 1} (${text})`, `statement ${index + 1}`),
     ),
     point('crash after the operation, before its commit', 'returned'),
-    point('crash in the commit, before it is durable', 'making'),
-    point('crash in the commit, once it is durable', 'made'),
+    point('crash in the commit, before it is durable', 'committing-job'),
+    point('crash in the commit, once it is durable', 'committed-job'),
     ...tried.map(
       (text, index): CrashPoint => ({
         kind: 'deferred',
@@ -124,7 +124,7 @@ export function deferredPointsOf(statements: readonly string[]): readonly CrashP
   ]
 }
 
-/** Returns the crash points of a deferred call that another service passes on: in the transaction that brings it, and in the call itself. */
+/** Returns the crash points of a deferred call that another service forwards: in the transaction that delivers it, and in the call itself. */
 export function passedPoints(): readonly CrashPoint[] {
   const point = (title: string, hold: CrashMoment): CrashPoint => ({
     ...{ kind: 'deferred', isPassed: true, when: madeAgain, hold },
@@ -134,7 +134,7 @@ export function passedPoints(): readonly CrashPoint[] {
     point('crash before the outcome', 'durable'),
     point('crash on the outcome, once it is applied', 'ended'),
     point('crash after the operation, before its commit', 'returned'),
-    point('crash in the commit, once it is durable', 'made'),
+    point('crash in the commit, once it is durable', 'committed-job'),
   ]
 }
 
@@ -153,7 +153,7 @@ function calledPoints(statements: readonly string[]): readonly CrashPoint[] {
       ...called,
       title: 'crash after the answer, before prepare',
       when: beforeVote,
-      gone: { after: 'answer', how: 'crash' },
+      replaced: { after: 'answer', how: 'crash' },
     },
     { ...called, title: 'crash in prepare, before it is durable', when: inPrepare, hold: 'preparing' },
   ]
@@ -169,20 +169,20 @@ function outcomePoints(): readonly CrashPoint[] {
         ...called,
         title: title('crash after the vote'),
         when: afterVote,
-        gone: { after: 'vote', how: 'crash' },
+        replaced: { after: 'vote', how: 'crash' },
       },
       {
         ...called,
         title: title('crash after the vote, and the next instance has to ask'),
         when: afterVote,
-        gone: { after: 'vote', how: 'crash' },
-        asks: true,
+        replaced: { after: 'vote', how: 'crash' },
+        inquires: true,
       },
       {
         ...called,
         title: title('replaced by another instance after the vote'),
         when: 'After a replacement between vote and outcome',
-        gone: { after: 'vote', how: 'stop' },
+        replaced: { after: 'vote', how: 'stop' },
       },
       { ...called, title: title('crash on the outcome, before it is applied'), when: atOutcome, hold: 'ending' },
       { ...called, title: title('crash on the outcome, once it is applied'), when: atOutcome, hold: 'ended' },
@@ -190,7 +190,7 @@ function outcomePoints(): readonly CrashPoint[] {
         ...called,
         title: title('crash after the acknowledgement'),
         when: 'After a crash at the end',
-        gone: { after: 'acknowledgement', how: 'crash' },
+        replaced: { after: 'acknowledgement', how: 'crash' },
       },
       { ...called, title: title('every message twice'), when: 'When every message arrives twice', doubled: true },
     ]
@@ -228,7 +228,7 @@ function oneShotPoints(statements: readonly string[]): readonly CrashPoint[] {
 
 function lonePoints(statements: readonly string[]): readonly CrashPoint[] {
   const called = { kind: 'lone', path: 'called' } as const
-  const finishing = { ...called, finishes: true } as const
+  const endingReadOnly = { ...called, endsReadOnly: true } as const
   const oneShot = { kind: 'lone', path: 'one-shot' } as const
   const beforeCommit = 'After a crash before the commit'
   const inCommit = 'After a crash during the commit'
@@ -240,24 +240,24 @@ function lonePoints(statements: readonly string[]): readonly CrashPoint[] {
       ...called,
       title: 'alone, crash after the answer, before the commit',
       when: beforeCommit,
-      gone: 'answer',
+      replaced: 'answer',
     },
     { ...called, title: 'alone, crash in the commit, before it is durable', when: inCommit, hold: 'committing' },
     { ...called, title: 'alone, crash in the commit, once it is durable', when: inCommit, hold: 'committed' },
-    { ...called, title: 'alone, crash after the commit', when: 'After a crash at the end', gone: 'decision' },
+    { ...called, title: 'alone, crash after the commit', when: 'After a crash at the end', replaced: 'decision' },
     { ...called, title: 'alone, every message twice', when: 'When every message arrives twice', doubled: true },
-    { ...finishing, title: 'asked to end if it has only read, no crash', when: 'As the only writer' },
+    { ...endingReadOnly, title: 'asked to end if it has only read, no crash', when: 'As the only writer' },
     {
-      ...finishing,
+      ...endingReadOnly,
       title: 'asked to end if it has only read, crash before it looks',
       when: beforeCommit,
-      hold: 'finishing',
+      hold: 'ending-read-only',
     },
     {
-      ...finishing,
+      ...endingReadOnly,
       title: 'asked to end if it has only read, crash before its answer',
       when: beforeCommit,
-      hold: 'finished',
+      hold: 'ended-read-only',
     },
     { ...oneShot, title: 'alone as a one-shot, no crash', when: 'As a one-shot' },
     ...(last === 0

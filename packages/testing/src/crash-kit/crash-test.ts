@@ -31,19 +31,19 @@ export async function crashTest<P extends TestedParticipant>(test: CrashTest<P>)
   const { operation } = test.call
   const accepted = test.accept ?? []
   await using environment = new TestEnvironment(test, name)
-  const hindered = (fault: Fault): CrashReport =>
+  const reportOnly = (fault: Fault): CrashReport =>
     new CrashReport(name, operation, [{ point: `${trial.title}; nothing else was tried`, fault }], [])
 
-  const first = await tryOut(environment, test)
+  const first = await runTrial(environment, test)
   const fault = checkTrial(first)
-  if (fault !== undefined) return hindered(fault)
+  if (fault !== undefined) return reportOnly(fault)
   const trials = { ...first, repeated: await runPoint(environment, trialOf(test)) }
-  const hindrance = checkTrials(trials)
+  const trialFault = checkTrials(trials)
   // A call that writes nothing may be intended. After any other fault there is nothing to compare with.
-  if (hindrance !== undefined && !(hindrance.kind === 'unseen' && accepted.includes('unseen'))) {
-    return hindered(hindrance)
+  if (trialFault !== undefined && !(trialFault.kind === 'unseen' && accepted.includes('unseen'))) {
+    return reportOnly(trialFault)
   }
-  return new CrashReport(name, operation, await playAll(environment, trials, test), accepted)
+  return new CrashReport(name, operation, await runAllPoints(environment, trials, test), accepted)
 }
 
 /** The example without a crash. */
@@ -55,7 +55,7 @@ function isDeferred({ deferred = false, refusal }: Example): boolean {
   return deferred || refusal !== undefined
 }
 
-async function tryOut(environment: TestEnvironment, test: Example): Promise<Trial> {
+async function runTrial(environment: TestEnvironment, test: Example): Promise<Trial> {
   const begin = async (): Promise<unknown> => {
     await environment.begin()
     return environment.state()
@@ -67,7 +67,11 @@ async function tryOut(environment: TestEnvironment, test: Example): Promise<Tria
   return { subject, budgetMs: environment.budgetMs, before, seen }
 }
 
-async function playAll(environment: TestEnvironment, trials: Trials, test: Example): Promise<readonly CrashLine[]> {
+async function runAllPoints(
+  environment: TestEnvironment,
+  trials: Trials,
+  test: Example,
+): Promise<readonly CrashLine[]> {
   const baseline = baselineOf(trials)
   const { seen } = trials
   const first = trialOf(test)
@@ -85,10 +89,10 @@ async function playAll(environment: TestEnvironment, trials: Trials, test: Examp
   return left > 0 ? [...lines, { point: `statements after the first ${maxStatements}: not tried (${left})` }] : lines
 }
 
-/** What a deferred call has requested more than once. The other system recognises it by the key of the call alone. */
+/** The requests that a deferred call has sent more than once. The other system can recognize a duplicate only by the key of the call. */
 function repeatedRequests({ runs }: Observation): string {
   const requests = runs.flatMap(({ network }) => [...network])
-  const repeated = requests.filter((one, place) => requests.indexOf(one) < place)
+  const repeated = requests.filter((request, index) => requests.indexOf(request) < index)
   return repeated.length === 0 ? '' : `; again, under the same key: ${[...new Set(repeated)].join(', ')}`
 }
 

@@ -3,14 +3,14 @@ import type { Fault, FaultKind } from './fault.ts'
 
 const maxSeenLength = 400 // larger states need a debugger
 
-/** Names in the sentences of a fault. */
+/** The names that appear in the message of a fault. */
 export interface Subject {
   readonly operation: string
   /** Member of the operation's context that gives access to its store. */
   readonly session: string
 }
 
-/** Messages for all faults. `when` names the crash point at the beginning of a sentence. */
+/** Messages for all faults. `when` names the crash point at the start of a message. */
 export const faults = {
   left: ({ operation, session }: Subject, when: string, seen: string): Fault => ({
     ...outside(session, 3, seen),

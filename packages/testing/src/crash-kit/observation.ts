@@ -18,6 +18,6 @@ export interface Observation {
   readonly called: CallOutcome | undefined
   /** Result and state of a second run that was committed on the same initial data, or of the second of two concurrent runs. */
   readonly again: { readonly called: CallOutcome; readonly state: unknown } | undefined
-  /** Whether another run waited for a lock in vain at the end. */
+  /** Whether another run timed out waiting for a lock at the end. */
   readonly isLocked: boolean
 }

@@ -4,8 +4,8 @@ import type { OperationRun } from './operation-run.ts'
 export type CrashMoment =
   | 'called'
   | 'returned'
-  | 'finishing'
-  | 'finished'
+  | 'ending-read-only'
+  | 'ended-read-only'
   | 'preparing'
   | 'durable'
   | 'committing'
@@ -13,8 +13,8 @@ export type CrashMoment =
   | 'ending'
   | 'ended'
   /** Before and after the COMMIT of a deferred call. */
-  | 'making'
-  | 'made'
+  | 'committing-job'
+  | 'committed-job'
   /** The statement has run, and its reply never arrives. */
   | `statement ${number}`
 
@@ -77,7 +77,7 @@ export class Probe {
   }
 
   /** Sends a request to the store. After a crash nothing is sent, and no reply arrives. */
-  ask<T>(question: () => Promise<T>): Promise<T> {
-    return this.#isDead ? new Promise<never>(() => undefined) : question()
+  request<T>(send: () => Promise<T>): Promise<T> {
+    return this.#isDead ? new Promise<never>(() => undefined) : send()
   }
 }

@@ -55,10 +55,10 @@ export class CrashTestError extends Error {
   readonly report: CrashReport
 
   constructor(report: CrashReport) {
-    const told = report.faults.map(({ sentence, remedy, seen }) =>
+    const messages = report.faults.map(({ sentence, remedy, seen }) =>
       [sentence, `  ${remedy}`, ...(seen === undefined ? [] : [`  Seen: ${seen}`])].join('\n'),
     )
-    super([...told, '', report.toString()].join('\n'))
+    super([...messages, '', report.toString()].join('\n'))
     this.report = report
   }
 }

@@ -18,7 +18,7 @@ import type { ScriptedTransaction } from './scripted-transaction.ts'
 import { type CallOutcome, patienceMs, readValue, type TestEnvironment, wantedLock } from './test-environment.ts'
 
 const blockedMs = 50 // a run without progress for so long waits for a lock; if not, the two runs only overlap less
-const askAgainMs = 5
+const pollMs = 5
 const shortMs = 50 // the budget of a call that runs out of it
 
 /** Runs one transaction of the example step by step, and records what happens. */
@@ -38,56 +38,56 @@ class Script {
   }
 
   async transaction(point: Omit<TransactionPoint, 'hold'>): Promise<Observation> {
-    const { path, ending, gone, doubled } = point
+    const { path, ending, replaced, doubled } = point
     if (path === 'called') {
       if (doubled) this.#tx.call(patienceMs)
       if (!(await this.#call())) return this.#end('none')
-      if (gone?.after === 'answer') await this.#replace(gone.how)
+      if (replaced?.after === 'answer') await this.#replace(replaced.how)
     }
     const vote = await this.#vote(path, doubled)
     if (path === 'one-shot' || vote.kind === 'refused') this.#called = calledBy(vote)
     const outcome = vote.kind === 'prepared' || vote.kind === 'read-only' ? ending : 'aborted'
     if (vote.kind === 'read-only') return this.#end(outcome)
     if (vote.kind === 'prepared') this.#early.push(await this.#environment.state())
-    if (gone?.after === 'vote') await this.#replace(gone.how)
-    await this.#tell(outcome, vote, point)
-    if (gone?.after === 'acknowledgement') await this.#replace(gone.how)
+    if (replaced?.after === 'vote') await this.#replace(replaced.how)
+    await this.#deliverOutcome(outcome, vote, point)
+    if (replaced?.after === 'acknowledgement') await this.#replace(replaced.how)
     return this.#end(outcome)
   }
 
   /** Commits in one phase: the request is repeated until the participant replies with the outcome (rule R9). */
-  async lone({ path, finishes, gone, doubled }: LonePoint): Promise<Observation> {
+  async lone({ path, endsReadOnly, replaced, doubled }: LonePoint): Promise<Observation> {
     if (path === 'called') {
       if (doubled) this.#tx.call(patienceMs)
       if (!(await this.#call())) return this.#end('none')
-      if (gone === 'answer') await this.#replace('crash')
-      const ended = finishes ? await this.#finish() : 'written'
+      if (replaced === 'answer') await this.#replace('crash')
+      const ended = endsReadOnly ? await this.#endReadOnly() : 'written'
       if (ended !== 'written') return this.#end(ended === 'read-only' ? 'committed' : 'none')
     }
     const { answer } = await this.#decision(path, doubled)
     if (answer.kind === 'aborted') this.#called = { kind: 'refused', reason: answer.reason }
     else if (path === 'one-shot') this.#called = calledWith(answer.results)
-    if (gone === 'decision') await this.#replace('crash')
+    if (replaced === 'decision') await this.#replace('crash')
     return this.#end(answer.kind === 'aborted' ? 'aborted' : 'committed')
   }
 
-  /** Its transaction is committed, and the call is made: by the next instance if this one crashes, and again if it fails. */
+  /** Commits a transaction that defers the call, and runs the call. The next instance runs it after a crash, and it is retried after a failure. */
   async deferred(isPassed: boolean): Promise<Observation> {
     const refusal = isPassed ? await this.#receive() : await this.#defer()
     if (refusal !== undefined) {
       this.#called = { kind: 'refused', reason: refusal }
-      return this.#seen('aborted', await this.#environment.state())
+      return this.#observation('aborted', await this.#environment.state())
     }
-    // The instance may have crashed in the call before it said that the transaction is committed.
-    const first = this.#isReplaced ? 'held' : await this.#environment.callsMade()
+    // The instance may have crashed in the call before it reported that the transaction is committed.
+    const first = this.#isReplaced ? 'held' : await this.#environment.runDeferredCalls()
     if (first === 'held') {
       if (!this.#isReplaced) await this.#replace('crash')
       await this.#introduceGroup()
     }
-    // The second time it makes what has failed.
-    const last = first === 'stuck' ? first : await this.#environment.callsMade()
+    // The second round retries the calls that failed.
+    const last = first === 'stuck' ? first : await this.#environment.runDeferredCalls()
     this.#called = last === 'stuck' ? this.#environment.called(undefined) : deferredCall(this.#environment.runs.at(-1))
-    return this.#seen('committed', await this.#environment.state())
+    return this.#observation('committed', await this.#environment.state())
   }
 
   async #defer(): Promise<Reason | undefined> {
@@ -95,29 +95,29 @@ class Script {
     return answer.kind === 'aborted' ? answer.reason : undefined
   }
 
-  /** Another participant passes the call on, by a transaction of both. */
+  /** Another participant forwards the call, in a transaction in which both take part. */
   async #receive(): Promise<Reason | undefined> {
     this.#tx.call(patienceMs)
     const answer = await this.#tx.answer(patienceMs)
     if (answer?.result.kind === 'refused') return answer.result.reason
     const vote = await this.#vote('called')
     if (vote.kind === 'refused') return vote.reason
-    await this.#tell('committed', vote, { path: 'called' })
+    await this.#deliverOutcome('committed', vote, { path: 'called' })
     return undefined
   }
 
-  /** An instance makes only the calls of groups that it has received something from. */
+  /** An instance runs only the calls of groups from which it has received a message. */
   async #introduceGroup(): Promise<void> {
     const other = this.#environment.transaction()
     other.outcome('called', 'aborted', undefined)
-    if ((await other.acknowledgement(patienceMs)) === undefined) throw silent('acknowledgement')
+    if ((await other.acknowledgement(patienceMs)) === undefined) throw noReply('acknowledgement')
   }
 
   /** The client gives up between its call and its commit. */
   async released(): Promise<Observation> {
     if (await this.#call()) {
       this.#tx.release()
-      await this.#environment.quiet()
+      await this.#environment.waitUntilIdle()
     }
     return this.#end('none')
   }
@@ -125,7 +125,7 @@ class Script {
   /** Call and prepare arrive once more after the abort. */
   async late(): Promise<Observation> {
     if (!(await this.#call())) return this.#end('none')
-    await this.#tell('aborted', await this.#vote('called'), { path: 'called' })
+    await this.#deliverOutcome('aborted', await this.#vote('called'), { path: 'called' })
     this.#tx.call(patienceMs)
     await this.#tx.answer(patienceMs)
     await this.#vote('called')
@@ -146,11 +146,11 @@ class Script {
     const called = await this.#environment.call(this.#tx, shortMs)
     this.#called =
       called.kind === 'held' ? this.#environment.called(await this.#tx.answer(this.#environment.budgetMs)) : called
-    await this.#environment.quiet()
+    await this.#environment.waitUntilIdle()
     probe.release()
     const endsAtMs = performance.now() + this.#environment.budgetMs
     while (this.#environment.runs.some(({ end }) => end === undefined) && performance.now() < endsAtMs)
-      await sleep(askAgainMs)
+      await sleep(pollMs)
     return this.#end('none')
   }
 
@@ -165,7 +165,7 @@ class Script {
     const called = this.#environment.called(await answered)
     const isSecond = called.kind === 'value' && (await new Script(this.#environment, undefined, other).#commit())
     const state = await this.#environment.state()
-    const seen = this.#seen(isFirst || isSecond ? 'committed' : 'aborted', state)
+    const seen = this.#observation(isFirst || isSecond ? 'committed' : 'aborted', state)
     return { ...seen, again: isFirst && isSecond ? { called, state } : undefined, isLocked: false }
   }
 
@@ -174,7 +174,7 @@ class Script {
     const called = await this.#environment.call(this.#tx)
     this.#called = called
     if (called.kind === 'held' || called.kind === 'stuck') await this.#replace('crash')
-    if (called.kind === 'refused') await this.#environment.quiet()
+    if (called.kind === 'refused') await this.#environment.waitUntilIdle()
     if (called.kind !== 'value') return false
     this.#early.push(await this.#environment.state())
     return true
@@ -186,22 +186,22 @@ class Script {
     void answered.then(() => {
       isAnswered = true
     })
-    const headway = (): string =>
+    const progress = (): string =>
       this.#environment.runs.map(({ statements }) => statements.map((s) => s.hasEnded)).join(' ')
-    let [seen, sinceMs] = [headway(), performance.now()]
+    let [seen, sinceMs] = [progress(), performance.now()]
     while (!isAnswered && (this.#environment.runs.length < 2 || performance.now() - sinceMs < blockedMs)) {
-      await sleep(askAgainMs)
-      const now = headway()
+      await sleep(pollMs)
+      const now = progress()
       if (now !== seen) [seen, sinceMs] = [now, performance.now()]
     }
   }
 
-  /** Asks the branch to end if it has only read. The client commits nothing if the instance crashes meanwhile (rule R9). */
-  async #finish(): Promise<Finished['answer']['kind']> {
-    this.#tx.finish()
-    const got = await this.#environment.orHeld((signal) => this.#tx.finished(patienceMs, signal))
-    if (got === undefined) throw silent('answer')
-    if (got !== 'held') return got.answer.kind
+  /** Requests that the branch ends if it has only read. The client commits nothing if the instance crashes meanwhile (rule R9). */
+  async #endReadOnly(): Promise<Finished['answer']['kind']> {
+    this.#tx.endReadOnly()
+    const reply = await this.#environment.orHeld((signal) => this.#tx.endReadOnlyReply(patienceMs, signal))
+    if (reply === undefined) throw noReply('answer')
+    if (reply !== 'held') return reply.answer.kind
     await this.#replace('crash')
     return 'refused'
   }
@@ -218,12 +218,12 @@ class Script {
       const to = path === 'called' && !this.#isReplaced ? this.#environment.service.instance : undefined
       this.#tx.prepare(path, to)
       if (doubled) this.#tx.prepare(path, to)
-      const got = await this.#environment.orHeld((signal) => this.#tx.vote(patienceMs, signal))
-      if (got === 'held') await this.#replace('crash')
-      else if (got !== undefined && !isUnderway(got.vote)) return got.vote
-      else await sleep(askAgainMs)
+      const reply = await this.#environment.orHeld((signal) => this.#tx.vote(patienceMs, signal))
+      if (reply === 'held') await this.#replace('crash')
+      else if (reply !== undefined && !isUnderway(reply.vote)) return reply.vote
+      else await sleep(pollMs)
     }
-    throw silent('vote')
+    throw noReply('vote')
   }
 
   /** Requests the decision until there is one. If the instance crashes meanwhile, another one decides. */
@@ -231,27 +231,27 @@ class Script {
     const endsAtMs = performance.now() + patienceMs
     for (let again = false; performance.now() < endsAtMs; again = true) {
       const to = path === 'called' && !this.#isReplaced ? this.#environment.service.instance : undefined
-      this.#tx.alone(path, again, to)
-      if (doubled) this.#tx.alone(path, true, to)
-      const got = await this.#environment.orHeld((signal) => this.#tx.decision(patienceMs, signal))
-      if (got === 'held') await this.#replace('crash')
-      else if (got !== undefined && isOutcome(got)) return got
-      else await sleep(askAgainMs)
+      this.#tx.commitOnePhase(path, again, to)
+      if (doubled) this.#tx.commitOnePhase(path, true, to)
+      const reply = await this.#environment.orHeld((signal) => this.#tx.decision(patienceMs, signal))
+      if (reply === 'held') await this.#replace('crash')
+      else if (reply !== undefined && isOutcome(reply)) return reply
+      else await sleep(pollMs)
     }
-    throw silent('decision')
+    throw noReply('decision')
   }
 
   /** Sends the outcome, or waits for an inquiry, until it is acknowledged. */
-  async #tell(
+  async #deliverOutcome(
     outcome: Outcome,
     vote: Vote,
-    { path, asks, doubled }: Pick<TransactionPoint, 'path' | 'asks' | 'doubled'>,
+    { path, inquires, doubled }: Pick<TransactionPoint, 'path' | 'inquires' | 'doubled'>,
   ): Promise<void> {
     const token = vote.kind === 'prepared' ? vote.token : undefined
-    if (asks) {
+    if (inquires) {
       const { instance } = this.#environment.service
       const found = await this.#tx.inquiry(instance, patienceMs)
-      if (found === undefined) throw silent('inquiry')
+      if (found === undefined) throw noReply('inquiry')
       this.#tx.answerInquiry(path, outcome, instance, found)
     } else this.#tx.outcome(path, outcome, token)
     if (doubled) this.#tx.outcome(path, outcome, token)
@@ -263,9 +263,9 @@ class Script {
     outcome: Outcome,
     token: Parameters<ScriptedTransaction['outcome']>[2],
   ): Promise<void> {
-    const got = await this.#environment.orHeld((signal) => this.#tx.acknowledgement(patienceMs, signal))
-    if (got === undefined) throw silent('acknowledgement')
-    if (got !== 'held') return
+    const reply = await this.#environment.orHeld((signal) => this.#tx.acknowledgement(patienceMs, signal))
+    if (reply === undefined) throw noReply('acknowledgement')
+    if (reply !== 'held') return
     await this.#replace('crash')
     this.#tx.outcome(path, outcome, token)
     await this.#acknowledged(path, outcome, token)
@@ -273,14 +273,14 @@ class Script {
 
   async #commit(): Promise<boolean> {
     const vote = await this.#vote('called')
-    if (vote.kind === 'prepared') await this.#tell('committed', vote, { path: 'called' })
+    if (vote.kind === 'prepared') await this.#deliverOutcome('committed', vote, { path: 'called' })
     return vote.kind === 'prepared' || vote.kind === 'read-only'
   }
 
   /** Records the final state. If the data is as before and no lock is held, it runs the example once more. */
   async #end(outcome: Outcome | 'none'): Promise<Observation> {
     const state = await this.#environment.state()
-    const seen = this.#seen(outcome, state)
+    const seen = this.#observation(outcome, state)
     if (this.#called?.kind === 'stuck') return seen
     const next = new Script(this.#environment, undefined)
     const called = await this.#environment.call(next.#tx)
@@ -288,14 +288,14 @@ class Script {
     const isTrial = this.#before === undefined
     const isBack = outcome !== 'committed' && isDeepStrictEqual(state, this.#before)
     const comparable = !isLocked && (isTrial || isBack)
-    if (called.kind !== 'value') await this.#environment.quiet()
+    if (called.kind !== 'value') await this.#environment.waitUntilIdle()
     else if (comparable) await next.#commit()
     else next.#tx.release()
     const again = comparable ? { called, state: await this.#environment.state() } : undefined
     return { ...seen, again, isLocked }
   }
 
-  #seen(outcome: Outcome | 'none', state: unknown): Observation {
+  #observation(outcome: Outcome | 'none', state: unknown): Observation {
     const { runs, isReached } = this.#environment
     const { again, isLocked } = { again: undefined, isLocked: false }
     return { runs, isReached, early: this.#early, outcome, state, called: this.#called, again, isLocked }
@@ -334,9 +334,9 @@ function isOutcome(decided: LoneDecided): decided is LoneDecided & { readonly an
   return kind === 'committed' || kind === 'aborted' || kind === 'read-only'
 }
 
-function silent(what: string): Error {
+function noReply(messageName: string): Error {
   return new Error(
-    `The crash test cannot continue, because the participant sent no ${what} within ${patienceMs} ms. Check that its database is running.`,
+    `The crash test cannot continue, because the participant sent no ${messageName} within ${patienceMs} ms. Check that its database is running.`,
   )
 }
 
@@ -349,8 +349,8 @@ export async function runPoint(
   await environment.begin(planOf(point))
   const isPassed = point.kind === 'deferred' && (point.isPassed === true || environment.isUndo)
   const isDeferred = point.kind === 'deferred' && !isPassed
-  const brings = isPassed ? 'passed call' : isDeferred ? 'deferred call' : 'call'
-  const tx = environment.transaction(isDeferred || point.kind === 'lone', brings)
+  const callKind = isPassed ? 'passed call' : isDeferred ? 'deferred call' : 'call'
+  const tx = environment.transaction(isDeferred || point.kind === 'lone', callKind)
   const script = new Script(environment, before, tx)
   switch (point.kind) {
     case 'transaction':

@@ -37,13 +37,13 @@ const decidingGroup: GroupId = groupId(names.group, names.incarnation)
 export interface ScriptedCall {
   readonly operation: string
   readonly input: unknown
-  /** Of an undo: the code with which the call was refused that it undoes. */
+  /** For a compensation, the code with which the original call was refused. */
   readonly refusal?: string | undefined
   readonly refusedCall?: Partial<CallRefusal> | undefined
 }
 
-/** What a scripted transaction brings to the participant: the example, or a deferred call of it that is made after the commit. */
-export type Brought = 'call' | 'deferred call' | 'passed call'
+/** How a scripted transaction delivers the example to the participant: as a direct call, or as a deferred call that runs after the commit. */
+export type CallKind = 'call' | 'deferred call' | 'passed call'
 
 /** A scripted client and a scripted group, which the tested participant talks to. */
 export class ScriptedPeers {
@@ -52,8 +52,8 @@ export class ScriptedPeers {
   readonly #call: ScriptedCall
   readonly #names: ScriptNames
   readonly #inbox: string
-  readonly #answers = new Mailbox<Message>()
-  readonly #words = new Mailbox<Message>()
+  readonly #clientInbox = new Mailbox<Message>()
+  readonly #groupInbox = new Mailbox<Message>()
 
   constructor(bus: Bus, participant: string, call: ScriptedCall) {
     this.#bus = bus
@@ -64,35 +64,35 @@ export class ScriptedPeers {
     const inbox = makeToken<InboxToken>(systemRandom.bytes(12))
     this.#inbox = of.inbox(this.#names.owner, inbox)
     bus.subscribe(of.answers(this.#names.owner, inbox), ({ payload }) =>
-      this.#answers.push(decodePacket(payload).message),
+      this.#clientInbox.push(decodePacket(payload).message),
     )
-    bus.subscribe(of.vote(decidingGroup, '*'), ({ payload }) => this.#words.push(decodePacket(payload).message))
+    bus.subscribe(of.vote(decidingGroup, '*'), ({ payload }) => this.#groupInbox.push(decodePacket(payload).message))
   }
 
   /** Begins a new transaction. With `isLone` it has no other participant, and no group. */
-  begin(isLone = false, brings: Brought = 'call'): ScriptedTransaction {
-    const line: ScriptContext = {
+  begin(isLone = false, callKind: CallKind = 'call'): ScriptedTransaction {
+    const context: ScriptContext = {
       names: this.#names,
       subjects: of,
       participant: this.#participant,
-      operation: this.#operationFor(brings),
-      answers: this.#answers,
-      words: this.#words,
-      ask: (subject, message) => this.#publish(subject, message, this.#inbox),
-      tell: (message, to) => {
+      operation: this.#operationFor(callKind),
+      clientInbox: this.#clientInbox,
+      groupInbox: this.#groupInbox,
+      sendAsClient: (subject, message) => this.#publish(subject, message, this.#inbox),
+      sendAsGroup: (message, to) => {
         const toAny = of.control(decidingGroup, this.#participant)
         this.#publish(to === undefined ? toAny : of.controlInstance(decidingGroup, this.#participant, to), message)
       },
     }
-    return new ScriptedTransaction(line, isLone)
+    return new ScriptedTransaction(context, isLone)
   }
 
-  #operationFor(brings: Brought): Operation {
+  #operationFor(callKind: CallKind): Operation {
     const { operation, input, refusal, refusedCall } = this.#call
     const args = encodePayload(input, `The input of ${this.#participant}.${operation}`)
-    if (brings === 'call') return { name: operation, args }
+    if (callKind === 'call') return { name: operation, args }
     const call = { operation, input: args }
-    const [deferring] = brings === 'deferred call' ? encodeDeferredCalls([{ n: 1, ...call }]) : []
+    const [deferring] = callKind === 'deferred call' ? encodeDeferredCalls([{ n: 1, ...call }]) : []
     if (deferring !== undefined) return deferring
     const key = callKey(makeId({ ...names, mark: 'once' }, systemRandom.bytes(12)), 1)
     const undo = refusal && {

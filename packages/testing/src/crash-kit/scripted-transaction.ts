@@ -45,40 +45,40 @@ export interface ScriptContext {
   readonly subjects: Subjects
   readonly participant: ParticipantName
   readonly operation: Operation
-  readonly answers: Mailbox<Message>
-  readonly words: Mailbox<Message>
-  readonly ask: (subject: string, message: Message) => void
-  readonly tell: (message: GroupMessage, to?: InstanceId) => void
+  readonly clientInbox: Mailbox<Message>
+  readonly groupInbox: Mailbox<Message>
+  readonly sendAsClient: (subject: string, message: Message) => void
+  readonly sendAsGroup: (message: GroupMessage, to?: InstanceId) => void
 }
 
 /** One transaction whose messages are sent by the script. */
 export class ScriptedTransaction {
   readonly #id: TransactionId
   readonly #nonce = makeToken<Nonce>(systemRandom.bytes(12))
-  readonly #line: ScriptContext
+  readonly #context: ScriptContext
   readonly #isLone: boolean
   #opening: { readonly instance: InstanceId; readonly token: Token } | undefined
   #list: BranchList | undefined
 
   /** A transaction with two branches: that of the tested participant, and one of a participant that does not exist. With `isLone` only the first. */
-  constructor(line: ScriptContext, isLone: boolean) {
-    this.#line = line
+  constructor(context: ScriptContext, isLone: boolean) {
+    this.#context = context
     this.#isLone = isLone
-    const { owner, group, incarnation, epoch } = line.names
+    const { owner, group, incarnation, epoch } = context.names
     this.#id = makeId({ owner, group, incarnation, epoch, mark: 'once' }, systemRandom.bytes(12))
   }
 
   /** Sends the call of the client. */
   call(leftMs: number): void {
-    const { participant, operation, ask, subjects, names } = this.#line
+    const { participant, operation, sendAsClient, subjects, names } = this.#context
     const { name, args } = operation
     const message: Call = { type: 'call', id: this.#id, nonce: this.#nonce, n: 1, operation: name, args, leftMs }
-    ask(subjects.firstCall(participant, names.owner), message)
+    sendAsClient(subjects.firstCall(participant, names.owner), message)
   }
 
   async answer(withinMs: number, signal?: AbortSignal): Promise<CallResult | undefined> {
-    const fits = (message: Message): message is CallResult => message.type === 'result' && message.id === this.#id
-    const result = await this.#line.answers.take(fits, withinMs, signal)
+    const matches = (message: Message): message is CallResult => message.type === 'result' && message.id === this.#id
+    const result = await this.#context.clientInbox.take(matches, withinMs, signal)
     if (result?.token !== undefined) this.#opening ??= { instance: result.instance, token: result.token }
     return result
   }
@@ -87,38 +87,39 @@ export class ScriptedTransaction {
   release(): void {
     if (this.#opening === undefined) return
     const { instance, token } = this.#opening
-    this.#line.ask(this.#subjectOf(instance), { type: 'release', id: this.#id, token })
+    this.#context.sendAsClient(this.#subjectOf(instance), { type: 'release', id: this.#id, token })
   }
 
-  /** Asks the instance with the branch to end it if it has only read. */
-  finish(): void {
+  /** Requests that the instance ends the branch if it has only read. */
+  endReadOnly(): void {
     if (this.#opening === undefined) return
     const { instance, token } = this.#opening
-    this.#line.ask(this.#subjectOf(instance), { type: 'finish', id: this.#id, token, calls: 1 })
+    this.#context.sendAsClient(this.#subjectOf(instance), { type: 'finish', id: this.#id, token, calls: 1 })
   }
 
-  finished(withinMs: number, signal?: AbortSignal): Promise<Finished | undefined> {
-    const fits = (message: Message): message is Finished => message.type === 'finished' && message.id === this.#id
-    return this.#line.answers.take(fits, withinMs, signal)
+  endReadOnlyReply(withinMs: number, signal?: AbortSignal): Promise<Finished | undefined> {
+    const matches = (message: Message): message is Finished => message.type === 'finished' && message.id === this.#id
+    return this.#context.clientInbox.take(matches, withinMs, signal)
   }
 
   /** Sends the request for a one-phase commit: first to the instance with the branch, then to any. */
-  alone(path: Path, again: boolean, to?: InstanceId): void {
-    const { operation, participant, ask, subjects, names } = this.#line
+  commitOnePhase(path: Path, again: boolean, to?: InstanceId): void {
+    const { operation, participant, sendAsClient, subjects, names } = this.#context
     const { list, digest } = this.#sealed(path)
     const operations = path === 'one-shot' ? { operations: [operation] } : {}
     const subject = to === undefined ? subjects.firstCall(participant, names.owner) : this.#subjectOf(to)
-    ask(subject, { type: 'alone', id: this.#id, list, digest, leftMs: plentyMs, again, ...operations })
+    sendAsClient(subject, { type: 'alone', id: this.#id, list, digest, leftMs: plentyMs, again, ...operations })
   }
 
   decision(withinMs: number, signal?: AbortSignal): Promise<LoneDecided | undefined> {
-    const fits = (message: Message): message is LoneDecided => message.type === 'loneDecided' && message.id === this.#id
-    return this.#line.answers.take(fits, withinMs, signal)
+    const matches = (message: Message): message is LoneDecided =>
+      message.type === 'loneDecided' && message.id === this.#id
+    return this.#context.clientInbox.take(matches, withinMs, signal)
   }
 
   /** Sends the group's prepare: first to the instance with the branch, then to any. */
   prepare(path: Path, to?: InstanceId): void {
-    const { operation, tell } = this.#line
+    const { operation, sendAsGroup } = this.#context
     const { list, digest } = this.#sealed(path)
     const operations = path === 'one-shot' ? { operations: [operation] } : {}
     const message = {
@@ -130,41 +131,41 @@ export class ScriptedTransaction {
       term: 1,
       horizon: nothingForgotten,
     } as const
-    tell({ ...message, ...operations }, to)
+    sendAsGroup({ ...message, ...operations }, to)
   }
 
   vote(withinMs: number, signal?: AbortSignal): Promise<VoteMessage | undefined> {
-    const fits = (message: Message): message is VoteMessage => message.type === 'vote' && message.id === this.#id
-    return this.#line.words.take(fits, withinMs, signal)
+    const matches = (message: Message): message is VoteMessage => message.type === 'vote' && message.id === this.#id
+    return this.#context.groupInbox.take(matches, withinMs, signal)
   }
 
   /** Sends the outcome of the group. */
   outcome(path: Path, outcome: Outcome, token: Token | undefined): void {
     const { digest } = this.#sealed(path)
     const named = token === undefined ? {} : { token }
-    this.#line.tell({ type: 'outcome', id: this.#id, digest, outcome, horizon: nothingForgotten, ...named })
+    this.#context.sendAsGroup({ type: 'outcome', id: this.#id, digest, outcome, horizon: nothingForgotten, ...named })
   }
 
   acknowledgement(withinMs: number, signal?: AbortSignal): Promise<Ack | undefined> {
-    const fits = (message: Message): message is Ack => message.type === 'ack' && message.id === this.#id
-    return this.#line.words.take(fits, withinMs, signal)
+    const matches = (message: Message): message is Ack => message.type === 'ack' && message.id === this.#id
+    return this.#context.groupInbox.take(matches, withinMs, signal)
   }
 
   /** Waits for the inquiry of an instance about this branch, and returns its token. */
   async inquiry(by: InstanceId, withinMs: number): Promise<Token | undefined> {
-    const fits = (message: Message): message is Inquiry =>
+    const matches = (message: Message): message is Inquiry =>
       message.type === 'inquiry' && message.instance === by && message.branches.some(({ id }) => id === this.#id)
-    const inquiry = await this.#line.words.take(fits, withinMs)
+    const inquiry = await this.#context.groupInbox.take(matches, withinMs)
     return inquiry?.branches.find(({ id }) => id === this.#id)?.token
   }
 
   answerInquiry(path: Path, outcome: Outcome, to: InstanceId, token: Token): void {
     const answers = [{ id: this.#id, digest: this.#sealed(path).digest, token, answer: outcome }]
-    this.#line.tell({ type: 'inquiryAnswer', answers, horizon: nothingForgotten }, to)
+    this.#context.sendAsGroup({ type: 'inquiryAnswer', answers, horizon: nothingForgotten }, to)
   }
 
   #subjectOf(instance: InstanceId): string {
-    const { subjects, participant, names } = this.#line
+    const { subjects, participant, names } = this.#context
     return subjects.call(participant, instance, names.owner)
   }
 
@@ -177,7 +178,7 @@ export class ScriptedTransaction {
 
   #calledBranches(): readonly ListedBranch[] {
     const [instance, token] = [makeToken<InstanceId>(systemRandom.bytes(12)), makeToken<Token>(systemRandom.bytes(12))]
-    const { participant } = this.#line
+    const { participant } = this.#context
     // Without a reply to the call there is no known opening. An outcome for an unknown one must change nothing.
     const ours = this.#opening ?? { instance, token: makeToken<Token>(systemRandom.bytes(12)) }
     return [
@@ -187,7 +188,7 @@ export class ScriptedTransaction {
   }
 
   #oneShotBranches(): readonly ListedBranch[] {
-    const { participant, operation } = this.#line
+    const { participant, operation } = this.#context
     return [
       { kind: 'oneShot', participant, operations: operationsHash([operation]) },
       { kind: 'oneShot', participant: other(participant), operations: operationsHash([]) },

@@ -52,12 +52,12 @@ export class ServiceProcess {
   }
 
   /** Whether no branch is open, and so no lock is held except by prepared ones. */
-  get isQuiet(): boolean {
+  get isIdle(): boolean {
     return this.#tapped.open.size === 0
   }
 
   /** Resolves once no deferred call waits, whatever its delay. */
-  async settleCalls(): Promise<void> {
+  async runDeferredCalls(): Promise<void> {
     const { instance } = this
     const served = [...localInstances].find((one) => one.instance === instance)
     await served?.calls.settle(new Date(Date.now() + maxDelayMs))

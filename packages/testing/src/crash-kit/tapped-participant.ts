@@ -53,21 +53,21 @@ function tapResource(resource: Resource<object>, probe: Probe, open: Set<Open>):
       return calls === undefined ? facts : { ...facts, calls: tapCalls(calls, probe, open) }
     },
     open: (options) =>
-      probe.ask(async () => {
+      probe.request(async () => {
         const branch = await resource.open(options)
         open.add(branch)
         return tapBranch(branch, probe, open)
       }),
     finish: (key, ending) =>
-      probe.ask(async () => {
+      probe.request(async () => {
         await probe.reach('ending')
         const done = await resource.finish(key, ending)
         await probe.reach('ended')
         return done
       }),
-    look: (id) => probe.ask(() => resource.look(id)),
-    inDoubt: (minAgeMs, limit) => probe.ask(() => resource.inDoubt(minAgeMs, limit)),
-    tombstone: (id, digest) => probe.ask(() => resource.tombstone(id, digest)),
+    look: (id) => probe.request(() => resource.look(id)),
+    inDoubt: (minAgeMs, limit) => probe.request(() => resource.inDoubt(minAgeMs, limit)),
+    tombstone: (id, digest) => probe.request(() => resource.tombstone(id, digest)),
     stop: async () => {
       if (!probe.isDead) await resource.stop()
     },
@@ -76,18 +76,18 @@ function tapResource(resource: Resource<object>, probe: Probe, open: Set<Open>):
 
 function tapCalls(calls: DeferredCallStore, probe: Probe, open: Set<Open>): DeferredCallStore {
   return {
-    look: (...asked) => probe.ask(() => calls.look(...asked)),
-    claim: (options) => probe.ask(() => calls.claim(options)),
-    destinations: (...asked) => probe.ask(() => calls.destinations(...asked)),
-    take: (...asked) => probe.ask(() => calls.take(...asked)),
-    find: (key) => probe.ask(() => calls.find(key)),
-    settle: (...settled) => probe.ask(() => calls.settle(...settled)),
-    list: (group) => probe.ask(() => calls.list(group)),
-    retry: (...meant) => probe.ask(() => calls.retry(...meant)),
-    advance: (...meant) => probe.ask(() => calls.advance(...meant)),
-    drop: (...gone) => probe.ask(() => calls.drop(...gone)),
+    look: (...args) => probe.request(() => calls.look(...args)),
+    claim: (options) => probe.request(() => calls.claim(options)),
+    destinations: (...args) => probe.request(() => calls.destinations(...args)),
+    take: (...args) => probe.request(() => calls.take(...args)),
+    find: (key) => probe.request(() => calls.find(key)),
+    settle: (...args) => probe.request(() => calls.settle(...args)),
+    list: (group) => probe.request(() => calls.list(group)),
+    retry: (...args) => probe.request(() => calls.retry(...args)),
+    advance: (...args) => probe.request(() => calls.advance(...args)),
+    drop: (...args) => probe.request(() => calls.drop(...args)),
     open: (of, options) =>
-      probe.ask(async () => {
+      probe.request(async () => {
         const call = await calls.open(of, options)
         if (call === undefined) return undefined
         open.add(call)
@@ -99,11 +99,11 @@ function tapCalls(calls: DeferredCallStore, probe: Probe, open: Set<Open>): Defe
 function tapCall(call: OpenCall, probe: Probe, open: Set<Open>): OpenCall {
   return overrideMembers(call, {
     commit: (deferred) =>
-      probe.ask(async () => {
-        await probe.reach('making')
+      probe.request(async () => {
+        await probe.reach('committing-job')
         const result = await call.commit(deferred)
         open.delete(call)
-        await probe.reach('made')
+        await probe.reach('committed-job')
         return result
       }),
     rollback: async () => {
@@ -119,16 +119,16 @@ function tapBranch(branch: OpenBranch<object>, probe: Probe, open: Set<Open>): O
   return overrideMembers(branch, {
     ...(endReadOnly && {
       endReadOnly: () =>
-        probe.ask(async () => {
-          await probe.reach('finishing')
+        probe.request(async () => {
+          await probe.reach('ending-read-only')
           const result = await endReadOnly()
           if (result.kind !== 'written') open.delete(branch)
-          await probe.reach('finished')
+          await probe.reach('ended-read-only')
           return result
         }),
     }),
     prepare: (note) =>
-      probe.ask(async () => {
+      probe.request(async () => {
         await probe.reach('preparing')
         const result = await branch.prepare(note)
         open.delete(branch)
@@ -136,7 +136,7 @@ function tapBranch(branch: OpenBranch<object>, probe: Probe, open: Set<Open>): O
         return result
       }),
     commit: (note) =>
-      probe.ask(async () => {
+      probe.request(async () => {
         await probe.reach('committing')
         const result = await branch.commit(note)
         open.delete(branch)
@@ -175,23 +175,23 @@ function tapOperation(operation: AnyOperation, probe: Probe): AnyOperation {
   }
 }
 
-/** Returns `target` with some members replaced. All others are its own, also those beyond its type. */
+/** Returns `target` with some members replaced. All other members come from `target`, including those that its type does not declare. */
 export function overrideMembers<T extends object>(target: T, members: Partial<T>): T {
   return new Proxy(target, {
     get(_, name) {
       if (Object.hasOwn(members, name)) return Reflect.get(members, name)
-      const own: unknown = Reflect.get(target, name, target)
-      return typeof own === 'function' ? own.bind(target) : own
+      const member: unknown = Reflect.get(target, name, target)
+      return typeof member === 'function' ? member.bind(target) : member
     },
   })
 }
 
 const running = new AsyncLocalStorage<OperationRun>()
 
-// Node publishes these events for new connections and requests. The asynchronous context says which run began them.
+// Node publishes these events for new connections and requests. The asynchronous context identifies which run began them.
 subscribe('net.client.socket', () => running.getStore()?.network.add('a separate connection'))
-subscribe('http.client.request.start', (message) => note(hostOf(message)))
-subscribe('undici:request:create', (message) => note(hostOf(message)))
+subscribe('http.client.request.start', (message) => recordRequest(hostOf(message)))
+subscribe('undici:request:create', (message) => recordRequest(hostOf(message)))
 
 /** Runs an operation, and records the connections and requests that it begins. */
 function monitorNetwork<T>(run: OperationRun, work: () => T): T {
@@ -203,7 +203,7 @@ function withoutMonitor<T>(work: () => T): T {
   return running.exit(work)
 }
 
-function note(host: string): void {
+function recordRequest(host: string): void {
   const run = running.getStore()
   if (run === undefined) return
   run.network.delete('a separate connection')

@@ -44,9 +44,9 @@ export function tapSession(context: object, run: OperationRun, probe: Probe, uns
 function tapMembers(member: object, tap: (name: string, method: Method) => Method): object {
   return new Proxy(member, {
     get(_, name) {
-      const own: unknown = Reflect.get(member, name, member)
-      if (typeof own !== 'function') return own
-      return tap(String(name), (...args) => Reflect.apply(own, member, args))
+      const property: unknown = Reflect.get(member, name, member)
+      if (typeof property !== 'function') return property
+      return tap(String(name), (...args) => Reflect.apply(property, member, args))
     },
   })
 }

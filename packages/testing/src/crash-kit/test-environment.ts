@@ -4,7 +4,7 @@ import { MemoryBus } from '../memory-bus.ts'
 import { defaultBudgetMs, type Example } from './example.ts'
 import type { OperationRun } from './operation-run.ts'
 import type { Plan } from './probe.ts'
-import { type Brought, ScriptedPeers } from './scripted-peers.ts'
+import { type CallKind, ScriptedPeers } from './scripted-peers.ts'
 import type { ScriptedTransaction } from './scripted-transaction.ts'
 import { ServiceProcess } from './service-process.ts'
 
@@ -12,7 +12,7 @@ import { ServiceProcess } from './service-process.ts'
 export const patienceMs = 10_000
 /** Rest of the transaction's budget for a call, if it does not matter. */
 const plentyMs = 60_000
-const lookAgainMs = 2
+const pollMs = 2
 
 /** Result of a call. */
 export type CallOutcome =
@@ -72,23 +72,23 @@ export class TestEnvironment implements AsyncDisposable {
     await this.#start()
   }
 
-  transaction(isLone = false, brings?: Brought): ScriptedTransaction {
-    return this.#peers.begin(isLone, brings)
+  transaction(isLone = false, callKind?: CallKind): ScriptedTransaction {
+    return this.#peers.begin(isLone, callKind)
   }
 
-  /** An undo comes from the service that has refused the call. */
+  /** A compensation comes from the service that has refused the call. */
   get isUndo(): boolean {
     return this.#test.refusal !== undefined
   }
 
-  /** Waits until the running instance has made the deferred calls, or is held. Delays and pauses are over at once. */
-  async callsMade(): Promise<'made' | 'held' | 'stuck'> {
-    const settle = async (): Promise<'made'> => {
-      await this.service.settleCalls()
-      return 'made'
+  /** Waits until the running instance has run the deferred calls, or is held. Delays and retry pauses are skipped. */
+  async runDeferredCalls(): Promise<'done' | 'held' | 'stuck'> {
+    const runAll = async (): Promise<'done'> => {
+      await this.service.runDeferredCalls()
+      return 'done'
     }
     return await this.orHeld(async (signal) =>
-      Promise.race([settle(), sleep(this.budgetMs, 'stuck' as const, { signal }).catch(() => 'stuck' as const)]),
+      Promise.race([runAll(), sleep(this.budgetMs, 'stuck' as const, { signal }).catch(() => 'stuck' as const)]),
     )
   }
 
@@ -113,7 +113,7 @@ export class TestEnvironment implements AsyncDisposable {
       case 'refused':
         return answer.result
       case 'busy':
-      case 'underway': // sent only to a client that asks all instances
+      case 'underway': // sent only to a client that queries all instances
       case 'free':
         return { kind: 'busy' }
     }
@@ -121,18 +121,18 @@ export class TestEnvironment implements AsyncDisposable {
 
   /** Waits for the result of `expect`, unless the instance is held before. */
   async orHeld<T>(expect: (signal: AbortSignal) => Promise<T>): Promise<T | 'held'> {
-    const given = new AbortController()
-    const got = await Promise.race([this.service.probe.held, expect(given.signal)])
-    given.abort()
+    const controller = new AbortController()
+    const got = await Promise.race([this.service.probe.held, expect(controller.signal)])
+    controller.abort()
     return got
   }
 
   /** Waits until no branch is open any more. */
-  async quiet(): Promise<void> {
-    const quiet = await within(patienceMs, async () => {
-      while (!this.service.isQuiet) await sleep(lookAgainMs)
+  async waitUntilIdle(): Promise<void> {
+    const isIdle = await within(patienceMs, async () => {
+      while (!this.service.isIdle) await sleep(pollMs)
     })
-    if (!quiet) throw new Error(`A branch of the crash test did not finish within ${patienceMs} ms.`)
+    if (!isIdle) throw new Error(`A branch of the crash test did not finish within ${patienceMs} ms.`)
   }
 
   #waitsFor(): string | undefined {

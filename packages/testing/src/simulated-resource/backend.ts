@@ -111,7 +111,7 @@ export class Backend {
     return writes.size + notices.length + calls.size > 0
   }
 
-  /** Whether its locks have to be kept after the vote, although it wrote nothing. */
+  /** Whether its locks must be held after the vote, although it wrote nothing. */
   mustKeepLocks(othersMayLock: boolean): boolean {
     return outlastsVote(this.server.locks.heldBy(this.#current()), othersMayLock)
   }

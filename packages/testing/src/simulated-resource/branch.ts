@@ -28,7 +28,7 @@ import { ConnectionLostError, isSqlState, reasonOf, sqlStates } from './sql-erro
 import { type SimulatedSession, tableOn } from './table.ts'
 import type { BranchName, JournalRow } from './tables.ts'
 
-/** A branch in a local transaction on a connection of its own. */
+/** A branch in a local transaction on a dedicated connection. */
 export class SimulatedBranch implements OpenBranch<SimulatedSession> {
   readonly session: SimulatedSession
   readonly #connection: Connection
@@ -81,7 +81,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
     const { left } = this.#work
     if (left !== undefined) return await this.#refuse(left)
     try {
-      // In one statement: nothing can be written between the question and the end.
+      // In one statement: nothing can be written between the check and the end.
       const ended = await this.#connection.request((backend) =>
         backend.hasEffects() || backend.mustKeepLocks(false) ? 'written' : backend.commit(),
       )
@@ -137,7 +137,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
   }
 
   /**
-   * Locks the row of a deferred call, and deletes it in this transaction. Undefined if another session has it, or another try has begun: the
+   * Locks the row of a deferred call, and deletes it in this transaction. Undefined if another session has it, or another attempt has begun: the
    * transaction has ended then.
    */
   async takeCall(of: CallTry): Promise<CallRow | undefined> {
@@ -209,9 +209,9 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
     if (calls === undefined || calls.length === 0) return
     await this.#connection.request(async (backend) => {
       for (const call of calls) {
-        // Only a restored database is given a call that it has.
-        const known = backend.server.tables.call(this.#participant, call.key)
-        await backend.changeCall(this.#participant, call.key, known ?? newRow(call, origin, backend.server.wallMs))
+        // Only a restored database can receive a call that it already has.
+        const existing = backend.server.tables.call(this.#participant, call.key)
+        await backend.changeCall(this.#participant, call.key, existing ?? newRow(call, origin, backend.server.wallMs))
       }
     })
   }

@@ -17,11 +17,11 @@ export interface ConnectionOptions {
 type Statement<T> = (backend: Backend) => Promise<T> | T
 
 /** What happens to a request: it never arrives, it arrives after the connection broke, its reply is lost, or it is answered. */
-type Fate = 'lost' | 'late' | 'unanswered' | 'answered'
+type Delivery = 'lost' | 'late' | 'unanswered' | 'answered'
 
 /**
  * An unreliable connection between an instance and the database. Once it breaks, it stays broken. The session at the server notices later, and
- * finishes its present statement.
+ * completes its current statement.
  */
 export class Connection {
   readonly #options: ConnectionOptions
@@ -39,16 +39,16 @@ export class Connection {
    * @throws ConnectionLostError if the connection is broken, or breaks before the reply
    */
   request<T>(statement: Statement<T>): Promise<T> {
-    return this.#send(statement, this.#fate())
+    return this.#send(statement, this.#chooseDelivery())
   }
 
   /** As `request`, for PREPARE and COMMIT, whose lost replies leave the branch in doubt. */
   requestEnd<T>(fault: 'uncertainPrepare' | 'uncertainCommit', statement: Statement<T>): Promise<T> {
     const { random, faults } = this.#options
     const uncertain = faults()[fault]
-    const fate = random.fraction()
-    if (fate < uncertain) return this.#send(statement, fate < uncertain / 2 ? 'late' : 'unanswered')
-    return this.#send(statement, this.#fate())
+    const draw = random.fraction()
+    if (draw < uncertain) return this.#send(statement, draw < uncertain / 2 ? 'late' : 'unanswered')
+    return this.#send(statement, this.#chooseDelivery())
   }
 
   /** Closes the connection: the session rolls back its open transaction. */
@@ -78,22 +78,22 @@ export class Connection {
     this.#options.onEnd()
   }
 
-  #answer(lost: () => void, settle: () => void): void {
+  #answer(lost: () => void, deliver: () => void): void {
     if (this.#isBroken) return
     soon(this.#options.instanceClock, this.#latencyMs(), () => {
-      if (this.#waiting.delete(lost)) settle()
+      if (this.#waiting.delete(lost)) deliver()
     })
   }
 
-  #fate(): Fate {
+  #chooseDelivery(): Delivery {
     const { loseRequest, delayRequest, loseAnswer } = this.#options.faults()
-    const fate = this.#options.random.fraction()
-    if (fate < loseRequest) return 'lost'
-    if (fate < loseRequest + delayRequest) return 'late'
-    return fate < loseRequest + delayRequest + loseAnswer ? 'unanswered' : 'answered'
+    const draw = this.#options.random.fraction()
+    if (draw < loseRequest) return 'lost'
+    if (draw < loseRequest + delayRequest) return 'late'
+    return draw < loseRequest + delayRequest + loseAnswer ? 'unanswered' : 'answered'
   }
 
-  #send<T>(statement: Statement<T>, fate: Fate): Promise<T> {
+  #send<T>(statement: Statement<T>, delivery: Delivery): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
     const lost = (): void => reject(new ConnectionLostError())
     if (this.#isBroken) {
@@ -101,10 +101,10 @@ export class Connection {
       return promise
     }
     this.#waiting.add(lost)
-    if (fate === 'lost') this.break()
-    else if (fate === 'late') this.#carryOutLate(statement)
+    if (delivery === 'lost') this.break()
+    else if (delivery === 'late') this.#carryOutLate(statement)
     else {
-      const end = (settle: () => void): void => (fate === 'answered' ? this.#answer(lost, settle) : this.break())
+      const end = (deliver: () => void): void => (delivery === 'answered' ? this.#answer(lost, deliver) : this.break())
       this.#arrive(() => {
         this.#options.backend.run(statement).then(
           (value) => end(() => resolve(value)),

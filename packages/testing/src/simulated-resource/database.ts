@@ -275,7 +275,7 @@ export class SimulatedDatabase {
   #lengthAfter(loss: Loss): number {
     const { records } = this.#log
     if (loss.kind === 'newest') return Math.max(1, records.length - loss.records)
-    const places = records.flatMap(({ kind }, place) => (kind === loss.record && place > 0 ? [place] : []))
-    return places.at(Math.max(-1 - (loss.older ?? 0), -places.length)) ?? records.length
+    const indexes = records.flatMap(({ kind }, index) => (kind === loss.record && index > 0 ? [index] : []))
+    return indexes.at(Math.max(-1 - (loss.older ?? 0), -indexes.length)) ?? records.length
   }
 }

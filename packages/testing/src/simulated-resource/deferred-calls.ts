@@ -30,15 +30,15 @@ export interface CallPorts {
   /** The open branch with this session. */
   readonly branchOf: (session: object) => SimulatedBranch
   /** Runs requests on a separate connection. */
-  readonly ask: <T>(run: (connection: Connection) => Promise<T>) => Promise<T>
+  readonly withConnection: <T>(run: (connection: Connection) => Promise<T>) => Promise<T>
 }
 
 /** The deferred calls of a participant in a simulated database. */
-export function simulatedCalls({ participant, open, branchOf, ask }: CallPorts): DeferredCallStore {
+export function simulatedCalls({ participant, open, branchOf, withConnection }: CallPorts): DeferredCallStore {
   const query = <T>(run: (backend: Backend) => T | Promise<T>): Promise<T> =>
-    ask((connection) => connection.request(run))
+    withConnection((connection) => connection.request(run))
 
-  /** Runs one statement in a local transaction of its own. */
+  /** Runs one statement in a separate local transaction. */
   const change = <T>(run: (backend: Backend) => Promise<T>): Promise<T> =>
     query(async (backend) => {
       backend.begin(0)

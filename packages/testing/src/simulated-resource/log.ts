@@ -12,7 +12,7 @@ export class WriteAheadLog {
   readonly #records: LogRecord[]
   #flushed = 1
   #waiters: { readonly position: number; readonly resolve: () => void }[] = []
-  #life = 0
+  #generation = 0
   #isFlushing = false
 
   /** `first` is durable from the beginning, and is never lost. */
@@ -52,7 +52,7 @@ export class WriteAheadLog {
     this.#flushed = this.#records.length
     this.#waiters = []
     this.#isFlushing = false
-    this.#life += 1
+    this.#generation += 1
     return lost
   }
 
@@ -66,10 +66,10 @@ export class WriteAheadLog {
   #write(): void {
     if (this.#isFlushing) return
     this.#isFlushing = true
-    const life = this.#life
+    const generation = this.#generation
     const upTo = this.#records.length
     soon(this.#clock, this.#flushMs(), () => {
-      if (life === this.#life) this.#written(upTo)
+      if (generation === this.#generation) this.#written(upTo)
     })
   }
 

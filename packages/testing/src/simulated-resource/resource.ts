@@ -83,7 +83,9 @@ class SimulatedResource implements Resource<SimulatedSession> {
   }
 
   async start({ participant }: ResourceContext): Promise<ResourceFacts> {
-    const prepared = await this.#ask((connection) => connection.request((backend) => backend.listPrepared(participant)))
+    const prepared = await this.#withConnection((connection) =>
+      connection.request((backend) => backend.listPrepared(participant)),
+    )
     const owner = this.#role
     const other = prepared.find((one) => owner !== undefined && one.owner !== owner)
     if (other)
@@ -101,10 +103,10 @@ class SimulatedResource implements Resource<SimulatedSession> {
         if (branch === undefined) throw new Error('broken invariant: calls are taken in a branch that is not open')
         return branch
       },
-      ask: (run) => this.#ask(run),
+      withConnection: (run) => this.#withConnection(run),
     }
-    const kept = { calls: simulatedCalls(ports), schedules: simulatedSchedules(ports) }
-    return { durability: 'full', capacity: this.#capacity, ...(store && { store }), ...kept }
+    const outbox = { calls: simulatedCalls(ports), schedules: simulatedSchedules(ports) }
+    return { durability: 'full', capacity: this.#capacity, ...(store && { store }), ...outbox }
   }
 
   async open({ lockTimeoutMs, readOnly = false, id }: OpenOptions): Promise<SimulatedBranch> {
@@ -124,15 +126,15 @@ class SimulatedResource implements Resource<SimulatedSession> {
       onEnd()
       throw new ResourceRefusal(reasonOf(error), { cause: error })
     }
-    const own = { participant, id, rowTimeoutMs: this.#rowTimeoutMs, role: this.#role }
-    const branch = new SimulatedBranch(connection, own, onEnd)
+    const branchOptions = { participant, id, rowTimeoutMs: this.#rowTimeoutMs, role: this.#role }
+    const branch = new SimulatedBranch(connection, branchOptions, onEnd)
     this.#branches.set(branch.session, branch)
     return branch
   }
 
   async finish({ id, digest, token }: BranchKey, ending: Outcome | 'discarded'): Promise<'done' | 'absent' | 'busy'> {
     const name: BranchName = { participant: this.#name(), id, digest, token }
-    return this.#ask(async (connection) => {
+    return this.#withConnection(async (connection) => {
       if (ending === 'discarded' && (await connection.request((backend) => backend.isOfOtherHistory(name))))
         return 'busy'
       await connection.request((backend) =>
@@ -151,7 +153,7 @@ class SimulatedResource implements Resource<SimulatedSession> {
 
   /** Reads prepared names, then the row, then the names again, so that it sees a branch that ends in between. */
   async look(id: TransactionId): Promise<Row> {
-    return this.#ask(async (connection) => {
+    return this.#withConnection(async (connection) => {
       const before = await this.#preparedOf(connection, id)
       const row = before ? undefined : await connection.request((backend) => backend.readRow(this.#name(), id))
       const prepared = before ?? (row ? undefined : await this.#preparedOf(connection, id))
@@ -162,7 +164,7 @@ class SimulatedResource implements Resource<SimulatedSession> {
   }
 
   async inDoubt(minAgeMs: number, limit: number): Promise<readonly HeldRow[]> {
-    return this.#ask(async (connection) => {
+    return this.#withConnection(async (connection) => {
       const { all, history } = await connection.request((backend) => ({
         all: backend.listPrepared(this.#name(), minAgeMs),
         history: backend.server.history,
@@ -172,28 +174,32 @@ class SimulatedResource implements Resource<SimulatedSession> {
   }
 
   async tombstone(id: TransactionId, digest: Digest): Promise<TombstoneResult> {
-    return this.#ask((connection) => this.#writeTombstone(connection, id, digest)).catch((error: unknown) => {
-      if (error instanceof ConnectionLostError) return 'busy'
-      throw error
-    })
+    return this.#withConnection((connection) => this.#writeTombstone(connection, id, digest)).catch(
+      (error: unknown) => {
+        if (error instanceof ConnectionLostError) return 'busy'
+        throw error
+      },
+    )
   }
 
   async raiseFloor(group: GroupId, floor: Epoch): Promise<'raised' | 'stood'> {
     const raise = (backend: Backend): Promise<boolean> => backend.server.raiseFloor(this.#name(), group, floor)
-    return (await this.#ask((connection) => connection.request(raise))) ? 'raised' : 'stood'
+    return (await this.#withConnection((connection) => connection.request(raise))) ? 'raised' : 'stood'
   }
 
   async floors(): Promise<ReadonlyMap<GroupId, Epoch>> {
-    return this.#ask((connection) => connection.request((backend) => backend.server.tables.floors(this.#name())))
+    return this.#withConnection((connection) =>
+      connection.request((backend) => backend.server.tables.floors(this.#name())),
+    )
   }
 
   async collect(group: GroupId, limit: number, after?: TransactionId): Promise<Collected> {
     const collect = (backend: Backend): Promise<Collected> => backend.collect(this.#name(), group, limit, after)
-    return this.#ask((connection) => connection.request(collect))
+    return this.#withConnection((connection) => connection.request(collect))
   }
 
   async forget(ids: readonly TransactionId[]): Promise<void> {
-    return this.#ask((connection) => connection.request((backend) => backend.forget(this.#name(), ids)))
+    return this.#withConnection((connection) => connection.request((backend) => backend.forget(this.#name(), ids)))
   }
 
   explain(error: unknown): Reason | undefined {
@@ -232,7 +238,7 @@ class SimulatedResource implements Resource<SimulatedSession> {
   }
 
   /** Runs requests on a separate connection, so that phase two never waits for open branches. */
-  async #ask<T>(run: (connection: Connection) => Promise<T>): Promise<T> {
+  async #withConnection<T>(run: (connection: Connection) => Promise<T>): Promise<T> {
     const connection = await this.#database.connect(this.#instance, this.#clock)
     try {
       return await run(connection)
@@ -280,21 +286,24 @@ function noRoom(capacity: number): Reason {
 }
 
 /** The schedules of a participant in a simulated database. Their rows move in a transaction of several statements: a process may die between two. */
-function simulatedSchedules({ participant, ask }: Pick<CallPorts, 'participant' | 'ask'>): ScheduleStore {
+function simulatedSchedules({
+  participant,
+  withConnection,
+}: Pick<CallPorts, 'participant' | 'withConnection'>): ScheduleStore {
   return {
     acceptsAnyName: true,
     read: (group) =>
-      ask((connection) =>
+      withConnection((connection) =>
         connection.request(({ server }) => ({
           nowMs: server.wallMs,
           ...selectSchedules(server.tables.schedules(participant()), group),
         })),
       ),
     move: (change) =>
-      ask(async (connection) => {
+      withConnection(async (connection) => {
         await connection.request((backend) => backend.begin(0))
-        const isMine = await connection.request((backend) => backend.moveSchedule(participant(), change))
-        if (!isMine) return false
+        const hasMoved = await connection.request((backend) => backend.moveSchedule(participant(), change))
+        if (!hasMoved) return false
         const { due } = change
         if (due !== undefined) {
           await connection.request(async (backend) => {

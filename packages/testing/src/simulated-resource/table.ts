@@ -33,22 +33,22 @@ export function tableOn(
   check: () => void,
   onWrite: () => void,
 ): SimulatedTable {
-  const ask = <T>(what: string, statement: (backend: Backend) => Promise<T> | T): Promise<T> =>
-    work.ask(what, async () => {
+  const request = <T>(description: string, statement: (backend: Backend) => Promise<T> | T): Promise<T> =>
+    work.ask(description, async () => {
       check()
       return connection.request(statement)
     })
-  const write = <T>(what: string, statement: (backend: Backend) => Promise<T> | T): Promise<T> => {
+  const write = <T>(description: string, statement: (backend: Backend) => Promise<T> | T): Promise<T> => {
     onWrite()
-    return ask(what, statement)
+    return request(description, statement)
   }
   return {
-    peek: (key) => ask('a peek', (backend) => backend.peek(key)),
-    getForUpdate: (key) => ask('a getForUpdate', (backend) => backend.getForUpdate(key)),
-    get: (key) => ask('a get', (backend) => backend.get(key)),
+    peek: (key) => request('a peek', (backend) => backend.peek(key)),
+    getForUpdate: (key) => request('a getForUpdate', (backend) => backend.getForUpdate(key)),
+    get: (key) => request('a get', (backend) => backend.get(key)),
     put: (key, value) => write('a put', (backend) => backend.put(key, value)),
     add: (key, delta, { min = Number.NEGATIVE_INFINITY } = {}) =>
       write('an add', (backend) => backend.add(key, delta, min)),
-    notify: (text) => ask('a notify', (backend) => backend.notify(text)),
+    notify: (text) => request('a notify', (backend) => backend.notify(text)),
   }
 }

@@ -52,7 +52,7 @@ export interface PreparedTransaction {
   /** History of the database in which it was prepared. */
   readonly history: number
   readonly preparedAtMs: number
-  /** The role that prepared it, and that alone may end it. Undefined for a superuser, who may end all. */
+  /** The role that prepared it. Only this role or a superuser may end it. Undefined if a superuser prepared it. */
   readonly owner?: string
   readonly trace?: TraceContext
 }

@@ -8,7 +8,7 @@ import { simulatedHarness } from './simulated.ts'
 type Simulated = Resource<SimulatedSession>
 
 /** The simulated database, with a resource that breaks one rule of the contract. */
-function broken(change: (honest: Simulated) => Partial<Simulated>): ResourceHarness<SimulatedSession> {
+function broken(change: (correct: Simulated) => Partial<Simulated>): ResourceHarness<SimulatedSession> {
   return {
     lacks: simulatedHarness.lacks,
     async create() {
@@ -22,7 +22,7 @@ function broken(change: (honest: Simulated) => Partial<Simulated>): ResourceHarn
   }
 }
 
-function changed(honest: Simulated, change: (honest: Simulated) => Partial<Simulated>): Simulated {
+function changed(correct: Simulated, change: (correct: Simulated) => Partial<Simulated>): Simulated {
   const members = [
     'start',
     'open',
@@ -37,8 +37,8 @@ function changed(honest: Simulated, change: (honest: Simulated) => Partial<Simul
     'explain',
     'stop',
   ] as const
-  const kept = Object.fromEntries(members.map((name) => [name, honest[name].bind(honest)]))
-  return { ...(kept as unknown as Simulated), ...change(honest) }
+  const bound = Object.fromEntries(members.map((name) => [name, correct[name].bind(correct)]))
+  return { ...(bound as unknown as Simulated), ...change(correct) }
 }
 
 function endsOf(branch: OpenBranch<SimulatedSession>): Omit<OpenBranch<SimulatedSession>, 'session'> {
@@ -51,7 +51,7 @@ function endsOf(branch: OpenBranch<SimulatedSession>): Omit<OpenBranch<Simulated
 
 /** Changes `prepare` of all branches. */
 function preparing(
-  honest: Simulated,
+  correct: Simulated,
   prepare: (
     branch: OpenBranch<SimulatedSession>,
     note: BranchNote,
@@ -59,7 +59,7 @@ function preparing(
 ): Partial<Simulated> {
   return {
     async open(options) {
-      const branch = await honest.open(options)
+      const branch = await correct.open(options)
       return { ...endsOf(branch), session: branch.session, prepare: (note) => prepare(branch, note) }
     },
   }
@@ -67,55 +67,55 @@ function preparing(
 
 /** Changes `commit` of all branches. */
 function committing(
-  honest: Simulated,
+  correct: Simulated,
   commit: (branch: OpenBranch<SimulatedSession>, note: CommitNote) => Promise<CommitResult>,
 ): Partial<Simulated> {
   return {
     async open(options) {
-      const branch = await honest.open(options)
+      const branch = await correct.open(options)
       return { ...endsOf(branch), session: branch.session, commit: (note) => commit(branch, note) }
     },
   }
 }
 
 /** The matching rules that the suite reports as broken. */
-async function brokenSentences(
+async function brokenRules(
   harness: ResourceHarness<SimulatedSession>,
   pattern: RegExp = /^/,
 ): Promise<readonly string[]> {
   const rules = rulesFor(harness).filter(({ sentence }) => pattern.test(sentence))
   const outcomes = await Promise.all(
     rules.map(async (rule) => {
-      const isKept = await checkRule(rule, harness).then(
+      const passes = await checkRule(rule, harness).then(
         () => true,
         () => false,
       )
-      return isKept ? [] : [rule.sentence]
+      return passes ? [] : [rule.sentence]
     }),
   )
   return outcomes.flat()
 }
 
-const lies: readonly {
-  readonly lie: string
+const defects: readonly {
+  readonly defect: string
   readonly caughtBy: RegExp
-  change: (honest: Simulated) => Partial<Simulated>
+  change: (correct: Simulated) => Partial<Simulated>
 }[] = [
   {
-    lie: 'says prepared before it is durable',
+    defect: 'reports prepared before it is durable',
     caughtBy: /^prepared: effects and row are durable/,
-    change: (honest) =>
-      preparing(honest, async (branch, note) => {
+    change: (correct) =>
+      preparing(correct, async (branch, note) => {
         void branch.prepare(note).catch(() => {})
         return { kind: 'prepared' }
       }),
   },
   {
-    lie: 'prepares a branch without a write that was not awaited',
+    defect: 'prepares a branch without a write that was not awaited',
     caughtBy: /^refused: a branch of which a write has no answer yet/,
-    change: (honest) => ({
+    change: (correct) => ({
       async open(options) {
-        const branch = await honest.open(options)
+        const branch = await correct.open(options)
         const { table } = branch.session
         const put: typeof table.put = async (key, value) => {
           await Promise.resolve() // as a resource does that locks before it reports its transaction
@@ -126,37 +126,37 @@ const lies: readonly {
     }),
   },
   {
-    lie: 'says that a branch is finished before it is durable',
+    defect: 'returns from finish before the outcome is durable',
     caughtBy: /^finish committed: effects and a row/,
-    change: (honest) => ({
+    change: (correct) => ({
       async finish(branch, ending) {
-        void honest.finish(branch, ending).catch(() => {})
+        void correct.finish(branch, ending).catch(() => {})
         return 'done'
       },
     }),
   },
   {
-    lie: 'forgets the tombstone of an aborted branch',
+    defect: 'forgets the tombstone of an aborted branch',
     caughtBy: /^finish aborted: effects are gone and a row/,
-    change: (honest) => ({
-      finish: (branch, ending) => honest.finish(branch, ending === 'aborted' ? 'discarded' : ending),
+    change: (correct) => ({
+      finish: (branch, ending) => correct.finish(branch, ending === 'aborted' ? 'discarded' : ending),
     }),
   },
   {
-    lie: 'says of a branch of another role that it is busy',
+    defect: 'reports a branch of another role as busy',
     caughtBy: /^a branch that another role has prepared is not busy/,
-    change: (honest) => ({
-      finish: (branch, ending) => honest.finish(branch, ending).catch(() => 'busy'),
+    change: (correct) => ({
+      finish: (branch, ending) => correct.finish(branch, ending).catch(() => 'busy'),
     }),
   },
   {
-    lie: 'gives each branch the session state of the one before',
+    defect: 'gives each branch the session state of the one before',
     caughtBy: /^session state does not outlive its branch/,
-    change(honest) {
+    change(correct) {
       let before = {}
       return {
         async open(options) {
-          const branch = await honest.open(options)
+          const branch = await correct.open(options)
           const session = { ...before, ...branch.session }
           before = session
           return { ...endsOf(branch), session }
@@ -165,129 +165,129 @@ const lies: readonly {
     },
   },
   {
-    lie: 'writes no tombstone',
+    defect: 'writes no tombstone',
     caughtBy: /^tombstone: a row that says aborted is durable/,
     change: () => ({ tombstone: async () => 'done' }),
   },
   {
-    lie: 'says nothing while a branch is prepared',
+    defect: 'reports no row while a branch is prepared',
     caughtBy: /^look: shows a prepared branch/,
-    change: (honest) => ({
+    change: (correct) => ({
       async look(id) {
-        const row = await honest.look(id)
+        const row = await correct.look(id)
         return row.state === 'prepared' ? { state: 'nothing' } : row
       },
     }),
   },
   {
-    lie: 'prepares a second branch of an id',
+    defect: 'prepares a second branch of an id',
     caughtBy: /^exists: another branch of the id is prepared/,
-    change: (honest) =>
-      preparing(honest, async (branch, note) => {
+    change: (correct) =>
+      preparing(correct, async (branch, note) => {
         const result = await branch.prepare(note)
         return result.kind === 'exists' || result.kind === 'busy' ? { kind: 'prepared' } : result
       }),
   },
   {
-    lie: 'finishes a branch whatever its token',
+    defect: 'finishes a branch whatever its token',
     caughtBy: /^finish committed under another digest or token is absent/,
-    change: (honest) => ({
+    change: (correct) => ({
       async finish(branch, ending) {
-        const row = await honest.look(branch.id)
+        const row = await correct.look(branch.id)
         return row.state === 'prepared'
-          ? honest.finish({ id: branch.id, digest: row.digest, token: row.token }, ending)
-          : honest.finish(branch, ending)
+          ? correct.finish({ id: branch.id, digest: row.digest, token: row.token }, ending)
+          : correct.finish(branch, ending)
       },
     }),
   },
   {
-    lie: 'rolls back a branch of which it does not know whether it was prepared',
+    defect: 'rolls back a branch that may have been prepared',
     caughtBy: /^busy: a branch that was prepared after all/,
-    change: (honest) =>
-      preparing(honest, async (branch, note) => {
+    change: (correct) =>
+      preparing(correct, async (branch, note) => {
         const result = await branch.prepare(note)
-        if (result.kind === 'busy') await honest.finish(note, 'discarded')
+        if (result.kind === 'busy') await correct.finish(note, 'discarded')
         return result
       }),
   },
   {
-    lie: 'keeps no floor',
+    defect: 'keeps no floor',
     caughtBy: /^expired: a branch at or below the floor/,
     change: () => ({ raiseFloor: async () => 'raised' }),
   },
   {
-    lie: 'deletes committed rows without being told',
+    defect: 'deletes committed rows without a call of forget',
     caughtBy: /^collect: shows each committed row of a logged transaction/,
-    change: (honest) => ({
+    change: (correct) => ({
       async collect(group, limit, after) {
-        const collected = await honest.collect(group, limit, after)
-        await honest.forget(collected.logged.map(({ id }) => id))
+        const collected = await correct.collect(group, limit, after)
+        await correct.forget(collected.logged.map(({ id }) => id))
         return collected
       },
     }),
   },
   {
-    lie: 'forgets rows whose ids may still come',
+    defect: 'forgets rows whose ids may still come',
     caughtBy: /^forget: deletes the named committed rows at or below the floor/,
-    change: (honest) => ({
+    change: (correct) => ({
       async forget(ids) {
-        for (const id of ids) await honest.raiseFloor(groupOf(id), parseId(id).epoch)
-        await honest.forget(ids)
+        for (const id of ids) await correct.raiseFloor(groupOf(id), parseId(id).epoch)
+        await correct.forget(ids)
       },
     }),
   },
   {
-    lie: 'says committed before it is durable',
+    defect: 'reports committed before it is durable',
     caughtBy: /^committed: effects and a lone row/,
-    change: (honest) =>
-      committing(honest, async (branch, note) => {
+    change: (correct) =>
+      committing(correct, async (branch, note) => {
         void branch.commit(note).catch(() => {})
         return { kind: 'committed' }
       }),
   },
   {
-    lie: 'keeps no row of a lone branch that wrote nothing, though it is asked to',
+    defect: 'keeps no row of a lone branch that wrote nothing, despite rowAlways',
     caughtBy: /^rowAlways: a branch that wrote nothing keeps a row/,
-    change: (honest) =>
-      committing(honest, async (branch, note) => {
+    change: (correct) =>
+      committing(correct, async (branch, note) => {
         const result = await branch.commit({ ...note, rowAlways: false })
         return result.kind === 'read-only' ? { kind: 'committed' } : result
       }),
   },
   {
-    lie: 'says committed though a tombstone was there',
+    defect: 'reports committed although a tombstone exists',
     caughtBy: /^commit exists: the id is aborted already/,
-    change: (honest) =>
-      committing(honest, async (branch, note) => {
+    change: (correct) =>
+      committing(correct, async (branch, note) => {
         const result = await branch.commit(note)
         return result.kind === 'exists' ? { kind: 'committed' } : result
       }),
   },
   {
-    lie: 'takes a lost answer to a commit for a refusal',
+    defect: 'treats a lost reply to a commit as a refusal',
     caughtBy: /^commit busy: a tombstone waits for the lost commit/,
-    change: (honest) =>
-      committing(honest, async (branch, note) => {
+    change: (correct) =>
+      committing(correct, async (branch, note) => {
         const result = await branch.commit(note)
         if (result.kind !== 'busy') return result
         return { kind: 'refused', reason: { code: 'resource-refused', message: 'Lost.', retryable: true } }
       }),
   },
   {
-    lie: 'lets locks on what was read go with its vote, while others may still take theirs',
+    defect: 'releases read locks with its vote, while other branches may still acquire locks',
     caughtBy: /^prepared: locks on what was only read are kept/,
-    change: (honest) =>
-      preparing(honest, (branch, note) => {
+    change: (correct) =>
+      preparing(correct, (branch, note) => {
         const { othersMayLock: _, ...others } = note
         return branch.prepare(others)
       }),
   },
   {
-    lie: 'lets go of a key that was read to be changed',
+    defect: 'releases the lock on a key that was read for update',
     caughtBy: /^prepared: a key that was read to be changed stays locked/,
-    change: (honest) => ({
+    change: (correct) => ({
       async open(options) {
-        const branch = await honest.open(options)
+        const branch = await correct.open(options)
         const { table } = branch.session
         const session = { table: { ...table, getForUpdate: (key: string) => table.get(key) } }
         return {
@@ -300,43 +300,43 @@ const lies: readonly {
     }),
   },
   {
-    lie: 'takes an effect that writes no row for none',
+    defect: 'ignores an effect that writes no row',
     caughtBy: /^committed: an effect that writes no row is final too/,
-    change: (honest) => ({
+    change: (correct) => ({
       async open(options) {
-        const branch = await honest.open(options)
+        const branch = await correct.open(options)
         const { table } = branch.session
         return { ...endsOf(branch), session: { table: { ...table, notify: async () => {} } } }
       },
     }),
   },
   {
-    lie: 'lets a read-only branch write',
+    defect: 'lets a read-only branch write',
     caughtBy: /^a read-only branch reads, refuses to write/,
-    change: (honest) => ({ open: ({ lockTimeoutMs }) => honest.open({ lockTimeoutMs }) }),
+    change: (correct) => ({ open: ({ lockTimeoutMs }) => correct.open({ lockTimeoutMs }) }),
   },
   {
-    lie: 'lets prepared branches of before a crash be forgotten by inDoubt',
+    defect: 'omits branches that were prepared before a crash from inDoubt',
     caughtBy: /^inDoubt: shows what was prepared before a crash/,
-    change: (honest) => {
+    change: (correct) => {
       const mine = new Set<string>()
       return {
-        ...preparing(honest, async (branch, note) => {
+        ...preparing(correct, async (branch, note) => {
           mine.add(note.id)
           return branch.prepare(note)
         }),
-        inDoubt: async (minAgeMs, limit) => (await honest.inDoubt(minAgeMs, limit)).filter(({ id }) => mine.has(id)),
+        inDoubt: async (minAgeMs, limit) => (await correct.inDoubt(minAgeMs, limit)).filter(({ id }) => mine.has(id)),
       }
     },
   },
 ]
 
 describe.concurrent('the conformance suite', () => {
-  test('finds nothing wrong with a resource that keeps the contract', async () => {
-    expect(await brokenSentences(broken(() => ({})))).toEqual([])
+  test('finds no violation in a resource that follows the contract', async () => {
+    expect(await brokenRules(broken(() => ({})))).toEqual([])
   })
 
-  test.each(lies)('catches a resource that $lie', async ({ change, caughtBy }) => {
-    expect(await brokenSentences(broken(change), caughtBy)).not.toEqual([])
+  test.each(defects)('catches a resource that $defect', async ({ change, caughtBy }) => {
+    expect(await brokenRules(broken(change), caughtBy)).not.toEqual([])
   })
 })

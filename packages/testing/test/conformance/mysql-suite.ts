@@ -70,7 +70,7 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
       committed: (key) => value(database, select, key),
       crash: () => server.restart(),
       failover: () => server.restart({ asReplica: true }),
-      // A failed statement is taken back alone. The end of the session spoils the branch.
+      // A failed statement rolls back only itself. The end of the session spoils the branch.
       spoil: async ({ sql }) => void (await sql.query('kill connection_id()')),
       losePrepareAnswer: () => wire.loseAnswerTo('xa prepare'),
       loseCommitAnswer: () => wire.loseAnswerTo('xa commit'),
@@ -91,7 +91,7 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
   },
 }
 
-/** Every sentence on one kind of server, if that is to be had. */
+/** Runs every rule on one kind of server, if that server is available. */
 export function describeMysql(name: 'mysql' | 'mariadb', programs: MysqlPrograms | undefined): void {
   describe.skipIf(programs === undefined)(`with ${name}`, () => {
     beforeAll(async () => {

@@ -32,7 +32,7 @@ async function query(database: string, text: string, values: readonly string[] =
   }
 }
 
-/** Makes the database as good as new, in a tenth of the time that another one takes. */
+/** Resets the database, which takes a tenth of the time of creating a new one. */
 async function clear(): Promise<void> {
   const gids = await query(
     database,
@@ -69,9 +69,9 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
     const { url } = proxy ?? wire
     const instances: Resource<PostgresSession>[] = []
     const listener = new pg.Client({ connectionString: urlOf(server.url, database) })
-    const heard: string[] = []
+    const notifications: string[] = []
     listener.on('error', () => {}) // some rules kill the server
-    listener.on('notification', ({ payload }) => void heard.push(payload ?? ''))
+    listener.on('notification', ({ payload }) => void notifications.push(payload ?? ''))
     await listener.connect()
     await listener.query('listen conformance')
     const instance = (server = url): Resource<PostgresSession> => {
@@ -118,7 +118,7 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
         return (await sql.query(`select (${locks}), coalesce(current_setting('app.tenant', true), '') as tenant`)).rows
       },
       notify: async ({ sql }, text) => void (await sql.query(`select pg_notify('conformance', $1)`, [text])),
-      notified: async () => heard,
+      notified: async () => notifications,
       committed: (key) => query(database, 'select value from entry where key = $1', [key]),
       async crash() {
         await server.kill()

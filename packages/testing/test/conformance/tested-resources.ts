@@ -5,13 +5,13 @@ import type { Rule } from '../../src/conformance/rule.ts'
 /** A resource that the suite runs against, in the words of the table in docs/guides/libraries.md. */
 export interface TestedResource {
   readonly title: string
-  /** How a sentence is tested. */
+  /** How a rule is tested. */
   readonly run: string
-  /** How one about a crash, a lost reply or a failover is. */
+  /** How a rule about a crash, a lost reply or a failover is tested. */
   readonly crash: string
   readonly lostReply: string
   readonly failover: string
-  /** What it lacks: sentences that need it do not run. */
+  /** The capabilities that it lacks. Rules that need them are skipped. */
   readonly lacks: Readonly<Partial<Record<Capability, string>>>
 }
 
@@ -57,7 +57,7 @@ export function lacksOf({ lacks }: TestedResource): readonly Capability[] {
   return Object.keys(lacks) as Capability[]
 }
 
-/** Runs the sentences on a resource. Those about calls would pass without any, so what the table says of these is tested, too. */
+/** Runs the rules on a resource. The rules about deferred calls pass trivially if it stores none, so the table's entry for them is tested too. */
 export function describeTested<Session extends object>(
   name: keyof typeof testedResources,
   harness: Omit<ResourceHarness<Session>, 'lacks'>,
@@ -66,7 +66,7 @@ export function describeTested<Session extends object>(
   const tested = { ...harness, lacks: lacksOf(testedResources[name]) }
   describeResource(name, tested, runner)
   const keepsCalls = !tested.lacks.includes('calls')
-  const sentence = `${name} keeps ${keepsCalls ? '' : 'no '}calls after the commit, as the table of resources says`
+  const title = `${name} keeps ${keepsCalls ? '' : 'no '}calls after the commit, as listed in the table of resources`
   const check: Rule['check'] = async ({ facts }) => assert.equal(facts.calls !== undefined, keepsCalls)
-  runner.test(sentence, () => checkRule({ sentence, check }, tested))
+  runner.test(title, () => checkRule({ sentence: title, check }, tested))
 }

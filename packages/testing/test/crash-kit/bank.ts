@@ -29,7 +29,7 @@ export const rightly: Debiting = async ({ account, cents }, { table }) => {
   return { left }
 }
 
-/** Writes on its own connection, at once and for good. */
+/** Writes on a separate connection, and commits at once. */
 export async function onAnotherConnection(database: SimulatedDatabase, key: string, change: number): Promise<void> {
   const connection = await database.connect('another', systemClock)
   await connection.request((backend) => backend.begin(1_000))

@@ -31,7 +31,7 @@ const failing = pointOf('statement 1 fails (update)')
 const atOnce = pointOf('two at the same time')
 
 /** An observation of a correct service, with the given changes. */
-function seen(given: Partial<Observation>): Observation {
+function seen(overrides: Partial<Observation>): Observation {
   const right = {
     runs: [],
     isReached: true,
@@ -40,101 +40,116 @@ function seen(given: Partial<Observation>): Observation {
     state: [70],
     called: value(70),
   } as const
-  return { ...right, again: undefined, isLocked: false, ...given }
+  return { ...right, again: undefined, isLocked: false, ...overrides }
 }
 
 interface Case {
-  readonly what: string
+  readonly title: string
   readonly point: CrashPoint
-  readonly given: Partial<Observation>
+  readonly overrides: Partial<Observation>
   readonly kind: FaultKind | undefined
 }
 
 const cases: readonly Case[] = [
-  { what: 'committed, with the effect once', point: voted, given: {}, kind: undefined },
-  { what: 'committed, with the effect twice', point: voted, given: { state: [40] }, kind: 'outside' },
-  { what: 'committed, with no effect', point: voted, given: { state: [100] }, kind: 'outside' },
-  { what: 'committed, and seen before that', point: voted, given: { early: [[100], [70]] }, kind: 'outside' },
-  { what: 'committed, with another answer', point: voted, given: { called: value(71) }, kind: 'varies' },
+  { title: 'committed, with the effect once', point: voted, overrides: {}, kind: undefined },
+  { title: 'committed, with the effect twice', point: voted, overrides: { state: [40] }, kind: 'outside' },
+  { title: 'committed, with no effect', point: voted, overrides: { state: [100] }, kind: 'outside' },
   {
-    what: 'committed after a run that died, with another effect',
+    title: 'committed, and visible before the outcome',
     point: voted,
-    given: { state: [71], runs: [newRun([]), newRun([])] },
+    overrides: { early: [[100], [70]] },
+    kind: 'outside',
+  },
+  { title: 'committed, with a different result', point: voted, overrides: { called: value(71) }, kind: 'varies' },
+  {
+    title: 'committed after a run that crashed, with a different effect',
+    point: voted,
+    overrides: { state: [71], runs: [newRun([]), newRun([])] },
     kind: 'memory',
   },
-  { what: 'committed, without a caller', point: voted, given: { called: undefined }, kind: undefined },
-  { what: 'aborted, with no effect', point: voted, given: { outcome: 'aborted', state: [100] }, kind: undefined },
-  { what: 'aborted, with the effect', point: voted, given: { outcome: 'aborted' }, kind: 'outside' },
-  { what: 'not decided, with the effect', point: voted, given: { outcome: 'none' }, kind: 'outside' },
+  { title: 'committed, without a caller', point: voted, overrides: { called: undefined }, kind: undefined },
+  { title: 'aborted, with no effect', point: voted, overrides: { outcome: 'aborted', state: [100] }, kind: undefined },
+  { title: 'aborted, with the effect', point: voted, overrides: { outcome: 'aborted' }, kind: 'outside' },
+  { title: 'not decided, with the effect', point: voted, overrides: { outcome: 'none' }, kind: 'outside' },
   {
-    what: 'aborted, and seen in between',
+    title: 'aborted, and visible before the outcome',
     point: voted,
-    given: { outcome: 'aborted', state: [100], early: [[70]] },
+    overrides: { outcome: 'aborted', state: [100], early: [[70]] },
     kind: 'outside',
   },
   {
-    what: 'aborted, and the next run does the same',
+    title: 'aborted, and the next run does the same',
     point: voted,
-    given: { outcome: 'aborted', state: [100], again: { called: value(70), state: [70] } },
+    overrides: { outcome: 'aborted', state: [100], again: { called: value(70), state: [70] } },
     kind: undefined,
   },
   {
-    what: 'aborted, and the next run has another effect',
+    title: 'aborted, and the next run has a different effect',
     point: voted,
-    given: { outcome: 'aborted', state: [100], again: { called: value(70), state: [71] } },
+    overrides: { outcome: 'aborted', state: [100], again: { called: value(70), state: [71] } },
     kind: 'memory',
   },
   {
-    what: 'aborted, and the next run has another answer',
+    title: 'aborted, and the next run has a different result',
     point: voted,
-    given: { outcome: 'aborted', state: [100], again: { called: value(71), state: [70] } },
+    overrides: { outcome: 'aborted', state: [100], again: { called: value(71), state: [70] } },
     kind: 'memory',
   },
-  { what: 'a lock that is left', point: voted, given: { isLocked: true }, kind: 'locked' },
-  { what: 'half of the work, after a statement failed', point: failing, given: { state: [99] }, kind: 'swallowed' },
-  { what: 'all of the work, though a statement failed', point: failing, given: {}, kind: undefined },
-  { what: 'another answer, after a statement failed', point: failing, given: { called: value(71) }, kind: 'swallowed' },
-  { what: 'one of two', point: atOnce, given: {}, kind: undefined },
+  { title: 'a lock that is left', point: voted, overrides: { isLocked: true }, kind: 'locked' },
   {
-    what: 'both, as one after the other',
+    title: 'half of the work, after a statement failed',
+    point: failing,
+    overrides: { state: [99] },
+    kind: 'swallowed',
+  },
+  { title: 'all of the work, though a statement failed', point: failing, overrides: {}, kind: undefined },
+  {
+    title: 'a different result, after a statement failed',
+    point: failing,
+    overrides: { called: value(71) },
+    kind: 'swallowed',
+  },
+  { title: 'two concurrent runs of which one commits', point: atOnce, overrides: {}, kind: undefined },
+  {
+    title: 'two concurrent runs with the effect of sequential runs',
     point: atOnce,
-    given: { state: [40], again: { called: value(40), state: [40] } },
+    overrides: { state: [40], again: { called: value(40), state: [40] } },
     kind: undefined,
   },
   {
-    what: 'both, with one effect',
+    title: 'two concurrent runs with the effect of one run',
     point: atOnce,
-    given: { state: [70], again: { called: value(70), state: [70] } },
+    overrides: { state: [70], again: { called: value(70), state: [70] } },
     kind: 'race',
   },
 ]
 
-describe('the kit judges', () => {
-  test.each(cases)('$what', ({ point, given, kind }) => {
-    expect(check(point, seen(given), baseline)?.kind).toBe(kind)
+describe('the checker classifies an observation', () => {
+  test.each(cases)('$title', ({ point, overrides, kind }) => {
+    expect(check(point, seen(overrides), baseline)?.kind).toBe(kind)
   })
 
-  test('data that `reset` does not bring back', () => {
+  test('data that `reset` does not restore', () => {
     const { subject, budgetMs } = baseline
     const trial = { subject, budgetMs, before: [[100], [99]], seen: seen({}) } as const
     expect(checkTrial(trial)?.kind).toBe('unsteady')
   })
 })
 
-describe('of what is found', () => {
+describe('the list of causes', () => {
   const found = (kind: FaultKind, sentence: string, rank = 0): Fault => ({ kind, sentence, remedy: '', rank })
 
-  test('each cause is told once, by what tells most of it', () => {
-    const told = causes([
+  test('reports each cause once, with its most informative fault', () => {
+    const reported = causes([
       found('outside', 'seen early', 1),
       found('outside', 'left', 3),
       found('outside', 'left too', 3),
     ])
-    expect(told.map(({ sentence }) => sentence)).toEqual(['left'])
+    expect(reported.map(({ sentence }) => sentence)).toEqual(['left'])
   })
 
-  test('what a cause explains is not told beside it', () => {
-    const told = causes([found('network', ''), found('race', ''), found('outside', ''), found('unplain', '')])
-    expect(told.map(({ kind }) => kind)).toEqual(['outside', 'unplain'])
+  test('omits symptoms that another cause explains', () => {
+    const reported = causes([found('network', ''), found('race', ''), found('outside', ''), found('unplain', '')])
+    expect(reported.map(({ kind }) => kind)).toEqual(['outside', 'unplain'])
   })
 })

@@ -68,7 +68,7 @@ test('a service that works in its transaction passes every crash point', async (
   `)
 })
 
-test('a connection that an operation opens is seen, though nothing comes of it', async () => {
+test('a connection that an operation opens is reported, even if it has no effect', async () => {
   const server = createServer((socket) => socket.end())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
@@ -82,7 +82,7 @@ test('a connection that an operation opens is seen, though nothing comes of it',
   server.close()
 })
 
-test('a request is told with its host', async () => {
+test('a request is reported with its host', async () => {
   const server = createHttpServer((_, response) => response.end('{}'))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
@@ -154,7 +154,7 @@ describe('an operation that clients defer', () => {
     expect(new Set(keys).size).toBeLessThan(keys.length)
   })
 
-  test('is given the refusal of the call that it undoes, at each try', async () => {
+  test('receives the refusal of the call that it compensates, in each attempt', async () => {
     let database = memoryDatabase()
     const report = await crashTest({
       define: () =>
@@ -179,13 +179,13 @@ describe('an operation that clients defer', () => {
     expect(String(report)).not.toContain('(not reached)')
   })
 
-  test('is found to write outside of its local transaction', async () => {
+  test('is reported if it writes outside its local transaction', async () => {
     const { report } = await tryMailer(false)
     expect(report.faults.map(({ kind }) => kind)).toEqual(['outside'])
   })
 })
 
-test('what is accepted is shown and does not fail the test', async () => {
+test('an accepted fault is shown and does not fail the test', async () => {
   let sequence = 0
   const numbered: Debiting = async (input, context, database) => {
     await rightly(input, context, database)
@@ -197,7 +197,7 @@ test('what is accepted is shown and does not fail the test', async () => {
   expect(String(report)).toContain('accepted  no crash: ')
 })
 
-test('statements behind the limit are named as not tried', async () => {
+test('statements beyond the limit are reported as not tried', async () => {
   const report = await tryBank(() => async ({ account }, { table }) => {
     for (let n = 0; n < 18; n += 1) await table.add(account, -1)
   })
@@ -205,7 +205,7 @@ test('statements behind the limit are named as not tried', async () => {
   expect(report.lines.at(-1)?.point).toBe('statements after the first 16: not tried (2)')
 })
 
-test('an operation that only reads is tried too, where that is meant so', async () => {
+test('an operation that only reads is tested too, if that fault is accepted', async () => {
   const reads: Debiting = ({ account }, { table }) => table.peek(account)
   const report = await tryBank(() => reads, { accept: ['unseen'] })
   report.assert()

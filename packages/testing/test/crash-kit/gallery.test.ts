@@ -5,9 +5,9 @@ import { type Debiting, onAnotherConnection, rightly, tryBank } from './bank.ts'
 
 /** A service with one fault, and the only message that the kit has to give. */
 interface Wrong {
-  readonly what: string
-  readonly says: string
-  /** For one that never returns: the kit waits for all of it. Others get enough for a busy machine. */
+  readonly title: string
+  readonly message: string
+  /** Set for an operation that never returns, because the kit waits for the whole budget. The default is enough for a busy machine. */
   readonly budgetMs?: number
   readonly make: () => Debiting
 }
@@ -16,13 +16,15 @@ let outlivesDefinitions = 0
 
 const gallery: readonly Wrong[] = [
   {
-    what: 'writes outside the transaction, and nothing in it',
-    says: "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction.",
+    title: 'writes outside the transaction, and nothing in it',
+    message:
+      "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction.",
     make: () => async (_, __, database) => onAnotherConnection(database, 'anna', -30),
   },
   {
-    what: 'writes in the transaction, and a part on a second connection',
-    says: "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction.",
+    title: 'writes in the transaction, and a part on a second connection',
+    message:
+      "After a crash before the vote, the effect of 'debit' was not rolled back, because it writes outside the branch's transaction.",
     make: () => async (input, context, database) => {
       const result = await rightly(input, context, database)
       await onAnotherConnection(database, 'others', 1)
@@ -30,8 +32,9 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    what: 'counts in a variable of its process, into the database',
-    says: "After a run that was rolled back, 'debit' behaves differently on the same data. It keeps state that outlives the run, such as a variable in memory.",
+    title: 'counts in a variable of its process, into the database',
+    message:
+      "After a run that was rolled back, 'debit' behaves differently on the same data. It keeps state that outlives the run, such as a variable in memory.",
     make: () => {
       let count = 0
       return async (_, { table }) => {
@@ -41,8 +44,9 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    what: 'remembers in its process which accounts it has debited',
-    says: "After a run that was rolled back, 'debit' behaves differently on the same data. It keeps state that outlives the run, such as a variable in memory.",
+    title: 'remembers in its process which accounts it has debited',
+    message:
+      "After a run that was rolled back, 'debit' behaves differently on the same data. It keeps state that outlives the run, such as a variable in memory.",
     make: () => {
       const debited = new Set<string>()
       return async (input, context, database) => {
@@ -53,8 +57,9 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    what: 'counts in a variable of its module, into its result',
-    says: "'debit' behaves differently in two runs on the same data. It depends on something else, such as a variable in memory, the clock or random numbers.",
+    title: 'counts in a variable of its module, into its result',
+    message:
+      "'debit' behaves differently in two runs on the same data. It depends on something else, such as a variable in memory, the clock or random numbers.",
     make: () => async (input, context, database) => {
       await rightly(input, context, database)
       outlivesDefinitions += 1
@@ -62,16 +67,18 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    what: 'writes what the dice say',
-    says: "'debit' behaves differently in two runs on the same data. It depends on something else, such as a variable in memory, the clock or random numbers.",
+    title: 'writes a random value',
+    message:
+      "'debit' behaves differently in two runs on the same data. It depends on something else, such as a variable in memory, the clock or random numbers.",
     make:
       () =>
       (_, { table }) =>
         table.put('chance', Math.random()),
   },
   {
-    what: 'does not await its last statement',
-    says: "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
+    title: 'does not await its last statement',
+    message:
+      "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -80,8 +87,9 @@ const gallery: readonly Wrong[] = [
       },
   },
   {
-    what: 'does not await its first statement, and the second one is awaited behind it',
-    says: "'debit' returns without awaiting a statement (add anna). The statement could fail unnoticed, or miss the commit.",
+    title: 'does not await its first statement, and the second one is awaited behind it',
+    message:
+      "'debit' returns without awaiting a statement (add anna). The statement could fail unnoticed, or miss the commit.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -90,8 +98,9 @@ const gallery: readonly Wrong[] = [
       },
   },
   {
-    what: 'leaves its last statement to a callback',
-    says: "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
+    title: 'leaves its last statement to a callback',
+    message:
+      "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -103,8 +112,9 @@ const gallery: readonly Wrong[] = [
       },
   },
   {
-    what: 'uses the session after it has returned',
-    says: "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
+    title: 'uses the session after it has returned',
+    message:
+      "'debit' returns without awaiting a statement (put debit anna). The statement could fail unnoticed, or miss the commit.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -113,8 +123,9 @@ const gallery: readonly Wrong[] = [
       },
   },
   {
-    what: 'swallows the error of a statement',
-    says: "When statement 2 fails (put debit anna), 'debit' ignores the error and continues, so only part of its work would be committed.",
+    title: 'swallows the error of a statement',
+    message:
+      "When statement 2 fails (put debit anna), 'debit' ignores the error and continues, so only part of its work would be committed.",
     make:
       () =>
       async ({ account, cents }, { table }) => {
@@ -123,8 +134,9 @@ const gallery: readonly Wrong[] = [
       },
   },
   {
-    what: 'reads what it writes on another connection',
-    says: "When two calls run at the same time, 'debit' loses an update, because it reads the data that it changes without a lock, or on another connection.",
+    title: 'reads what it writes on another connection',
+    message:
+      "When two calls run at the same time, 'debit' loses an update, because it reads the data that it changes without a lock, or on another connection.",
     make:
       () =>
       async ({ account, cents }, { table }, database) => {
@@ -133,8 +145,9 @@ const gallery: readonly Wrong[] = [
       },
   },
   {
-    what: 'leaves a transaction open on another connection',
-    says: "With no crash at all, a lock that 'debit' needs was still held at the end, because it leaves work open outside its branch.",
+    title: 'leaves a transaction open on another connection',
+    message:
+      "With no crash at all, a lock that 'debit' needs was still held at the end, because it leaves work open outside its branch.",
     make: () => async (input, context, database) => {
       const connection = await database.connect('forgotten', systemClock)
       await connection.request((backend) => backend.begin(100))
@@ -143,8 +156,8 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    what: 'waits for a lock that its own branch holds',
-    says: "'debit' did not return within 200 ms, because it is waiting for something other than its statements.",
+    title: 'waits for a lock that its own branch holds',
+    message: "'debit' did not return within 200 ms, because it is waiting for something other than its statements.",
     budgetMs: 200,
     make:
       () =>
@@ -154,8 +167,8 @@ const gallery: readonly Wrong[] = [
       },
   },
   {
-    what: 'takes a lock on another connection that its own branch then waits for',
-    says: "'debit' did not return within 200 ms, because it is waiting for a statement (add anna).",
+    title: 'takes a lock on another connection that its own branch then waits for',
+    message: "'debit' did not return within 200 ms, because it is waiting for a statement (add anna).",
     budgetMs: 200,
     make: () => async (input, context, database) => {
       const connection = await database.connect('another', systemClock)
@@ -165,37 +178,40 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    what: 'never returns',
-    says: "'debit' did not return within 200 ms, because it is waiting for something other than its statements.",
+    title: 'never returns',
+    message: "'debit' did not return within 200 ms, because it is waiting for something other than its statements.",
     budgetMs: 200,
     make: () => () => new Promise(() => undefined),
   },
   {
-    what: 'returns a function',
-    says: "The result of 'debit' is not plain data. It cannot be serialized, or the caller would receive a different value.",
+    title: 'returns a function',
+    message:
+      "The result of 'debit' is not plain data. It cannot be serialized, or the caller would receive a different value.",
     make: () => async (input, context, database) => {
       await rightly(input, context, database)
       return { undo: () => undefined }
     },
   },
   {
-    what: 'returns a map whose keys are no texts',
-    says: "The result of 'debit' is not plain data. It cannot be serialized, or the caller would receive a different value.",
+    title: 'returns a map whose keys are not strings',
+    message:
+      "The result of 'debit' is not plain data. It cannot be serialized, or the caller would receive a different value.",
     make: () => async (input, context, database) => {
       await rightly(input, context, database)
       return new Map([[1, 'left']])
     },
   },
   {
-    what: 'is refused with the example',
-    says: "The example call of 'debit' was refused, so no crash could be tested: insufficient-funds, insufficient-funds",
+    title: 'refuses the example call',
+    message:
+      "The example call of 'debit' was refused, so no crash could be tested: insufficient-funds, insufficient-funds",
     make: () => () => {
       throw refuse('insufficient-funds')
     },
   },
   {
-    what: 'changes nothing',
-    says: "The example call of 'debit' changed nothing that `state` shows, so nothing could be checked.",
+    title: 'changes nothing',
+    message: "The example call of 'debit' changed nothing that `state` shows, so nothing could be checked.",
     make:
       () =>
       ({ account }, { table }) =>
@@ -203,10 +219,10 @@ const gallery: readonly Wrong[] = [
   },
 ]
 
-describe('the kit says of a service that', () => {
-  test.each(gallery)('$what', async ({ make, says, budgetMs = 5_000 }) => {
+describe('the kit reports a service that', () => {
+  test.each(gallery)('$title', async ({ make, message, budgetMs = 5_000 }) => {
     const report = await tryBank(make, { budgetMs })
-    expect(report.faults.map(({ sentence }) => sentence)).toEqual([says])
-    expect(() => report.assert()).toThrow(says)
+    expect(report.faults.map(({ sentence }) => sentence)).toEqual([message])
+    expect(() => report.assert()).toThrow(message)
   })
 })

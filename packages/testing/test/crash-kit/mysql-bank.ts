@@ -56,7 +56,7 @@ export function describeCrashKit(name: string, urlOf: () => string): void {
       report.assert()
     })
 
-    test('an operation that asks for COMMIT is found', async () => {
+    test('an operation that sends COMMIT is reported', async () => {
       const report = await tryBank(async (cents, { sql }) => {
         await sql.query(update, [cents])
         await sql.query('commit')

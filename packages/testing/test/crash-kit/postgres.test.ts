@@ -51,7 +51,7 @@ function tryBank(debit: Debiting, options: Partial<Pick<CrashTest<never>, 'accep
 const update = "update account set cents = cents - $1 where id = 'anna'"
 const insert = 'insert into entry (cents) values ($1)'
 
-test('a service that takes part of its work back to a savepoint passes every crash point', async () => {
+test('a service that rolls back to a savepoint passes every crash point', async () => {
   const report = await tryBank(async (cents, { sql }) => {
     await sql.query(update, [cents])
     await sql.query('savepoint before_entry')
@@ -62,7 +62,7 @@ test('a service that takes part of its work back to a savepoint passes every cra
   report.assert()
 })
 
-test('a number from a sequence is told, and fails no test that accepts it', async () => {
+test('a result from a sequence is reported, and does not fail a test that accepts it', async () => {
   const report = await tryBank(async (cents, { sql }) => (await sql.query(`${insert} returning n`, [cents])).rows, {
     accept: ['memory'],
   })
@@ -70,7 +70,7 @@ test('a number from a sequence is told, and fails no test that accepts it', asyn
   expect(String(report)).toContain('accepted')
 })
 
-test('a number from a sequence in the data is told as one', async () => {
+test('a value from a sequence in the data is reported as state that outlives a run', async () => {
   const report = await tryBank(async (cents, { sql }) => {
     await sql.query("insert into account select 'n' || n, $1 from (select nextval('entry_n_seq') as n) as next", [
       cents,
@@ -80,8 +80,8 @@ test('a number from a sequence in the data is told as one', async () => {
 })
 
 interface Wrong {
-  readonly what: string
-  readonly says: string
+  readonly title: string
+  readonly message: string
   readonly debit: Debiting
 }
 
@@ -92,32 +92,32 @@ const left =
 
 const gallery: readonly Wrong[] = [
   {
-    what: 'asks for COMMIT',
-    says: ended,
+    title: 'sends COMMIT',
+    message: ended,
     async debit(cents, { sql }) {
       await sql.query(update, [cents])
       await sql.query('commit')
     },
   },
   {
-    what: 'asks for COMMIT and does not look whether it came to it',
-    says: ended,
+    title: 'sends COMMIT and ignores the error',
+    message: ended,
     async debit(cents, { sql }) {
       await sql.query(update, [cents])
       await sql.query('commit').catch(() => undefined)
     },
   },
   {
-    what: 'uses a pool of its own',
-    says: left,
+    title: 'uses a separate pool',
+    message: left,
     async debit(cents, { sql }) {
       await sql.query(insert, [cents])
       await pool.query(update, [cents])
     },
   },
   {
-    what: 'opens a connection of its own each time',
-    says: left,
+    title: 'opens a separate connection for each call',
+    message: left,
     async debit(cents, { sql }) {
       await sql.query(insert, [cents])
       const client = new pg.Client(server.url)
@@ -127,16 +127,18 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    what: 'reads without a lock what it then writes',
-    says: "When two calls run at the same time, 'debit' loses an update, because it reads the data that it changes without a lock, or on another connection.",
+    title: 'reads a row without a lock and then writes it',
+    message:
+      "When two calls run at the same time, 'debit' loses an update, because it reads the data that it changes without a lock, or on another connection.",
     async debit(cents, { sql }) {
       const [row] = (await sql.query<{ cents: number }>("select cents from account where id = 'anna'")).rows
       await sql.query("update account set cents = $1 where id = 'anna'", [Number(row?.cents) - cents])
     },
   },
   {
-    what: 'does not await a statement',
-    says: "'debit' returns without awaiting a statement (query insert into entry (cents) values ($1)). The statement could fail unnoticed, or miss the commit.",
+    title: 'does not await a statement',
+    message:
+      "'debit' returns without awaiting a statement (query insert into entry (cents) values ($1)). The statement could fail unnoticed, or miss the commit.",
     async debit(cents, { sql }) {
       void sql.query(insert, [cents])
       await sql.query(update, [cents])
@@ -144,9 +146,9 @@ const gallery: readonly Wrong[] = [
   },
 ]
 
-describe('the kit says of a service on PostgreSQL that', () => {
-  test.each(gallery)('$what', async ({ debit, says }) => {
+describe('the kit reports a service on PostgreSQL that', () => {
+  test.each(gallery)('$title', async ({ debit, message }) => {
     const report = await tryBank(debit)
-    expect(report.faults.map(({ sentence }) => sentence)).toEqual([says])
+    expect(report.faults.map(({ sentence }) => sentence)).toEqual([message])
   })
 })

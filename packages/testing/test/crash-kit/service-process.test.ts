@@ -9,10 +9,10 @@ import { MemoryBus } from '../../src/memory-bus.ts'
 
 /** A bus that counts its messages. */
 class CountingBus extends MemoryBus {
-  said = 0
+  sent = 0
 
   override publish(...message: Parameters<MemoryBus['publish']>): void {
-    this.said += 1
+    this.sent += 1
     super.publish(...message)
   }
 }
@@ -44,7 +44,7 @@ async function heldAt(
   return { service, bus, database }
 }
 
-describe('a life that crashes', () => {
+describe('a service process that crashes', () => {
   test.each<CrashMoment>(['called', 'statement 1', 'returned', 'preparing'])(
     'at %s leaves nothing, not even a lock',
     async (hold) => {
@@ -56,7 +56,7 @@ describe('a life that crashes', () => {
     },
   )
 
-  test('once its branch is durable leaves it prepared, with its locks', async () => {
+  test('after its branch is durable leaves the branch prepared, with its locks', async () => {
     const { service, bus, database } = await heldAt('durable')
     await service.crash()
     expect(database.prepared().length).toBe(1)
@@ -74,16 +74,16 @@ describe('a life that crashes', () => {
     await bus.close()
   })
 
-  test('says nothing any more, though its code runs on', async () => {
+  test('sends no more messages, although its code keeps running', async () => {
     const { service, bus, database } = await heldAt('durable')
-    const before = bus.said
+    const before = bus.sent
     await service.crash()
     service.probe.release()
     await bus.close()
-    expect([bus.said - before, database.prepared().length]).toEqual([0, 1])
+    expect([bus.sent - before, database.prepared().length]).toEqual([0, 1])
   })
 
-  test('hears nothing any more: what is sent to any instance reaches the next one', async () => {
+  test('receives no more messages, so a message to any instance reaches the next process', async () => {
     const { service, bus, database } = await heldAt('called')
     await service.crash()
     const define = () => defineParticipant({ name: 'bank', resource: memoryResource(database), operations: { debit } })
