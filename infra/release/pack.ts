@@ -81,7 +81,7 @@ export function withoutMissingFiles(page: string, text: string, isPacked: (path:
     if (words === undefined || file === undefined) return found
     const path = posix.join(page, '..', file)
     if (isPacked(path)) return found
-    const place = `\`${path}\` in the repository`
+    const location = `\`${path}\` in the repository`
     return path.endsWith(words) ? location : `${words} (${location})`
   })
 }

@@ -218,7 +218,7 @@ export const queueRules: readonly Rule[] = [
   ),
 ]
 
-/** Keeps several calls open while new ones are stored, claimed and recorded as failed. No handler uses the database, so any conflict comes from the store itself. */
+/** Keeps several calls open while new ones are stored, claimed and failed. No handler uses the database, so any conflict comes from the store itself. */
 async function runConcurrently<Session extends object>(
   fixture: StoreFixture<Session>,
   resource: Resource<Session>,

@@ -37,7 +37,7 @@ async function heldAt(
   tx.call(10_000)
   const first = await Promise.race([service.probe.held, tx.answer(10_000)])
   if (first !== 'held') {
-    if (isLone) tx.alone('called', false, service.instance)
+    if (isLone) tx.commitOnePhase('called', false, service.instance)
     else tx.prepare('called', service.instance)
     await service.probe.held
   }
