@@ -6,11 +6,12 @@ import {
   makeManifest,
   startCoordinator,
 } from '@verdict/coordinator'
-import type { StateMachineVersion } from '@verdict/coordinator/internal'
+import { restoreIn, type StateMachineVersion } from '@verdict/coordinator/internal'
 import type { DecisionRecord, GroupId, TransactionId } from '@verdict/protocol'
 import type { RaftSettings, ReplicaId, StoreIdentity } from '@verdict/raft'
-import { initSimulatedStore, openSimulatedStore } from '@verdict/raft/internal'
+import { initSimulatedStore, openSimulatedStore, succeedSimulatedStore } from '@verdict/raft/internal'
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
+import { newReplicaId } from '../../../packages/cli/src/replica/replica-id.ts'
 
 /** So slow a clock does not notice within a script that a majority has fallen silent. */
 const slowClock = 0.01
@@ -31,7 +32,7 @@ export interface GroupOptions {
 /** Three replicas that a script may kill, part from one another, and look into. */
 export class Group {
   readonly manifest: Manifest
-  readonly replicas: readonly SimulatedProcess[]
+  replicas: readonly SimulatedProcess[]
   /** The release that a replica of this name runs from its next start on, where it is not this one. */
   readonly releases = new Map<string, StateMachineVersion>()
   /** Why a replica of this name has stopped by itself, or has not started. */
@@ -124,6 +125,26 @@ export class Group {
     return leader
   }
 
+  /** Loses all disks, and restores the group with one replica from a copy of the leader's disk, as `verdict group restore` does. */
+  async loseAndRestore(epochMs: number): Promise<void> {
+    const backup = this.leader.disk.snapshot()
+    for (const lost of this.replicas) lost.powerCut()
+    const replica = newReplicaId(this.replicas[0]?.name ?? '', this.#simulation.random.fork('restore')) as ReplicaId
+    const restored = this.#simulation.process(replica, (world) => this.#coordinate(world))
+    const machine = this.#simulation.process('restoring', async ({ clock, random, disk }) => {
+      const { laterEntries, ...identity } = await succeedSimulatedStore(disk, replica)
+      const store = openSimulatedStore({ disk, ...identity })
+      const { manifest } = this
+      await restoreIn({ clock, random }, { manifest, replica, store, wallMs: clock.wallMs(), epochMs, laterEntries })
+      restored.disk.restore(machine.disk.snapshot())
+      restored.start()
+    })
+    machine.disk.restore(backup)
+    machine.start()
+    this.replicas = [restored]
+    await this.#simulation.runUntil(() => this.findLeader() !== undefined, { withinMs: 10_000 })
+  }
+
   async #coordinate(world: SimulatedWorld): Promise<void> {
     this.#coordinators.delete(world.name)
     this.#leading.delete(world.name)
@@ -156,6 +177,8 @@ export class Group {
   }
 
   #identity(replica: string): StoreIdentity {
-    return { group: this.id, replica: replica as ReplicaId, members: this.manifest.replicas }
+    const { replicas } = this.manifest
+    const isRestored = !replicas.includes(replica as ReplicaId)
+    return { group: this.id, replica: replica as ReplicaId, members: isRestored ? [] : replicas }
   }
 }

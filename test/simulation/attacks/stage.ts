@@ -152,6 +152,11 @@ export class Stage {
     return this.#told.get(id)
   }
 
+  /** Allows one more outcome of an id. Only an operator of a restored group can cause that (rule R13). */
+  allowSecondOutcome(id: TransactionId): void {
+    this.#told.delete(id)
+  }
+
   #all(): Service[] {
     return [...this.#services.values()]
   }

@@ -1,0 +1,108 @@
+import { namespace, ownerName, type TransactionId } from '@verdict/protocol'
+import { expect, test } from 'vitest'
+import type { UnaccountedTransactions } from '../../../packages/cli/src/commands/backup-commands.ts'
+import { GroupClient } from '../../../packages/cli/src/requests/group-client.ts'
+import { exitCodes } from '../../../packages/cli/src/terminal/exit-codes.ts'
+import { runCommand } from '../run-command.ts'
+import { Run } from './client.ts'
+import { Stage } from './stage.ts'
+
+const retention = { keptEpochs: 30, epochMs: 1_000 }
+/** Longer than a restored group waits for reports of commits before it lets an operator decide. */
+const evidenceWaitMs = 150_000
+const paidOnce = { alpha: 90, beta: 110, gamma: 100, delta: 100 }
+const signature = ['--by', 'alice', '--because', 'the group was restored', '--yes']
+
+/**
+ * Two clients use one idempotency key for different calls. The first run, from gamma to delta, is prepared at `holders` when these, its client and its
+ * leader crash. The second run, from alpha to beta, commits. Then the group is lost, and is restored from a backup that has this commit.
+ */
+async function restoreWithLosingRun(...holders: string[]): Promise<{ stage: Stage; id: TransactionId }> {
+  const stage = await Stage.set({ retention, services: { alpha: {}, beta: {}, gamma: {}, delta: {} } })
+  const other = await stage.anotherClient('other')
+  const id = stage.client.verdict.newId()
+  const faults = [stage.wire.lose('vote'), stage.wire.lose('prepare to delta', () => !holders.includes('delta'))]
+  stage.client.submit('gamma', 'delta', { id })
+  await stage.until(() => holders.every((name) => stage.service(name).database.prepared().length === 1))
+  stage.client.process.crash()
+  for (const name of ['gamma', 'delta']) stage.service(name).crash()
+  await stage.newLeader(stage.group.crashLeader())
+  for (const endFault of faults) endFault()
+  const winner = other.submit('alpha', 'beta', { id })
+  await stage.until(() => winner.done && stage.group.record(id)?.settled === true)
+  expect(winner.told).toBe('committed')
+  await stage.pass(1_000)
+  await stage.group.loseAndRestore(retention.epochMs)
+  expect(stage.group.record(id)?.outcome).toBe('committed')
+  return { stage, id }
+}
+
+/** Starts the participants of the losing run only after the restored group has deleted the record of the commit. */
+async function returnAfterRetention(stage: Stage, id: TransactionId): Promise<void> {
+  await stage.until(() => stage.group.record(id) === undefined)
+  for (const name of ['gamma', 'delta']) stage.service(name).restart()
+  await stage.pass(evidenceWaitMs)
+}
+
+/** Returns a function that runs a command of `verdict` against the group. */
+function commandLine(stage: Stage): (...args: string[]) => ReturnType<typeof runCommand> {
+  const machine = stage.simulation.process('operator')
+  machine.start()
+  const groupClient = new GroupClient(machine.world, namespace(), ownerName('admin'), 1_000)
+  return async (...args) => {
+    const result = runCommand(groupClient, machine.world, ...args)
+    const run = new Run(result)
+    await stage.until(() => run.done)
+    return await result
+  }
+}
+
+function preparedCount(stage: Stage): number {
+  return ['gamma', 'delta'].flatMap((name) => stage.service(name).database.prepared()).length
+}
+
+test('R13, R17: a restored group that has the commit of an id rolls back the branches of another run with different calls', async () => {
+  const { stage } = await restoreWithLosingRun('gamma', 'delta')
+  await stage.rest()
+  expect(stage.balances()).toEqual(paidOnce)
+})
+
+test('R13, R17: after a restored group has deleted that commit, the losing run stays prepared until an operator aborts it', async () => {
+  const { stage, id } = await restoreWithLosingRun('gamma', 'delta')
+  await returnAfterRetention(stage, id)
+  const verdict = commandLine(stage)
+  const { unaccounted } = JSON.parse((await verdict('group', 'reconcile', '--json')).out) as UnaccountedTransactions
+  expect(unaccounted).toMatchObject([{ id, heldBy: ['delta', 'gamma'] }])
+  expect([preparedCount(stage), stage.balances()]).toEqual([2, paidOnce])
+  stage.allowSecondOutcome(id)
+  expect((await verdict('txn', 'abort', id, ...signature)).code).toBe(exitCodes.ok)
+  await stage.until(() => preparedCount(stage) === 0)
+  expect(stage.balances()).toEqual(paidOnce)
+})
+
+test('R13, R17: txn commit without --partly refuses a losing run that only one of its participants has prepared', async () => {
+  const { stage, id } = await restoreWithLosingRun('gamma')
+  await returnAfterRetention(stage, id)
+  const { code, err } = await commandLine(stage)('txn', 'commit', id, ...signature)
+  expect(code).not.toBe(exitCodes.ok)
+  expect(err).toContain('--partly')
+  expect([preparedCount(stage), stage.balances()]).toEqual([1, paidOnce])
+})
+
+// The restored group has no trace of the winning run any more, so it takes the operator's decision about the losing run for the outcome of the id.
+test.each([
+  { command: ['abort'], result: 'aborted', balances: paidOnce },
+  { command: ['commit', '--partly'], result: 'committed', balances: { ...paidOnce, gamma: 90, delta: 110 } },
+])(
+  'R13, R17: known limit: txn $command.0 of the losing run replaces the deleted commit of the id',
+  async ({ command, result, balances }) => {
+    const { stage, id } = await restoreWithLosingRun('gamma', 'delta')
+    await returnAfterRetention(stage, id)
+    stage.allowSecondOutcome(id)
+    await commandLine(stage)('txn', ...command, id, ...signature)
+    await stage.until(() => preparedCount(stage) === 0)
+    const rerun = (await stage.anotherClient('third')).submit('alpha', 'beta', { id })
+    await stage.until(() => rerun.done)
+    expect([rerun.told, stage.balances()]).toEqual([result, balances])
+  },
+)
