@@ -68,15 +68,15 @@ export class Administrator {
   async #main(world: SimulatedWorld, perSecond: number): Promise<void> {
     const { clock, random } = world
     const pass = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve))
-    const asker = new GroupClient(world, namespace(), ownerName('admin'), timeoutSeconds * 1_000)
+    const groupClient = new GroupClient(world, namespace(), ownerName('admin'), timeoutSeconds * 1_000)
     for (;;) {
       await pass(this.#isRepairing || perSecond === 0 ? roundMs : (random.fraction() * 2_000) / perSecond)
-      if (this.#isRepairing) await this.#repair(asker, world)
-      else if (perSecond > 0) void this.#act(asker, world)
+      if (this.#isRepairing) await this.#repair(groupClient, world)
+      else if (perSecond > 0) void this.#act(groupClient, world)
     }
   }
 
-  async #act(asker: GroupClient, world: SimulatedWorld): Promise<void> {
+  async #act(groupClient: GroupClient, world: SimulatedWorld): Promise<void> {
     const { random } = world
     const { voters, learners } = this.#members.now
     const change = random.pick(this.#kinds)
@@ -90,27 +90,28 @@ export class Administrator {
       }
       case 'add':
         // An operator's mistake: the id of a replica that the group was created with.
-        if (random.chance(mistaken)) return void (await this.#admit(asker, random.pick(this.#group.manifest.replicas)))
+        if (random.chance(mistaken))
+          return void (await this.#admit(groupClient, random.pick(this.#group.manifest.replicas)))
         if (this.#joined >= maxJoined || voters.length + learners.length >= this.#most) return
         this.#joined += 1
-        await this.#add(asker, world, nameOf(member))
+        await this.#add(groupClient, world, nameOf(member))
         return
       case 'promote':
-        await this.#command(asker, world, 'promote', newcomer, '--wait', `${waitSeconds}`)
+        await this.#command(groupClient, world, 'promote', newcomer, '--wait', `${waitSeconds}`)
         return
       case 'remove':
-        if (voters.length > this.#fewest) await this.#command(asker, world, 'remove', member)
+        if (voters.length > this.#fewest) await this.#command(groupClient, world, 'remove', member)
         return
       case 'replace':
-        await this.#command(asker, world, 'replace', member, '--with', newcomer, '--wait', `${waitSeconds}`)
+        await this.#command(groupClient, world, 'replace', member, '--with', newcomer, '--wait', `${waitSeconds}`)
         return
       case 'transfer':
-        await this.#command(asker, world, 'transfer', ...(random.chance(0.5) ? [] : [member]))
+        await this.#command(groupClient, world, 'transfer', ...(random.chance(0.5) ? [] : [member]))
     }
   }
 
   /** The next step towards a group in which every member has a disk and a vote, and the number of voters is odd. */
-  async #repair(asker: GroupClient, world: SimulatedWorld): Promise<void> {
+  async #repair(groupClient: GroupClient, world: SimulatedWorld): Promise<void> {
     if (this.#group.isGone) return
     if (this.#members.recoverDisk() !== undefined) this.#count('found a disk')
     const { replicas } = this.#group
@@ -120,16 +121,17 @@ export class Administrator {
       (id) => !replicas.some((replica) => replica.name === id && !this.#group.isLost(replica)),
     )
     const [learner] = learners
-    if (gone !== undefined) await this.#command(asker, world, 'remove', gone)
-    else if (learner !== undefined) await this.#command(asker, world, 'promote', learner, '--wait', `${waitSeconds}`)
+    if (gone !== undefined) await this.#command(groupClient, world, 'remove', gone)
+    else if (learner !== undefined)
+      await this.#command(groupClient, world, 'promote', learner, '--wait', `${waitSeconds}`)
     else if (voters.length % 2 === 1 && voters.length >= this.#members.fewest) return
     else if (voters.length >= this.#members.fewest && (voters.length > this.#most || world.random.chance(0.5))) {
-      await this.#command(asker, world, 'remove', world.random.pick(voters))
-    } else await this.#add(asker, world, nameOf(world.random.pick(voters)))
+      await this.#command(groupClient, world, 'remove', world.random.pick(voters))
+    } else await this.#add(groupClient, world, nameOf(world.random.pick(voters)))
   }
 
   /** Does what `verdict group add` does, with a simulated disk. */
-  async #add(asker: GroupClient, { random }: SimulatedWorld, name: string): Promise<void> {
+  async #add(groupClient: GroupClient, { random }: SimulatedWorld, name: string): Promise<void> {
     const replica = newReplicaId(name, random)
     const process = this.#group.join(replica)
     const start = (): void => {
@@ -137,14 +139,14 @@ export class Administrator {
     }
     this.#simulation.plan(random.between(0, maxStartMs), start)
     // If the group did not confirm the new member, its store is deleted again.
-    if (!(await this.#admit(asker, replica))) this.#members.lose(process)
+    if (!(await this.#admit(groupClient, replica))) this.#members.lose(process)
   }
 
-  async #admit(asker: GroupClient, replica: string): Promise<boolean> {
+  async #admit(groupClient: GroupClient, replica: string): Promise<boolean> {
     const group = groupIdOf(this.#group.manifest)
     const orderedAtMs = this.#simulation.nowMs
     try {
-      await reconfigure(asker, { group, change: 'add', replica, retryForMs: asker.timeoutMs })
+      await reconfigure(groupClient, { group, change: 'add', replica, retryForMs: groupClient.timeoutMs })
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
       this.#ended('add', replica, error.exitCode, error.message)
@@ -156,15 +158,28 @@ export class Administrator {
   }
 
   /** Runs a command of `verdict group`, sometimes twice at the same time. */
-  async #command(asker: GroupClient, world: SimulatedWorld, command: string, ...words: string[]): Promise<void> {
-    const run = (): Promise<void> => this.#run(asker, world, command, words)
+  async #command(groupClient: GroupClient, world: SimulatedWorld, command: string, ...words: string[]): Promise<void> {
+    const run = (): Promise<void> => this.#run(groupClient, world, command, words)
     await Promise.all(!this.#isRepairing && world.random.chance(doubled) ? [run(), run()] : [run()])
   }
 
-  async #run(asker: GroupClient, world: SimulatedWorld, command: string, words: readonly string[]): Promise<void> {
+  async #run(
+    groupClient: GroupClient,
+    world: SimulatedWorld,
+    command: string,
+    words: readonly string[],
+  ): Promise<void> {
     const orderedAtMs = this.#simulation.nowMs
     const [replica = ''] = words
-    const { code, err } = await runCommand(asker, world, 'group', command, ...words, '--timeout', `${timeoutSeconds}`)
+    const { code, err } = await runCommand(
+      groupClient,
+      world,
+      'group',
+      command,
+      ...words,
+      '--timeout',
+      `${timeoutSeconds}`,
+    )
     this.#ended(command, words.join(' '), code, err)
     if (code !== exitCodes.ok) return
     if (command === 'promote') this.#members.checkMade('promote', replica, orderedAtMs)
@@ -172,9 +187,9 @@ export class Administrator {
     if (command === 'replace') this.#members.checkMade('promote', words[2] ?? '', orderedAtMs)
   }
 
-  #ended(command: string, words: string, code: ExitCode, said = ''): void {
+  #ended(command: string, words: string, code: ExitCode, output = ''): void {
     const how = exitCodeName(code)
-    this.#count(`${command}: ${how}`, `${command} ${words}: ${how} ${said.trimEnd()}`)
+    this.#count(`${command}: ${how}`, `${command} ${words}: ${how} ${output.trimEnd()}`)
   }
 
   #count(what: string, note = what): void {

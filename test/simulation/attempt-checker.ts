@@ -22,7 +22,7 @@ interface Attempt {
 /** What the checker knows of one instance since its last start. */
 interface Life {
   readonly incarnation: number
-  /** The jobs whose transactions the instance has asked for since all faults stopped. */
+  /** The jobs whose transactions the instance has tried to open since all faults stopped. */
   readonly undisturbed: Set<CallKey>
   /** The latest attempt of each job. */
   readonly attempts: Map<CallKey, Attempt>

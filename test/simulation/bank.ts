@@ -228,8 +228,8 @@ export class Bank {
     const values = Object.fromEntries(accounts.map((account) => [account, openingBalance]))
     const identity = logins === 0 ? {} : { identity: { place: name, text: name } }
     this.database = new SimulatedDatabase({ clock, random, values, ...identity })
-    this.instances = Array.from({ length: instances }, (_, place) =>
-      simulation.process(`${name}-${place + 1}`, (world) => this.#serve(world)),
+    this.instances = Array.from({ length: instances }, (_, index) =>
+      simulation.process(`${name}-${index + 1}`, (world) => this.#serve(world)),
     )
   }
 

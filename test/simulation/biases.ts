@@ -16,7 +16,7 @@ const seeds = 25
 const forgetful = ['budgetMs', 300] as const
 
 /** Clients that append to one setting. */
-const tilling = [
+const appending = [
   ['guarded', 0.8],
   ['clients', 4],
   ['transactions', 10],
@@ -123,12 +123,12 @@ export const biases = {
     tested: 15, // each refusal of a change is rare
   },
   'clients that add to a setting under a lock': {
-    given: [...tilling, ['locked', 1]],
+    given: [...appending, ['locked', 1]],
     from: 1,
     seeds,
   },
   'clients that add to a setting that they have read': {
-    given: [...tilling, ['locked', 0]],
+    given: [...appending, ['locked', 0]],
     from: 1,
     seeds,
   },

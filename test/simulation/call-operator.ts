@@ -30,7 +30,7 @@ const signed = { by: 'dora', because: 'it looked wrong' } as const
  */
 export class CallOperator {
   readonly process: SimulatedProcess
-  /** The inputs of the calls that it has asked to discard, because discarding deletes them from the rows. */
+  /** The inputs of the calls for which it has requested a discard, because discarding deletes them from the rows. */
   readonly inputs: Map<CallKey, Payload> = new Map()
   readonly #banks: readonly Bank[]
   readonly #isCalm: () => boolean

@@ -42,7 +42,7 @@ export interface ClientResult {
 
 export interface DeferredByClient extends NumberedCall {
   /** The bank whose database keeps the call first. */
-  readonly keeper: string
+  readonly storingBank: string
 }
 
 export interface Workload {
@@ -82,7 +82,7 @@ export interface Workload {
   readonly late: number
   /** Share of runs under an idempotency key that make no call. */
   readonly idle: number
-  /** How often a client asks for the outcome of one transaction with the branch list of another one. */
+  /** How often a client requests the outcome of one transaction with the branch list of another one. */
   readonly mixed: number
   /** Share of transfers that also append to a setting. 0 unless it is given. */
   readonly guarded: number
@@ -119,7 +119,7 @@ interface Transfer {
 /** What all clients of a history share. */
 export interface SharedNotes {
   /** Transfers under idempotency keys whose outcome no client has yet. */
-  readonly kept: Map<TransactionId, Transfer>
+  readonly openKeys: Map<TransactionId, Transfer>
   /** Transactions that were in doubt. */
   readonly doubts: Doubt[]
   /** Transactions that append to the setting. */
@@ -154,7 +154,7 @@ export class Client {
   readonly process: SimulatedProcess
   readonly results: ClientResult[] = []
   /** Set when the client has run all its transactions and knows the outcome of every idempotency key. */
-  finished = false
+  isDone = false
   readonly #banks: readonly Bank[]
   readonly #workload: Workload
   readonly #simulation: Simulation
@@ -188,12 +188,12 @@ export class Client {
     }
     while (this.#left > 0) {
       this.#left -= 1
-      const others = [...this.#notes.kept]
+      const others = [...this.#notes.openKeys]
       if (others.length > 0 && world.random.chance(this.#workload.overlapping)) {
         await this.#repeat(verdict, world, ...world.random.pick(others))
       } else await this.#runOne(verdict, world)
     }
-    this.finished = true
+    this.isDone = true
   }
 
   async #runOne(verdict: Verdict, world: SimulatedWorld): Promise<void> {
@@ -212,7 +212,7 @@ export class Client {
     const id = verdict.newId()
     // The client stores the idempotency key before it uses it: all runs under one key must have one outcome.
     await disk.commit(new Map([[`kept/${id}`, textEncoder.encode(JSON.stringify(transfer))]]))
-    this.#notes.kept.set(id, transfer)
+    this.#notes.openKeys.set(id, transfer)
     if (random.chance(this.#workload.late)) await this.#untilItIsLate(world, id)
     await this.#repeat(verdict, world, id, transfer)
   }
@@ -263,17 +263,17 @@ export class Client {
     const { random } = world
     const isOneShot = random.chance(0.3)
     const legs = isOneShot || random.chance(0.8) ? this.#drawTransfer(random).legs : []
-    const calls = Array.from({ length: random.integer(1, 3) }, (_, place): NumberedCall => {
+    const calls = Array.from({ length: random.integer(1, 3) }, (_, index): NumberedCall => {
       const undoneAt = random.chance(0.5) ? { undoneAt: random.pick(this.#banks).name } : {}
-      return { n: place + 1, to: random.pick(this.#banks).name, ...undoneAt }
+      return { n: index + 1, to: random.pick(this.#banks).name, ...undoneAt }
     })
-    const keeper = isOneShot || random.chance(0.6) ? random.pick(this.#banks).name : undefined
+    const storingBank = isOneShot || random.chance(0.6) ? random.pick(this.#banks).name : undefined
     const isLater = random.chance(0.3)
     const { budgetMs } = this.#workload
     const work = async (tx: Transaction): Promise<void> => {
       for (const { bank, unseen: _, ...move } of legs) await tx.on<BankContract>(bank).move(move)
-      if (keeper !== undefined && isLater) tx.after<BankContract>(keeper).defer({ calls })
-      else if (keeper !== undefined) await tx.on<BankContract>(keeper).defer({ calls })
+      if (storingBank !== undefined && isLater) tx.after<BankContract>(storingBank).defer({ calls })
+      else if (storingBank !== undefined) await tx.on<BankContract>(storingBank).defer({ calls })
       else
         for (const { n, to, undoneAt } of calls) {
           if (undoneAt === undefined) tx.after<BankContract>(to).count({ n })
@@ -283,13 +283,13 @@ export class Client {
     }
     const submit = (): ReturnType<Run> => {
       const moves = legs.map(({ bank, account, amount }) => verdict.call<BankContract>(bank).move({ account, amount }))
-      const defer = verdict.call<BankContract>(keeper ?? '').defer({ calls })
+      const defer = verdict.call<BankContract>(storingBank ?? '').defer({ calls })
       return isLater
         ? verdict.submit(moves, { budgetMs, after: [defer] })
         : verdict.submit([...moves, defer], { budgetMs })
     }
     const run = isOneShot ? submit : (): ReturnType<Run> => verdict.transaction(work, { budgetMs })
-    const deferred = calls.map((call) => ({ ...call, keeper: keeper ?? call.to }))
+    const deferred = calls.map((call) => ({ ...call, storingBank: storingBank ?? call.to }))
     await this.#runToOutcome(verdict, world, run, { deferred })
   }
 
@@ -309,7 +309,7 @@ export class Client {
       await new Promise<void>((resolve) => world.clock.after(200, resolve))
     }
     await world.disk.commit(new Map([[`kept/${id}`, undefined]]))
-    this.#notes.kept.delete(id)
+    this.#notes.openKeys.delete(id)
   }
 
   #run(verdict: Verdict, world: SimulatedWorld, transfer: Transfer, id: TransactionId | undefined): ReturnType<Run> {
@@ -407,7 +407,7 @@ export class Client {
     await this.#runToOutcome(verdict, world, run, { announcedAt })
   }
 
-  /** Runs a transaction as `#recordResult` does. If the commit is in doubt, asks for the outcome until there is one. */
+  /** Runs a transaction as `#recordResult` does. If the commit is in doubt, requests the outcome until there is one. */
   async #runToOutcome(
     verdict: Verdict,
     world: SimulatedWorld,
@@ -431,8 +431,8 @@ export class Client {
     doubts.push(whole)
     for (;;) {
       try {
-        const asked = world.random.chance(this.#workload.mixed) ? { ...world.random.pick(doubts), id } : whole
-        const found = await verdict.outcome(asked, { budgetMs: 6_000 })
+        const queried = world.random.chance(this.#workload.mixed) ? { ...world.random.pick(doubts), id } : whole
+        const found = await verdict.outcome(queried, { budgetMs: 6_000 })
         const hasRead = found.outcome === 'committed' && found.receipt.path === 'read-only'
         this.#record(id, hasRead ? 'read-only' : found.outcome, more)
         return
@@ -453,7 +453,7 @@ export class Client {
 
   /** Records the result. Returns false if a repeated run can return more. */
   async #recordResult(
-    kept: TransactionId | undefined,
+    idempotencyKey: TransactionId | undefined,
     run: Run,
     more: () => Partial<ClientResult> = () => ({}),
   ): Promise<boolean> {
@@ -475,7 +475,7 @@ export class Client {
       }
       if (!(error instanceof TransactionAborted)) throw error
       // If nothing is recorded under an idempotency key, the client runs it again when a retry can help.
-      if (kept !== undefined && !error.recorded && error.retryable) return false
+      if (idempotencyKey !== undefined && !error.recorded && error.retryable) return false
       this.#record(error.id, error.recorded ? 'aborted' : 'refused', { startedAtMs })
       return true
     }
@@ -504,11 +504,11 @@ export class Client {
         ? others
         : [random.pick(others)]
     const amount = random.integer(1, 60)
-    const credits = to.map((bank, place) => ({
+    const credits = to.map((bank, index) => ({
       bank: bank.name,
       account: random.pick(accounts),
       // The first bank gets the remainder.
-      amount: Math.floor(amount / to.length) + (place === 0 ? amount % to.length : 0),
+      amount: Math.floor(amount / to.length) + (index === 0 ? amount % to.length : 0),
       unseen: random.chance(this.#workload.unseen),
     }))
     const first = random.chance(this.#workload.split) ? random.integer(1, amount) : amount

@@ -38,9 +38,11 @@ export class Coverage {
       this.#reach(branches.map(({ vote }) => `R10 ${outcome}, a branch voted ${vote}`))
     }
     for (const { results } of this.#system.clients) {
-      this.#reach(results.map(({ outcome, hazards }) => `R17 client told ${outcome}${hazards ? ' with hazards' : ''}`))
+      this.#reach(results.map(({ outcome, hazards }) => `R17 client got ${outcome}${hazards ? ' with hazards' : ''}`))
       const committed = results.filter(({ outcome }) => outcome === 'committed')
-      const passed = committed.flatMap(({ deferred = [] }) => deferred).filter(({ keeper, to }) => keeper !== to)
+      const passed = committed
+        .flatMap(({ deferred = [] }) => deferred)
+        .filter(({ storingBank, to }) => storingBank !== to)
       this.#reach(passed.map(() => 'R31 call passed on'))
     }
     const counted = this.#system.banks.flatMap(({ database }) => [...database.values().keys()].flatMap(countedCall))

@@ -37,8 +37,9 @@ export function checkDeferredCalls(
   }
   for (const { client, id, outcome, deferred = [] } of clients.flatMap(({ results }) => results)) {
     if (outcome !== 'committed') continue
-    for (const { n, keeper, to, undoneAt = to } of deferred) {
-      const isLost = losses.had(keeper, id) || [keeper, to, undoneAt].some((name) => losses.hadOf(name, names))
+    for (const { n, storingBank, to, undoneAt = to } of deferred) {
+      const isLost =
+        losses.had(storingBank, id) || [storingBank, to, undoneAt].some((name) => losses.hadOf(name, names))
       if (!ends.has(`${id} ${n}`) && !isLost)
         throw new InvariantError(`${client} got committed of ${id}, and its deferred call ${n} came to no end`)
     }

@@ -25,18 +25,18 @@ export class EffectChecker {
       this.#revisions.set(name, revision)
       const effects = database.effects()
       const seen = this.#seen.get(name) ?? []
-      // Another database in this one's place may differ anywhere, also if it ends alike.
-      const differsAt = seen.findIndex(({ name: { id } }, place) => effects[place]?.name.id !== id)
+      // A database that has replaced this one may differ anywhere, even if its last effects are the same.
+      const differsAt = seen.findIndex(({ name: { id } }, index) => effects[index]?.name.id !== id)
       const isUnchanged = differsAt === -1
       const known = isUnchanged ? seen.length : differsAt
-      const kept = seen.slice(0, known)
+      const unchanged = seen.slice(0, known)
       const fresh = effects.slice(known)
-      for (const [place, effect] of fresh.entries()) {
+      for (const [index, effect] of fresh.entries()) {
         const { id } = effect.name
-        const isThere = [...kept, ...fresh.slice(0, place)].some((other) => other.name.id === id)
+        const isThere = [...unchanged, ...fresh.slice(0, index)].some((other) => other.name.id === id)
         if (isThere) throw new InvariantError(`${name} applied ${id} twice`)
       }
-      if (fresh.length > 0 || !isUnchanged) this.#seen.set(name, [...kept, ...fresh])
+      if (fresh.length > 0 || !isUnchanged) this.#seen.set(name, [...unchanged, ...fresh])
       return fresh.map((effect) => ({ bank: name, effect }))
     })
   }

@@ -37,7 +37,7 @@ export class Group {
     this.#roles = roles
     this.#raft = raft
     this.#consensus = paxos > 0 ? 'paxos' : 'raft'
-    const names = Array.from({ length: size }, (_, place) => `n${place + 1}`)
+    const names = Array.from({ length: size }, (_, index) => `n${index + 1}`)
     this.manifest = makeManifest('main', names, simulation.random.fork('manifest'), roles.keptEpochs)
     for (const name of names) this.join(name)
   }

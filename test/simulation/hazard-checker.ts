@@ -44,12 +44,12 @@ export class HazardChecker {
   /**
    * Outcomes that were sent again after the participant's store had lost them, while the group still had the record.
    */
-  readonly #toldAgain = new Set<string>()
+  readonly #resentOutcomes = new Set<string>()
   /** Hazards that were recorded, although their records may be deleted since. */
   readonly #known = new Set<string>()
   /** Transactions with a forced rollback. */
   readonly #released = new Set<TransactionId>()
-  /** Transactions that a group may have committed and deleted, as its reply to an inquiry said. */
+  /** Transactions that a group may have committed and deleted, according to its reply to an inquiry. */
   readonly #mayHaveCommitted = new Set<TransactionId>()
 
   constructor(system: System, effects: EffectChecker, retention: RetentionChecker) {
@@ -69,7 +69,7 @@ export class HazardChecker {
     const { id } = message
     const bank = this.#system.banks.find(({ instances }) => instances.some(({ name }) => name === arriving.to))
     const isRecorded = this.#system.running().every((coordinator) => coordinator.record(id) !== undefined)
-    if (bank !== undefined && isRecorded && this.#system.isCalm) this.#toldAgain.add(`${bank.name} ${id}`)
+    if (bank !== undefined && isRecorded && this.#system.isCalm) this.#resentOutcomes.add(`${bank.name} ${id}`)
   }
 
   departed(departing: DepartingMessage): void {
@@ -104,7 +104,7 @@ export class HazardChecker {
     if (row?.state === outcome || (row === undefined && parseId(id).epoch <= floor))
       losses.acknowledged(name, id, outcome)
     else if (!losses.has(name, id))
-      throw new InvariantError(`${from} acknowledges ${outcome} of ${id}, its row says ${row?.state}`)
+      throw new InvariantError(`${from} acknowledges ${outcome} of ${id}, its row has ${row?.state}`)
   }
 
   /** Branches that are prepared, and hazards that are open, only because a store lost data. */
@@ -126,7 +126,7 @@ export class HazardChecker {
   }
 
   /**
-   * The branches that the group's status shows, and that only an operator can end (rule R16). `hasCommitted` says
+   * The branches that the group's status shows, and that only an operator can end (rule R16). `hasCommitted` returns
    * whether the other participants have applied the transaction: then a branch in quarantine is committed by hand.
    */
   shown(hasCommitted: (participant: ParticipantName, id: TransactionId) => boolean): readonly ShownBranch[] {
@@ -172,10 +172,10 @@ export class HazardChecker {
         const isApplied = this.#effects.has(participant, id)
         const isExpected = outcome === 'committed' && vote === 'prepared'
         // A restored group lets participants delete rows that it still has on record, so a missing row proves nothing.
-        const isNews = this.#toldAgain.has(`${participant} ${id}`) && !this.#system.disaster?.isOfBefore(id)
+        const isNews = this.#resentOutcomes.has(`${participant} ${id}`) && !this.#system.disaster?.isOfBefore(id)
         const isUnknown = losses.wasAcknowledged(participant, id, outcome) && !isNews
-        if (isApplied === isExpected || isUnknown || this.#retention.wasUnheardOf(participant, id)) continue
-        if (losses.had(participant, id) && this.#isToldToNobody(id)) continue
+        if (isApplied === isExpected || isUnknown || this.#retention.wasUnknownToGroup(participant, id)) continue
+        if (losses.had(participant, id) && this.#isNeverResent(id)) continue
         if (!this.#known.has(`${participant} ${id}`) && !hazards.some((hazard) => hazard.participant === participant))
           throw new InvariantError(
             `${participant} has ${isApplied ? '' : 'not '}applied ${id}, which is ${outcome}, and no hazard is known`,
@@ -185,7 +185,7 @@ export class HazardChecker {
   }
 
   /** After a restore, the group resends only young outcomes (rule R13). */
-  #isToldToNobody(id: TransactionId): boolean {
+  #isNeverResent(id: TransactionId): boolean {
     if (!this.#system.disaster?.isOfBefore(id)) return false
     return this.#system.running().every((coordinator) => {
       const record = coordinator.record(id)

@@ -8,10 +8,10 @@ import { rareStates } from './states.ts'
 const seeds = 80
 const seedsPerTest = 20
 
-/** How many of a mix's seeds are run each time, unless it says so itself. `npm run mutants` runs all. */
+/** How many of a mix's seeds are run each time, unless the mix sets `tested`. `npm run mutants` runs all. */
 const seedsOfMix = 5
 
-describe('the whole system, from one seed, under crashes, power cuts, partitions, failovers and echoes', () => {
+describe('the whole system, from one seed, under crashes, power cuts, partitions, failovers and replayed messages', () => {
   const reached: Reached = new Map()
 
   for (let from = 1; from <= seeds; from += seedsPerTest) {
@@ -50,7 +50,7 @@ describe('the whole system, from one seed, under crashes, power cuts, partitions
     expect((await runHistory(9_108_978)).committed).toBeGreaterThan(0)
   })
 
-  test('comes in these histories to every state of the protocol that is not rare, and to none that the table does not know', () => {
+  test('reaches every state of the protocol that is not rare, and no state that the table lacks', () => {
     expect(unreached(reached).filter((state) => !(state in rareStates))).toEqual([])
     expect(unknown(reached)).toEqual([])
   })

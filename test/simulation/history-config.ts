@@ -5,7 +5,7 @@ import type { Size } from './system.ts'
 
 /**
  * Share of histories in which clients send several branch lists for one id while leaders crash. Each alone is too rare
- * to meet the others.
+ * to coincide with the others.
  */
 const twoListsShare = 0.25
 

@@ -29,7 +29,7 @@ interface DecidedAt {
   readonly outcome: Outcome
 }
 
-/** What a message says about one transaction. */
+/** The content of a message about one transaction. */
 interface Content {
   readonly type: Message['type']
   readonly text: string
@@ -190,7 +190,7 @@ function hasDecision(payload: Uint8Array, id: TransactionId): boolean {
   })
 }
 
-/** What a message says about a transaction; undefined if it is about others. */
+/** The content of a message about a transaction; undefined if it is about other transactions. */
 function contentFor(message: Message, id: TransactionId): Content | undefined {
   const { type } = message
   switch (type) {

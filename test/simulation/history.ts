@@ -38,7 +38,7 @@ export interface History {
   /** Transactions that were reported as expired, and decided ones whose records were deleted. */
   readonly expired: number
   readonly forgotten: number
-  readonly told: number
+  readonly clientResults: number
   readonly faults: Readonly<Record<string, number>>
   /** Operator commands that were answered, by result. */
   readonly orders: Readonly<Record<string, number>>
@@ -84,10 +84,9 @@ export async function runHistory(
   system.administrator?.repair()
   const reconciler = system.disaster && new Reconciler(system)
   startHazardResolver(system, invariants)
-  const finished = (): boolean =>
-    system.clients.every((client) => client.finished) && system.jobClient?.finished !== false
+  const isDone = (): boolean => system.clients.every((client) => client.isDone) && system.jobClient?.isDone !== false
   const leftovers = (): string[] => invariants.leftovers()
-  await rest(simulation, () => finished() && leftovers().length === 0, restWithinMs, leftovers)
+  await rest(simulation, () => isDone() && leftovers().length === 0, restWithinMs, leftovers)
   await simulation.run({ untilMs: simulation.nowMs + afterglowMs })
   const differences = (): string[] => [...leftovers(), ...invariants.replicaStates()]
   // Late messages may have started something, which must end as well.
@@ -95,8 +94,8 @@ export async function runHistory(
   invariants.atRest()
   coverage.atRest(invariants.records())
   const resolveAll = async (): Promise<void> => {
-    const isMended = (): boolean => invariants.unresolved().length === 0 && invariants.leftovers().length === 0
-    await rest(simulation, isMended, restWithinMs, () => [
+    const isRepaired = (): boolean => invariants.unresolved().length === 0 && invariants.leftovers().length === 0
+    await rest(simulation, isRepaired, restWithinMs, () => [
       ...leftovers(),
       ...invariants.unresolved().map((branch) => JSON.stringify(branch)),
     ])
@@ -105,7 +104,7 @@ export async function runHistory(
   await resolveAll()
   if (workload.guarded > 0) await checkAppended(simulation, system.clients, system.guarded)
   if (faultRates.lateCopies > 0) {
-    faults.sayAgain()
+    faults.replayOldRequests()
     await simulation.run({ untilMs: simulation.nowMs + afterglowMs })
     await rest(simulation, () => invariants.replicasAgree(), restWithinMs, differences)
     invariants.atRest()
@@ -123,12 +122,12 @@ export async function runHistory(
       simulation,
       () => invariants.isForgotten(),
       restWithinMs,
-      () => invariants.kept(),
+      () => invariants.undeletedRecords(),
     )
   return {
     seed,
     ...invariants.counts,
-    told: system.clients.reduce((sum, { results }) => sum + results.length, 0),
+    clientResults: system.clients.reduce((sum, { results }) => sum + results.length, 0),
     faults: faults.injected,
     orders: { ...system.operator.done, ...system.administrator?.done, ...reconciler?.done },
     reached: coverage.reached,

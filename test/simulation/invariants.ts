@@ -76,9 +76,9 @@ export class Invariants {
     this.#hazards = new HazardChecker(system, this.#effects, this.#retention)
     this.#floors = new FloorChecker(system)
     this.#reports = new ReportChecker(system, (id) => this.#outcomes.has(id))
-    system.simulation.network.observe((message) => this.#keep(() => this.#departed(message)))
+    system.simulation.network.observe((message) => this.#catchFailure(() => this.#departed(message)))
     system.onEvent((replica, event) => {
-      this.#keep(() => {
+      this.#catchFailure(() => {
         if (event.kind === 'hazard') this.#hazards.recorded(replica, event.id, event.hazard)
         if (event.kind === 'poisoned')
           throw new InvariantError(`${replica} cannot deal with ${event.id}`, { cause: event.error })
@@ -90,13 +90,13 @@ export class Invariants {
       const [attempts, starts] = [new AttemptChecker(system, bank), new JobStartChecker(system, bank)]
       this.#jobs.push({ attempts, starts })
       bank.onJobStep((instance, step) => {
-        this.#keep(() => {
+        this.#catchFailure(() => {
           attempts.onStep(instance, step)
           starts.onStep(instance, step)
         })
       })
       bank.onEvent((instance, event) => {
-        this.#keep(() => {
+        this.#catchFailure(() => {
           attempts.onEvent(instance, event)
           if (customer.getStore() !== undefined)
             throw new InvariantError(`${instance.name} works in the context of ${customer.getStore()}`)
@@ -117,7 +117,7 @@ export class Invariants {
     return { ...this.#counts, ...this.#retention.counts }
   }
 
-  #keep(check: () => void): void {
+  #catchFailure(check: () => void): void {
     try {
       check()
     } catch (error) {
@@ -239,11 +239,11 @@ export class Invariants {
   #checkResult({ client, id, outcome, isApplied, hazards, announcedAt, startedAtMs, atMs }: ClientResult): void {
     for (const bank of announcedAt ?? []) this.#checkAnnounced(client, bank, id, outcome)
     const first = this.#outcomes.get(id)
-    const isKept =
-      first !== undefined && atMs - first.atMs < this.#system.surelyKeptMs && !this.#system.disaster?.hasLost(id)
-    if (outcome === 'expired' && isKept && first.atMs >= startedAtMs && !this.#isDecidedAnew(id, first.digest))
+    const isRetained =
+      first !== undefined && atMs - first.atMs < this.#system.minRetentionMs && !this.#system.disaster?.hasLost(id)
+    if (outcome === 'expired' && isRetained && first.atMs >= startedAtMs && !this.#isDecidedAnew(id, first.digest))
       throw new InvariantError(
-        `${client} got the result that ${id} has expired; it was ${first.outcome} while it asked`,
+        `${client} got the result that ${id} has expired; it was ${first.outcome} during its request`,
       )
     if (outcome !== 'committed' || !isApplied || hazards) return
     for (const { participant, vote } of this.#records.get(id)?.branches ?? []) {
@@ -344,7 +344,7 @@ export class Invariants {
   }
 
   /** Records and rows that are kept although the horizon has passed them. */
-  kept(): string[] {
+  undeletedRecords(): string[] {
     return this.#retention.leftovers()
   }
 
@@ -396,7 +396,7 @@ export class Invariants {
     if (row === undefined && this.#retention.isBehind(id) && this.#lone.has(id) === (outcome === 'committed')) return
     // The store may lose it between the flush and the reply.
     if (row === undefined && bank !== undefined && this.#system.losses.has(bank.name, id)) return
-    if (row?.state !== outcome) throw new InvariantError(`${from} sent ${outcome} of ${id}, its row says ${row?.state}`)
+    if (row?.state !== outcome) throw new InvariantError(`${from} sent ${outcome} of ${id}, its row has ${row?.state}`)
     if (outcome === 'committed' && (row.mode !== 'lone' || row.digest !== digest))
       throw new InvariantError(`${from} sent a one-phase commit of ${id}, its row is ${row.mode} under ${row.digest}`)
     if (this.#recordsOf(id).length > 0) throw new InvariantError(`${from} decides ${id}, which the group has decided`)
@@ -417,7 +417,7 @@ export class Invariants {
       this.#records.set(id, record)
       if (record.branches.length === 0) this.#ofEveryList.add(id)
       if (record.outcome !== outcome)
-        throw new InvariantError(`${by} sent ${outcome} of ${id}, the record says ${record.outcome}`)
+        throw new InvariantError(`${by} sent ${outcome} of ${id}, the record has ${record.outcome}`)
       if (record.outcome === 'committed') this.#checkPrepared(record)
     }
   }
@@ -496,7 +496,7 @@ export class Invariants {
         byId.set(id, outcome)
         const isCommitted = this.#records.get(id)?.outcome === 'committed' || this.#lone.has(id)
         if (outcome === 'committed' && !isCommitted)
-          throw new InvariantError(`${client} got committed of ${id}; no record and no row says so`)
+          throw new InvariantError(`${client} got committed of ${id}; no record and no row has that outcome`)
         // Under an idempotency key the log may have committed a transaction without branches: none had written.
         const isEmpty = this.#records.get(id)?.branches.length === 0
         if (outcome !== 'committed' && isCommitted && !(outcome === 'read-only' && isEmpty))

@@ -22,7 +22,7 @@ const maxFaultyJobs = 60
 export class JobClient {
   readonly process: SimulatedProcess
   /** Set when the outage is over, and the client defers no more jobs. */
-  finished = false
+  isDone = false
   readonly #banks: readonly Bank[]
   readonly #faultyShare: number
   /** The jobs that may still be deferred, separately for the time with other faults and the time after it. */
@@ -41,7 +41,7 @@ export class JobClient {
     this.#left = maxFaultyJobs
     this.#needsHanging = true
     simulation.plan(outageMs, () => {
-      this.finished = true
+      this.isDone = true
       for (const { outage } of this.#banks) outage.isOver = true
     })
   }
@@ -49,15 +49,15 @@ export class JobClient {
   async #main(world: SimulatedWorld): Promise<void> {
     const { clock, random } = world
     const verdict = await connect({ world, owner: 'jobs', group: 'main' })
-    // All jobs go to one bank, so that the healthy ones meet the backlogs.
+    // All jobs go to one bank, so that the healthy ones compete with the backlogs.
     const names = this.#banks.map(({ name }) => name)
     const [to = '', ...others] = names
-    while (!this.finished) {
+    while (!this.isDone) {
       const { operation, count } = this.#draw(random)
       // A bank checks the name and the input of its own jobs when they are deferred, but not those of relayed jobs.
-      const keeper = random.pick(operation === removedOperation || operation === 'rejectInput' ? others : names)
+      const storingBank = random.pick(operation === removedOperation || operation === 'rejectInput' ? others : names)
       const isCommitted = await verdict
-        .transaction((tx) => tx.on<BankContract>(keeper).enqueue({ to, operation, count }), { budgetMs: 300 })
+        .transaction((tx) => tx.on<BankContract>(storingBank).enqueue({ to, operation, count }), { budgetMs: 300 })
         .then(
           () => true,
           () => false,

@@ -20,19 +20,19 @@ interface CommittedMembership extends Membership {
 /** The committed members of the group. Checks the replies to membership commands, and stops removed replicas. */
 export class Members {
   readonly #group: Group
-  readonly #settled: CommittedMembership[]
+  readonly #memberships: CommittedMembership[]
   #fewest = 1
 
   constructor(group: Group) {
     this.#group = group
-    this.#settled = [{ index: 0, voters: group.manifest.replicas, learners: [], sinceMs: 0 }]
+    this.#memberships = [{ index: 0, voters: group.manifest.replicas, learners: [], sinceMs: 0 }]
     group.onEvent((_, event) => {
       if (event.kind === 'raft' && event.event.kind === 'membershipChanged') this.#changed(event.event)
     })
   }
 
   get now(): Membership {
-    return this.#settled.at(-1) as CommittedMembership
+    return this.#memberships.at(-1) as CommittedMembership
   }
 
   /** How many voters the group must have in the end, at least. */
@@ -40,9 +40,9 @@ export class Members {
     return this.#fewest
   }
 
-  /** A restored group starts with one replica, as the entry at `index` says, and needs others. */
+  /** A restored group starts with the one replica in the entry at `index`, and needs others. */
   beginAgain(replica: ReplicaId, index: number): void {
-    this.#settled.push({ index, voters: [replica], learners: [], sinceMs: this.#group.simulation.nowMs })
+    this.#memberships.push({ index, voters: [replica], learners: [], sinceMs: this.#group.simulation.nowMs })
     this.#fewest = Math.min(mostRejoining, this.#group.manifest.replicas.length)
   }
 
@@ -82,7 +82,7 @@ export class Members {
       if (change === 'promote') return voters.includes(replica as ReplicaId)
       return isMember({ voters, learners }, replica) === (change === 'add')
     }
-    const since = this.#settled.filter((_, place, all) => (all[place + 1]?.sinceMs ?? orderedAtMs) >= orderedAtMs)
+    const since = this.#memberships.filter((_, index, all) => (all[index + 1]?.sinceMs ?? orderedAtMs) >= orderedAtMs)
     if (!since.some(isSo))
       throw new InvariantError(`the command to ${change} ${replica} was confirmed, and not carried out`)
   }
@@ -100,13 +100,13 @@ export class Members {
   }
 
   #changed({ index, voters, learners }: Membership & { readonly index: number }): void {
-    const before = this.#settled.at(-1) as CommittedMembership
+    const before = this.#memberships.at(-1) as CommittedMembership
     if (index <= before.index) return
     const { simulation, replicas } = this.#group
-    const settled = { index, voters, learners, sinceMs: simulation.nowMs }
-    this.#settled.push(settled)
+    const membership = { index, voters, learners, sinceMs: simulation.nowMs }
+    this.#memberships.push(membership)
     for (const replica of replicas) {
-      if (!isMember(before, replica.name) || isMember(settled, replica.name)) continue
+      if (!isMember(before, replica.name) || isMember(membership, replica.name)) continue
       const afterlifeMs = simulation.random.fork(`${replica.name} ${index}`).between(0, maxAfterlifeMs)
       // A late command may have added it again.
       simulation.plan(afterlifeMs, () => this.has(replica.name) || this.#group.discard(replica))

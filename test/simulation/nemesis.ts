@@ -118,7 +118,7 @@ export class Nemesis {
   }
 
   /** Replays old requests after everything has ended. */
-  sayAgain(): void {
+  replayOldRequests(): void {
     this.#count('late copies')
     for (let copies = 0; copies < this.#rates.lateCopies; copies += 1) this.#replayer.commandAgain()
   }

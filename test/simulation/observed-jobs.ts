@@ -3,9 +3,9 @@ import type { CallKey } from '@verdict/protocol'
 
 /** One step of a job at an instance, as its store or its handler sees it. */
 export type JobStep =
-  /** The instance has claimed a job whose previous attempt never finished. */
+  /** The instance has claimed a job whose previous attempt never ended. */
   | { readonly kind: 'reclaimed'; readonly of: CallTry }
-  /** The instance asks the store to open the job's transaction. */
+  /** The instance requests the job's transaction from the store. */
   | { readonly kind: 'opening'; readonly of: CallTry }
   | { readonly kind: 'opened'; readonly of: CallTry; readonly operation: string }
   /** The transaction has ended. `unknown` means that the COMMIT got no reply. */
@@ -74,7 +74,7 @@ export function observeHandlers<Operations extends Readonly<Record<string, AnyOp
   const wrap = (definition: AnyOperation): AnyOperation => ({
     ...definition,
     async run(input: never, context: never) {
-      // A call inside a transaction has no key of its own.
+      // A call inside a transaction has no job key.
       if (!Object.hasOwn(context, 'key')) return await definition.run(input, context)
       const { key, attempt } = context as { readonly key: CallKey; readonly attempt?: number }
       observe({ kind: 'called', key, attempt })

@@ -62,7 +62,7 @@ export function statesInParticipantEvent(event: ParticipantEvent): readonly stri
 export function statesInReplicaEvent(event: CoordinatorEvent): readonly string[] {
   switch (event.kind) {
     case 'leading':
-      return event.unsettled > 0 ? ['R6 new leader', 'R6 new leader with outcomes to tell'] : ['R6 new leader']
+      return event.unsettled > 0 ? ['R6 new leader', 'R6 new leader with outcomes to send'] : ['R6 new leader']
     case 'advanced':
       return event.horizon > 0 ? ['R11 epoch moved', 'R11 horizon moved'] : ['R11 epoch moved']
     case 'forgotten':
@@ -76,7 +76,7 @@ export function statesInReplicaEvent(event: CoordinatorEvent): readonly string[]
     case 'hazard':
       return [`R16 recorded ${event.hazard.kind}`]
     case 'forced':
-      return [`R16 operator's abort met ${event.outcome}`]
+      return [`R16 operator's abort found ${event.outcome}`]
     case 'trouble':
       return [`R16 leader shows trouble: ${event.trouble.kind}`]
     case 'overdue':

@@ -27,42 +27,42 @@ export class Reconciler {
   }
 
   async #main(world: SimulatedWorld): Promise<void> {
-    const asker = new GroupClient(world, namespace(), ownerName('admin'), timeoutMs)
+    const groupClient = new GroupClient(world, namespace(), ownerName('admin'), timeoutMs)
     for (;;) {
       await new Promise<void>((resolve) => world.clock.after(roundMs, resolve))
-      const { code, out } = await runCommand(asker, world, 'group', 'reconcile', '--json')
+      const { code, out } = await runCommand(groupClient, world, 'group', 'reconcile', '--json')
       if (code !== exitCodes.ok) continue
       const { unaccounted } = JSON.parse(out) as UnaccountedTransactions
-      for (const found of unaccounted) if (found.ageMs >= evidenceMs) await this.#decide(asker, world, found)
+      for (const found of unaccounted) if (found.ageMs >= evidenceMs) await this.#decide(groupClient, world, found)
     }
   }
 
-  async #decide(asker: GroupClient, world: SimulatedWorld, found: Unaccounted): Promise<void> {
-    const isToldCommitted = this.#wasTold(found.id, 'committed')
-    if (isToldCommitted) this.#checkEvidence(found)
+  async #decide(groupClient: GroupClient, world: SimulatedWorld, found: Unaccounted): Promise<void> {
+    const clientGotCommit = this.#clientGot(found.id, 'committed')
+    if (clientGotCommit) this.#checkEvidence(found)
     const isWhole = found.missing?.length === 0
-    const isLogged = found.inLog === 'committed' && isWhole && !this.#wasTold(found.id, 'aborted')
-    const what = isToldCommitted || isLogged || this.#mayBeApplied(found) ? 'commit' : 'abort'
+    const isLogged = found.inLog === 'committed' && isWhole && !this.#clientGot(found.id, 'aborted')
+    const what = clientGotCommit || isLogged || this.#mayBeApplied(found) ? 'commit' : 'abort'
     // All branches voted `prepared`, but some had nothing to commit, or committed before their group and another
     // database were lost.
     const isPartly = what === 'commit' && !isWhole
-    const because = ['--by', 'dave', '--because', 'so it was told', '--yes', ...(isPartly ? ['--partly'] : [])]
-    const { code, err } = await runCommand(asker, world, 'txn', what, found.id, ...because)
+    const because = ['--by', 'dave', '--because', 'per client log', '--yes', ...(isPartly ? ['--partly'] : [])]
+    const { code, err } = await runCommand(groupClient, world, 'txn', what, found.id, ...because)
     const how = `${what}: ${exitCodeName(code)}`
     this.done[how] = (this.done[how] ?? 0) + 1
     this.#system.simulation.note('reconciler', `${found.id} ${how} ${err.trimEnd()}`)
   }
 
-  #wasTold(id: TransactionId, outcome: Outcome): boolean {
+  #clientGot(id: TransactionId, outcome: Outcome): boolean {
     return this.#system.clients.some(({ results }) => results.some((one) => one.id === id && one.outcome === outcome))
   }
 
-  /** An operator who cannot ask the client must find the decision in the old log. */
+  /** An operator who cannot contact the client must find the decision in the old log. */
   #checkEvidence({ id, inLog, mayBeForgotten }: Unaccounted): void {
     const { disaster } = this.#system
     const isKnown = disaster?.hasInLog(id) || (disaster?.wasStopped && !mayBeForgotten)
     if (isKnown && inLog !== 'committed')
-      throw new Error(`A client was told that ${id} is committed, and the group does not show that the old log has it`)
+      throw new Error(`A client got committed for ${id}, and the group does not show that the old log has it`)
   }
 
   /**
@@ -70,8 +70,8 @@ export class Reconciler {
    * the other participants decide.
    */
   #mayBeApplied({ id, mayBeForgotten }: Unaccounted): boolean {
-    const { banks, disaster, surelyKeptMs } = this.#system
-    if (!mayBeForgotten && (disaster?.lostMs ?? 0) < surelyKeptMs) return false
+    const { banks, disaster, minRetentionMs } = this.#system
+    if (!mayBeForgotten && (disaster?.lostMs ?? 0) < minRetentionMs) return false
     return banks.some(({ database }) => database.effects().some(({ name }) => name.id === id))
   }
 }

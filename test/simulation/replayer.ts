@@ -46,8 +46,8 @@ export class Replayer {
     system.disaster?.onRestored(() => {
       const isOutcome = (message: DepartingMessage): boolean =>
         this.#group.hasHad(message.from) && outcomesIn(message).length > 0
-      for (const kept of [this.#recent, this.#commands])
-        kept.splice(0, kept.length, ...kept.filter((message) => !isOutcome(message)))
+      for (const messages of [this.#recent, this.#commands])
+        messages.splice(0, messages.length, ...messages.filter((message) => !isOutcome(message)))
     })
   }
 

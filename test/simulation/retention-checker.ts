@@ -27,7 +27,7 @@ export class RetentionChecker {
   /** Participants with a commit whose record is deleted. */
   readonly #knownToCommit = new Set<string>()
   /** Branches of aborted one-shot transactions whose record was deleted although the branch may have been opened. */
-  readonly #unheardOf = new Set<string>()
+  readonly #unknownBranches = new Set<string>()
   /** One-phase commits: the group never has a record of them. */
   readonly #lone = new Set<TransactionId>()
   #horizon = 0 as Epoch
@@ -62,8 +62,8 @@ export class RetentionChecker {
    * Whether the group could not know that a branch of this abort was opened (rule R11). It does not wait for a late
    * vote of a participant that has never committed before.
    */
-  wasUnheardOf(participant: string, id: TransactionId): boolean {
-    return this.#unheardOf.has(`${participant} ${id}`)
+  wasUnknownToGroup(participant: string, id: TransactionId): boolean {
+    return this.#unknownBranches.has(`${participant} ${id}`)
   }
 
   /** Whether the horizon, as a leader announced it, has passed the id. */
@@ -71,7 +71,7 @@ export class RetentionChecker {
     return parseId(id).epoch <= this.#horizon
   }
 
-  /** Checks what a message says of deleted records, when it is sent. */
+  /** Checks what a message reports about deleted records, when it is sent. */
   departed(departing: DepartingMessage): void {
     const { from } = departing
     const message = readMessage(departing)
@@ -101,8 +101,8 @@ export class RetentionChecker {
     const old = [...this.#outcomes.keys()].filter(isOld)
     return [
       ...this.#system.running().flatMap((coordinator) => {
-        const kept = old.filter((id) => coordinator.record(id) !== undefined)
-        return kept.map((id) => `${coordinator.status().replica} keeps the record of ${id}`)
+        const retained = old.filter((id) => coordinator.record(id) !== undefined)
+        return retained.map((id) => `${coordinator.status().replica} keeps the record of ${id}`)
       }),
       ...this.#system.banks.flatMap(({ name, database }) =>
         database.rows().flatMap(({ id, state }) => (isOld(id) ? [`${name} keeps a row ${state} of ${id}`] : [])),
@@ -143,7 +143,7 @@ export class RetentionChecker {
       for (const { participant, vote, token } of this.#branches.get(id) ?? []) {
         if (outcome === 'committed' && vote === 'prepared') this.#knownToCommit.add(participant)
         if (outcome === 'aborted' && token === undefined && !known.has(participant))
-          this.#unheardOf.add(`${participant} ${id}`)
+          this.#unknownBranches.add(`${participant} ${id}`)
       }
       if (outcome === 'committed') this.#checkDone(from, id)
     }

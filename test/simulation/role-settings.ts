@@ -24,7 +24,7 @@ export interface RoleSettings {
 const restingShare = 0.3
 
 /**
- * Draws short or realistic time-outs. With short ones inquiries, resends and expired budgets meet the decision itself.
+ * Draws short or realistic time-outs. With short ones inquiries, resends and expired budgets race with the decision itself.
  * Most groups keep settled records for hardly longer than a budget: then records are deleted all the time, and
  * participants come back behind the horizon.
  */

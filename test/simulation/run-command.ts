@@ -12,7 +12,7 @@ interface CommandResult {
 
 /** Runs a command of `verdict` on a simulated machine. */
 export async function runCommand(
-  asker: GroupClient,
+  groupClient: GroupClient,
   { clock, random }: SimulatedWorld,
   ...args: readonly string[]
 ): Promise<CommandResult> {
@@ -24,7 +24,7 @@ export async function runCommand(
     terminal: { out: write('out'), err: write('err'), paint: (_, text) => text },
     wallMs: () => clock.wallMs(),
     random,
-    withGroupClient: (_, use) => use(asker),
+    withGroupClient: (_, use) => use(groupClient),
   })
   return { code, ...output }
 }

@@ -61,7 +61,7 @@ if (
 }
 
 async function simulate(from: number, count: number, trace: boolean): Promise<number> {
-  const sums = { committed: 0, aborted: 0, lone: 0, expired: 0, forgotten: 0, told: 0, virtualMs: 0 }
+  const sums = { committed: 0, aborted: 0, lone: 0, expired: 0, forgotten: 0, clientResults: 0, virtualMs: 0 }
   const faults: Record<string, number> = {}
   const orders: Record<string, number> = {}
   const reached = new Map<string, number>()
@@ -89,7 +89,7 @@ async function simulate(from: number, count: number, trace: boolean): Promise<nu
     `${run} histories, ${failed} failed, ${(run / seconds).toFixed(1)} a second, ${Math.round(sums.virtualMs / 1_000)} s of virtual time`,
   )
   console.log(
-    `outcomes: ${sums.committed} committed (${sums.lone} of them alone), ${sums.aborted} aborted, ${sums.forgotten} of them forgotten; ${sums.expired} expired; ${sums.told} answers to clients`,
+    `outcomes: ${sums.committed} committed (${sums.lone} of them alone), ${sums.aborted} aborted, ${sums.forgotten} of them forgotten; ${sums.expired} expired; ${sums.clientResults} answers to clients`,
   )
   console.log(`faults: ${describe(faults)}`)
   console.log(`operator commands: ${describe(orders)}`)

@@ -65,7 +65,7 @@ export const states: Readonly<Record<string, readonly string[]>> = {
   ],
   R6: [
     'new leader',
-    'new leader with outcomes to tell',
+    'new leader with outcomes to send',
     'taken up',
     ...['committed', 'aborted', 'discard', 'expired', 'released', 'pending'].map((answer) => `answered ${answer}`),
     ...pairs(['inquiry with list', 'inquiry without list'], records),
@@ -114,13 +114,13 @@ export const states: Readonly<Record<string, readonly string[]>> = {
     ...['effects-lost', 'committed-met-aborted', 'aborted-met-committed', 'other-branch-prepared'].map(
       (kind) => `recorded ${kind}`,
     ),
-    ...['committed', 'aborted'].map((outcome) => `operator's abort met ${outcome}`),
+    ...['committed', 'aborted'].map((outcome) => `operator's abort found ${outcome}`),
     ...['quarantined', 'failing', 'overdue'].map((kind) => `participant in trouble: ${kind}`),
     ...['quarantined', 'failing', 'overdue'].map((kind) => `leader shows trouble: ${kind}`),
     'leader alarms',
   ],
   R17: ['committed', 'committed with hazards', 'aborted', 'refused', 'read-only', 'expired'].map(
-    (outcome) => `client told ${outcome}`,
+    (outcome) => `client got ${outcome}`,
   ),
   R30: ['call made', 'call undone'],
   R31: ['call passed on'],
@@ -160,7 +160,7 @@ export const rareStates: Readonly<Record<string, string>> = {
   'R8 hazard committed-met-aborted': 'as R8 aborted × committed',
   'R8 ignored aborted': 'two lists of one id',
   'R8 ignored discard': 'an answer about another list arrives late',
-  'R9 answered conflict': 'attacks/lone.test.ts: clients ask with one list unless they have an idempotency key',
+  'R9 answered conflict': 'attacks/lone.test.ts: clients send only one list unless they have an idempotency key',
   'R15 add × leader': 'a command to add a replica is replayed once that replica leads',
   'R15 lead × learner': 'only for a voter that was removed and added again since the command',
   'R15 change refused: silent': 'a replica that was added is promoted before it is started',

@@ -67,7 +67,7 @@ export class System {
   /** Whether all faults have stopped. */
   isCalm = false
   readonly #roles: RoleSettings
-  readonly #notes: SharedNotes = { kept: new Map(), doubts: [], guarded: new Set() }
+  readonly #notes: SharedNotes = { openKeys: new Map(), doubts: [], guarded: new Set() }
 
   constructor(simulation: Simulation, size: Size, workload: Workload, roles: RoleSettings) {
     this.simulation = simulation
@@ -81,8 +81,8 @@ export class System {
     this.banks = bankNames.slice(0, size.banks).map((name) => new Bank(simulation, name, size, roles.participant))
     this.clients = Array.from(
       { length: size.clients },
-      (_, place) =>
-        new Client(simulation, `client-${place + 1}`, this.banks, workload, this.#notes, () => this.horizon),
+      (_, index) =>
+        new Client(simulation, `client-${index + 1}`, this.banks, workload, this.#notes, () => this.horizon),
     )
     const participants = this.banks.map(({ name }) => name)
     const { group, members } = this
@@ -134,7 +134,7 @@ export class System {
    * How long it keeps a record at least: the id may be one epoch old, another epoch nearly over, and the clock may run
    * fast.
    */
-  get surelyKeptMs(): number {
+  get minRetentionMs(): number {
     return ((this.#roles.keptEpochs - 2) * this.#roles.coordinator.epochMs) / fastestClock
   }
 

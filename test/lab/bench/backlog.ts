@@ -28,7 +28,7 @@ const callLookMs = 200
 /** Ends the benchmark if jobs do not run. */
 const timeoutMs = 120_000
 
-/** Each backlog has a database and a service of its own, with this name. */
+/** Each backlog has a separate database and service, with this name. */
 const backlogs = {
   none: undefined,
   future: { title: 'future jobs', operation: 'send', delayMs: 30 * 86_400_000 },
@@ -61,15 +61,15 @@ function defineShop(name: string, resource: Resource<object>, onJob: (lane: numb
   })
 }
 
-/** Prints the rates and ratios of each store. Returns whether all ratios meet the goal. */
+/** Prints the rates and ratios of each store. Returns whether all ratios reach the goal. */
 export async function measureBacklogs(options: BacklogOptions): Promise<boolean> {
-  let isMet = true
+  let allReachGoal = true
   for (const name of options.stores) {
     await using store = await backlogStores[name]?.()
     if (store === undefined) console.log(`${name}: skipped, because its server is not available`)
-    else isMet = report(name, await measureStore(store, options), options) && isMet
+    else allReachGoal = report(name, await measureStore(store, options), options) && allReachGoal
   }
-  return isMet
+  return allReachGoal
 }
 
 async function measureStore(
@@ -144,17 +144,17 @@ function report(
   rates: Readonly<Record<Backlog, readonly Rates[]>>,
   { backlog }: BacklogOptions,
 ): boolean {
-  let isMet = true
+  let allReachGoal = true
   for (const kind of ['direct', 'delayed'] as const) {
     const baseline = rates.none.map((round) => round[kind])
     console.log(`${store}, ${kind} jobs: ${Math.round(median(baseline))} per second in an empty outbox`)
     for (const name of ['future', 'removed'] as const) {
       const ratios = spreadOf(rates[name].map((round, index) => round[kind] / (baseline[index] ?? Number.NaN)))
-      const meetsGoal = ratios.median > goal
-      isMet &&= meetsGoal
+      const reachesGoal = ratios.median > goal
+      allReachGoal &&= reachesGoal
       const beside = `beside ${backlog.toLocaleString('en-US')} ${backlogs[name].title}`
-      console.log(`  ${textOf(ratios)} ${beside}${meetsGoal ? '' : `: BELOW THE GOAL of ${goal}`}`)
+      console.log(`  ${textOf(ratios)} ${beside}${reachesGoal ? '' : `: BELOW THE GOAL of ${goal}`}`)
     }
   }
-  return isMet
+  return allReachGoal
 }

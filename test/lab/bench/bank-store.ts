@@ -1,7 +1,7 @@
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { openAccounts, readBooks } from './bank.ts'
 
-/** The database of one bank, on a server of its own. */
+/** The database of one bank, on a separate server. */
 export interface BankDatabase {
   readonly url: string
   readonly pid: number | undefined
@@ -10,7 +10,7 @@ export interface BankDatabase {
 
 /** What the banks of a benchmark keep their money in. */
 export interface BankStore {
-  /** The name of the server, for people. */
+  /** The display name of the server. */
   readonly kind: string
   /** The program of a bank, from the root of the workspace. */
   readonly program: string

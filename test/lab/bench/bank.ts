@@ -7,18 +7,18 @@ import { z } from 'zod'
 export const accounts = 10_000
 export const openingCents = 1_000_000
 
-/** The two banks of the transfer, each with a PostgreSQL server of its own. */
+/** The two banks of the transfer, each with a separate PostgreSQL server. */
 export const banks = ['bank-a', 'bank-b'] as const
 export type BankName = (typeof banks)[number]
 
-/** Branches of a bank: those in flight, and as many again that were told their outcome and are being ended. */
+/** Branches of a bank: those in flight, and as many again that have received their outcome and are being ended. */
 export const capacity = 160
-/** Sessions are kept through other systems' turns, as the floor's are: to open them anew would be measured as a cost of a transfer. */
+/** Sessions stay open during the turns of other systems, as the baseline's do, because reopening them would be measured as a cost of a transfer. */
 export const idleSessionMs = 3_600_000
 
 /**
  * A bank as a participant: operations move money into or out of an account, read it, or write it as a deferred call.
- * @param announce tells the client that waits on this subject that its deferred call is done
+ * @param announce notifies the client that waits on this subject that its deferred call is done
  */
 export function defineBank(name: BankName, connectionString: string, announce: (subject: string) => unknown) {
   return defineParticipant({

@@ -45,14 +45,14 @@ export class BenchGroup implements AsyncDisposable {
 
   /** Commits so many transactions, `width` at a time; gives the times of each in milliseconds. */
   async commit(participants: readonly ParticipantName[], count: number, width: number): Promise<readonly number[]> {
-    const { epoch } = await this.voters.meet(this.group)
+    const { epoch } = await this.voters.hello(this.group)
     const times: number[] = []
     const one = async (): Promise<void> => {
       while (times.length < count) {
         const beganMs = performance.now()
-        const place = times.push(0) - 1
+        const index = times.push(0) - 1
         await this.voters.commit(this.group, epoch, participants)
-        times[place] = performance.now() - beganMs
+        times[index] = performance.now() - beganMs
       }
     }
     await Promise.all(Array.from({ length: width }, one))

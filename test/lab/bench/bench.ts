@@ -1,6 +1,6 @@
 /**
  * The transfer: one debit and one credit at two services, each with its own database server, as one transaction. Beside it, in the
- * same run and in turns, the floor: the same two prepared transactions driven by hand, with no log; and, where one is named, an older
+ * same run and in turns, the baseline (`floor` in the output): the same two prepared transactions driven by hand, with no log; and, where one is named, an older
  * checkout. `npm run bench -- --help`.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -101,7 +101,7 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
   }
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   const systems = new Map<Name, System>()
-  // Each has a NATS server of its own: groups of one name, and services, would hear each other.
+  // Each system has a separate NATS server, because groups and services with the same names would receive each other's messages.
   await using servers = new AsyncDisposableStack()
   const start = async (name: Name, checkout?: string): Promise<void> => {
     const nats = servers.use(await startNats())
@@ -117,12 +117,12 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
     if (!values.json) console.log(headings.replace('PostgreSQL', store.kind.padStart('PostgreSQL'.length)))
     const ours = systems.get('verdict')
     if (ours === undefined) throw new Error('unreachable: it was started')
-    const asked = [
+    const requested = [
       ...(values.reads ? (['read-write', 'logged'] as const) : []),
       ...(values.calls ? (['one-phase', 'deferring'] as const) : []),
     ]
-    for (const work of asked) await ours.warmUp(Number(values['warm-up']), { work })
-    const chosen: readonly Load[] = ['visible', ...asked]
+    for (const work of requested) await ours.warmUp(Number(values['warm-up']), { work })
+    const chosen: readonly Load[] = ['visible', ...requested]
     const rows: (readonly [Row, System])[] = [...systems, ...chosen.map((load) => [load, ours] as const)]
     const older = values.reads ? systems.get('before') : undefined
     if (older !== undefined) {
@@ -174,7 +174,7 @@ function storeOf({ mysql, mariadb, saga, calls }: typeof values): BankStore {
   return mysqlStore(mysqlOrMariaDb(mysql ? 'MySQL' : 'MariaDB'))
 }
 
-/** What needs no floor beside it, and would disturb the rounds. */
+/** What needs no baseline beside it, and would disturb the rounds. */
 async function measureAlone(system: System): Promise<{ readonly restCores: number; readonly walBytes: number }> {
   await new Promise((resolve) => setTimeout(resolve, restAfterSeconds * 1_000))
   const ran = await watchProcesses(system.group, restSeconds)
@@ -183,8 +183,8 @@ async function measureAlone(system: System): Promise<{ readonly restCores: numbe
 }
 
 function report(inFlight: number, measured: ReadonlyMap<Row, readonly Figures[]>): void {
-  const floorRate = median((measured.get('floor') ?? []).map(({ perSecond }) => perSecond))
-  for (const [name, figures] of measured) print(name, inFlight, mediansOf(printed, figures), floorRate)
+  const baselineRate = median((measured.get('floor') ?? []).map(({ perSecond }) => perSecond))
+  for (const [name, figures] of measured) print(name, inFlight, mediansOf(printed, figures), baselineRate)
   const [before, logged, onePhase] = [measured.get('before'), measured.get('logged'), measured.get('one-phase')]
   const printing = { inFlight, json: values.json }
   if (before !== undefined) reportRatios({ system: 'verdict', ...printing }, measured.get('verdict') ?? [], before)
@@ -221,8 +221,8 @@ async function checkBooks(name: Name, { databases }: System): Promise<void> {
   }
 }
 
-function print(system: Row, inFlight: number, figures: Figures, floorRate: number): void {
-  const ratioToFloor = figures.perSecond / floorRate
+function print(system: Row, inFlight: number, figures: Figures, baselineRate: number): void {
+  const ratioToFloor = figures.perSecond / baselineRate
   if (values.json) {
     console.log(JSON.stringify({ system, inFlight, ...figures, ratioToFloor }))
     return

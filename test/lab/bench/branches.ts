@@ -14,7 +14,7 @@ const usage = `npm run bench:branches -- [--unsettled 200000] [--transactions 20
 
 Commits transactions of 2, 8, 32 and 128 branches, one at a time, and prints the median time and CPU of each; then leaves so many
 committed and not acknowledged by one participant, which is silent or gone, and prints what the leader costs the others meanwhile,
-what the next leader does to begin with, and how the participant is told when it is back.
+what the next leader does to begin with, and how fast the participant receives the outcomes when it is back.
 `
 
 const { values } = parseArgs({
@@ -63,15 +63,15 @@ async function measureDoubts(group: BenchGroup, count: number): Promise<void> {
   await group.commit([sick, well], count, inFlight)
   console.log(`${count} left in doubt; memory ${before} → ${memoryMiB()} MiB`)
   await report(group, 'while they are', healthy)
-  await toldIn(group, sick, 10)
+  await printOutcomeRate(group, sick, 10)
 
   await group.stop()
   const beganMs = performance.now()
   await group.lead()
   console.log(`the next leader leads after ${(performance.now() - beganMs).toFixed(0)} ms`)
   await report(group, 'while it takes them up', healthy)
-  await toldIn(group, well, 10)
-  await toldIn(group, sick, 10)
+  await printOutcomeRate(group, well, 10)
+  await printOutcomeRate(group, sick, 10)
 
   group.voters.manners.set(sick, 'acknowledges')
   await report(group, 'once the participant is back', healthy)
@@ -94,16 +94,16 @@ async function report(group: BenchGroup, when: string, participants: readonly Pa
   const [p50, p99] = [0.5, 0.99].map((part) => times[Math.floor(part * times.length)]?.toFixed(2))
   console.log(
     `${when}: commit p50 ${p50} ms, p99 ${p99} ms, CPU ${(cpuMs(cpu) / transactions).toFixed(2)} ms, longest stop of the ` +
-      `loop ${(delays.max / 1e6).toFixed(0)} ms; status in ${statusMs} ms says ${unsettled} unsettled; memory ${memoryMiB()} MiB`,
+      `loop ${(delays.max / 1e6).toFixed(0)} ms; status in ${statusMs} ms reports ${unsettled} unsettled; memory ${memoryMiB()} MiB`,
   )
 }
 
 /** How many outcomes a participant is sent. */
-async function toldIn(group: BenchGroup, participant: ParticipantName, seconds: number): Promise<void> {
-  const before = group.voters.told.get(participant) ?? 0
+async function printOutcomeRate(group: BenchGroup, participant: ParticipantName, seconds: number): Promise<void> {
+  const before = group.voters.outcomeCounts.get(participant) ?? 0
   await pause(seconds * 1_000)
-  const told = (group.voters.told.get(participant) ?? 0) - before
-  console.log(`${participant} is told ${(told / seconds).toFixed(0)} outcomes a second`)
+  const received = (group.voters.outcomeCounts.get(participant) ?? 0) - before
+  console.log(`${participant} receives ${(received / seconds).toFixed(0)} outcomes a second`)
 }
 
 function cpuMs(since: NodeJS.CpuUsage): number {

@@ -4,7 +4,7 @@ import type { Measured, Round } from './generator-process.ts'
 /** Answers still missing so long after the end of a round are lost: what was measured cannot be trusted then. */
 const patienceMs = 10_000
 
-/** Writes, and says by the callback whether the answer was that it is done. */
+/** Writes, and reports to the callback whether the write succeeded. */
 export type Write = (whenAnswered: (isDone: boolean) => void) => void
 
 /** Keeps so many writes in flight: each answer begins the next. Callbacks, since promises would cost the load more than the writes. */
@@ -19,7 +19,7 @@ export function measure(write: Write, { inFlight, warmUpMs, measureMs }: Round):
     () => reject(new Error(`${open} writes of ${inFlight} were never answered.`)),
     warmUpMs + measureMs + patienceMs,
   )
-  const finish = (): void => {
+  const complete = (): void => {
     clearTimeout(late)
     const [p50Ms, p99Ms] = [histogram.percentile(50) / 1_000, histogram.percentile(99) / 1_000]
     resolve({ perSecond: counted.committed / (measureMs / 1_000), p50Ms, p99Ms, ...counted })
@@ -32,8 +32,8 @@ export function measure(write: Write, { inFlight, warmUpMs, measureMs }: Round):
         counted[isDone ? 'committed' : 'refused'] += 1
       }
       if (nowMs < endMs) next(nowMs)
-      else if (--open === 0) finish()
+      else if (--open === 0) complete()
     })
-  for (let place = 0; place < inFlight; place += 1) next(performance.now())
+  for (let index = 0; index < inFlight; index += 1) next(performance.now())
   return promise
 }

@@ -39,7 +39,7 @@ export interface Summary {
   readonly cpuOfOff: Spread
   /**
    * CPU of all but the sink as a ratio to `off`, by the yardstick of the servers: PostgreSQL and NATS do the same for each transfer in
-   * every variant, so their CPU tells how fast the machine was during a turn. What varies with the machine falls out.
+   * every variant, so their CPU shows how fast the machine was during a turn. Variations of the machine cancel out.
    */
   readonly costOfOff: Spread
   readonly spansPerTransfer: number

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, connect } from 'node:http2'
 import { Client, credentials } from '@grpc/grpc-js'
 
-/** Writes to etcd, and says by the callback whether etcd answered that it is done. */
+/** Writes to etcd, and reports to the callback whether the write succeeded. */
 export type Put = (key: Uint8Array, value: Uint8Array, whenAnswered: (isDone: boolean) => void) => void
 
 /** How a Node program may speak to etcd. */

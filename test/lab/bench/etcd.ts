@@ -37,20 +37,20 @@ export class Etcd {
 
   static async start(program: string, folder: string): Promise<Etcd> {
     const ports = await freePorts(2 * memberNames.length)
-    const addresses = memberNames.map((name, place) => ({
+    const addresses = memberNames.map((name, index) => ({
       name,
-      clientUrl: `http://127.0.0.1:${ports[2 * place]}`,
-      peerUrl: `http://127.0.0.1:${ports[2 * place + 1]}`,
+      clientUrl: `http://127.0.0.1:${ports[2 * index]}`,
+      peerUrl: `http://127.0.0.1:${ports[2 * index + 1]}`,
     }))
     const cluster = addresses.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
     const guards = addresses.map(() => new Guard('KILL'))
-    const children = addresses.map(({ name, clientUrl, peerUrl }, place) => {
+    const children = addresses.map(({ name, clientUrl, peerUrl }, index) => {
       const own = ['--name', name, '--data-dir', join(folder, name), '--initial-cluster', cluster]
       const client = ['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl]
       const peer = ['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl]
       const quiet = ['--logger', 'zap', '--log-level', 'error']
       const child = spawn(program, [...own, ...client, ...peer, ...quiet], { stdio: ['ignore', 'ignore', 'ignore'] })
-      guards[place]?.watch(child)
+      guards[index]?.watch(child)
       return child
     })
     const etcd = new Etcd(children, guards, addresses)
@@ -85,7 +85,7 @@ async function leads(clientUrl: string): Promise<boolean> {
   }
 }
 
-/** Ports that were free a moment ago: etcd cannot be told to choose its own. */
+/** Ports that were free a moment ago, because etcd cannot choose its ports itself. */
 async function freePorts(count: number): Promise<readonly number[]> {
   const servers = await Promise.all(
     Array.from({ length: count }, async () => {

@@ -27,8 +27,8 @@ const { values } = parseArgs({
 
 /** Pause between two proposals while there may be no leader. It limits the precision of the times. */
 const proposeEveryMs = 5
-/** Between one kill and the next, once all are back: heartbeats have settled, and timers are not aligned with the kills. */
-const settleMs = 300
+/** The pause between two kills, once all replicas are back. It lets heartbeats become regular, so that timers are not aligned with the kills. */
+const killPauseMs = 300
 const stallParts = [0.25, 0.5, 0.9] as const
 const percentiles = [50, 90, 99, 100] as const
 
@@ -45,7 +45,7 @@ async function killLeaders(group: Group, load: Load, kills: number): Promise<rea
   while (times.length < kills) {
     const { id } = await group.leader()
     await load.propose()
-    await pause(settleMs * (1 + Math.random()))
+    await pause(killPauseMs * (1 + Math.random()))
     const { service } = group.replica(id)
     const killed = service.kill()
     times.push(await timeUntilCommitted(load))
@@ -88,7 +88,7 @@ async function stallLeaders(
       await pause(stallMs)
       group.replica(id).resume()
       await load.propose()
-      await pause(settleMs)
+      await pause(killPauseMs)
     }
     const { term: after } = await group.leader()
     found.push({ stallMs, stalls: each, elections: after - before })

@@ -2,13 +2,13 @@ import { connect, type NatsConnection } from '@nats-io/transport-node'
 import pg from 'pg'
 import { type BankName, banks } from './bank.ts'
 
-/** Connections of a bank's floor: as many branches as are ever in flight, and some for the second phase alone. */
+/** Connections of a bank's baseline: as many branches as are ever in flight, and some for the second phase alone. */
 const branchConnections = 64
 const finishConnections = 16
 /** Second phases that may lag behind the answers: with those in flight they stay below the servers' prepared transactions. */
 const maxLagging = 128
 
-/** What a bank of the floor is asked to prepare. */
+/** The request to prepare, for a bank of the baseline. */
 export interface Prepare {
   readonly gid: string
   readonly account: number
@@ -16,15 +16,19 @@ export interface Prepare {
 }
 
 /**
- * The floor: a bank whose prepared transactions are driven by hand, with no journal, no recovery and no log. One round trip
+ * The baseline: a bank whose prepared transactions are driven by hand, with no journal, no recovery and no log. One round trip
  * prepares, one commits; messages are published with one inbox for all answers.
  */
-export async function serveFloor(bank: BankName, databaseUrl: string, natsUrl: string): Promise<() => Promise<void>> {
+export async function serveBaseline(
+  bank: BankName,
+  databaseUrl: string,
+  natsUrl: string,
+): Promise<() => Promise<void>> {
   const nats = await connect({ servers: natsUrl, noAsyncTraces: true })
-  // Connections are kept through other systems' turns: to open them anew would be measured as a cost of the floor.
-  const kept = { connectionString: databaseUrl, idleTimeoutMillis: 0 }
-  const branches = new pg.Pool({ ...kept, max: branchConnections })
-  const finishing = new pg.Pool({ ...kept, max: finishConnections })
+  // Connections stay open during the turns of other systems, because reopening them would be measured as a cost of the baseline.
+  const poolOptions = { connectionString: databaseUrl, idleTimeoutMillis: 0 }
+  const branches = new pg.Pool({ ...poolOptions, max: branchConnections })
+  const finishing = new pg.Pool({ ...poolOptions, max: finishConnections })
   nats.subscribe(`floor.${bank}.prepare`, {
     callback: (_error, message) => {
       const { gid, account, cents } = message.json<Prepare>()
@@ -55,7 +59,7 @@ export async function serveFloor(bank: BankName, databaseUrl: string, natsUrl: s
 }
 
 /** Drives transfers by hand: prepare at both, answer after both votes, commit behind. */
-export class FloorClient {
+export class BaselineClient {
   readonly #nats: NatsConnection
   readonly #inbox = `floor.answers.${process.pid}`
   readonly #waiting = new Map<string, (answer: string) => void>()
@@ -74,8 +78,8 @@ export class FloorClient {
     })
   }
 
-  static async connect(natsUrl: string): Promise<FloorClient> {
-    return new FloorClient(await connect({ servers: natsUrl, noAsyncTraces: true }))
+  static async connect(natsUrl: string): Promise<BaselineClient> {
+    return new BaselineClient(await connect({ servers: natsUrl, noAsyncTraces: true }))
   }
 
   async transfer(from: number, to: number, cents: number): Promise<boolean> {
@@ -87,8 +91,8 @@ export class FloorClient {
       { gid, account: to, cents },
     ]
     const votes = await Promise.all([
-      this.#ask('bank-a', 'prepare', gid, debit),
-      this.#ask('bank-b', 'prepare', gid, credit),
+      this.#request('bank-a', 'prepare', gid, debit),
+      this.#request('bank-b', 'prepare', gid, credit),
     ])
     const committed = votes.every((vote) => vote === 'prepared')
     this.#finishBehind(gid, committed ? 'commit' : 'rollback')
@@ -102,7 +106,7 @@ export class FloorClient {
 
   #finishBehind(gid: string, ending: 'commit' | 'rollback'): void {
     this.#lagging += 1
-    Promise.all(banks.map((bank) => this.#ask(bank, 'finish', gid, `${gid} ${ending}`))).then(
+    Promise.all(banks.map((bank) => this.#request(bank, 'finish', gid, `${gid} ${ending}`))).then(
       () => {
         this.#lagging -= 1
       },
@@ -112,7 +116,7 @@ export class FloorClient {
     )
   }
 
-  #ask(bank: BankName, verb: 'prepare' | 'finish', gid: string, body: Prepare | string): Promise<string> {
+  #request(bank: BankName, verb: 'prepare' | 'finish', gid: string, body: Prepare | string): Promise<string> {
     return new Promise((resolve) => {
       const channel = `${bank}-${verb}`
       this.#waiting.set(`${channel} ${gid}`, resolve)

@@ -3,7 +3,7 @@ import { createInterface, type Interface } from 'node:readline'
 import { cleanEnvironment, ended, Guard } from '../../../infra/servers/process.ts'
 
 /**
- * What each transaction does. `read-write`: it reads at one bank and writes at the other. `logged`: the same, and its function reads the id, so that the
+ * What each transaction does. `read-write`: it reads at one bank and writes at the other. `logged`: the same, and its callback reads the id, so that the
  * log has to decide. `one-phase`: it writes at one bank. `deferring`: the same, and it defers a call of that bank. `deferred`: the same, and what is measured
  * is the time from the commit to the end of the call. `passing`: the same with a call of the other bank, which has no part in the transaction. `keeping`: two that write at one bank, of which one defers a call to the next day, and what is measured
  * is its time as a multiple of the other's.
@@ -16,9 +16,9 @@ export interface Round {
   readonly measureMs: number
   /** It ends after so many, if that is earlier. */
   readonly transfers?: number
-  /** What the client of Verdict waits for; `decided` unless said. */
+  /** What the client of Verdict waits for. The default is `decided`. */
   readonly wait?: 'decided' | 'visible'
-  /** Floor and saga know transfers only, which are the default. */
+  /** Baseline and saga know transfers only, which are the default. */
   readonly work?: Work
 }
 
@@ -30,7 +30,7 @@ export interface Measured {
   readonly refused: number
 }
 
-/** The generator of the load as a process of its own: what it costs is not taken from what it measures. */
+/** The load generator, as a separate process so that its cost is not charged to what it measures. */
 export class Generator {
   readonly #child: ChildProcess
   readonly #lines: AsyncIterator<string>

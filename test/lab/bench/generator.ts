@@ -1,4 +1,4 @@
-/** The load: a closed loop of transfers in a process of its own, controlled by lines of JSON on its input. */
+/** The load: a closed loop of transfers in a separate process, controlled by lines of JSON on its input. */
 
 import { createHistogram } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
@@ -6,7 +6,7 @@ import { connect as connectNats, createInbox } from '@nats-io/transport-node'
 import { connect, type Transaction } from '@verdict/client'
 import { createLog, startTelemetry } from '@verdict/telemetry'
 import { accounts, type Bank, type BankName } from './bank.ts'
-import { FloorClient } from './floor.ts'
+import { BaselineClient } from './floor.ts'
 import type { Measured, Round, Work } from './generator-process.ts'
 
 /** Resolves to whether it was committed, or to what is measured instead of its milliseconds. */
@@ -20,7 +20,7 @@ type Transfer = (
 
 const dayMs = 86_400_000
 const { NATS_URL = 'nats://127.0.0.1:4222', SYSTEM } = process.env
-const { transfer, close } = await (SYSTEM === 'floor' ? floor() : SYSTEM === 'saga' ? saga() : verdict())
+const { transfer, close } = await (SYSTEM === 'floor' ? baseline() : SYSTEM === 'saga' ? saga() : verdict())
 console.log(JSON.stringify({ msg: 'serving' }))
 process.once('SIGTERM', () => {
   close().then(
@@ -42,8 +42,8 @@ async function saga(): Promise<Running> {
   return await startSaga(process.env['DATABASE_URL'] ?? '', NATS_URL)
 }
 
-async function floor(): Promise<Running> {
-  const client = await FloorClient.connect(NATS_URL)
+async function baseline(): Promise<Running> {
+  const client = await BaselineClient.connect(NATS_URL)
   return { transfer: (from, to, cents) => client.transfer(from, to, cents), close: () => client.close() }
 }
 

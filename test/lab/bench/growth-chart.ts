@@ -16,8 +16,8 @@ const frame = { left: 52, right: 14, top: 34, bottom: 34 } as const
 export function chartOf(curves: readonly Curve[]): string {
   const rows = Math.ceil(curves.length / 2)
   const [whole, high] = [2 * width + gap, rows * (height + gap)]
-  const drawn = curves.map((curve, place) =>
-    draw(curve, (place % 2) * (width + gap), Math.floor(place / 2) * (height + gap)),
+  const drawn = curves.map((curve, index) =>
+    draw(curve, (index % 2) * (width + gap), Math.floor(index / 2) * (height + gap)),
   )
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${whole}" height="${high}" viewBox="0 0 ${whole} ${high}" font-family="sans-serif" font-size="11">
 <title>What a transaction costs as things grow</title>
@@ -39,7 +39,7 @@ function draw({ title, along, points }: Curve, x0: number, y0: number): string {
   const x = (size: number): number => x0 + frame.left + share(size, least, most) * (width - frame.left - frame.right)
   const y = (ms: number): number =>
     y0 + height - frame.bottom - share(ms, low, high) * (height - frame.top - frame.bottom)
-  const line = points.map(({ ms }, place) => `${x(sizes[place] ?? 1).toFixed(1)},${y(ms).toFixed(1)}`).join(' ')
+  const line = points.map(({ ms }, index) => `${x(sizes[index] ?? 1).toFixed(1)},${y(ms).toFixed(1)}`).join(' ')
   const [first = low] = costs
   const asCause = Math.min(most, (least * high) / first)
   const text = (at: readonly [number, number], anchor: string, content: string): string =>

@@ -87,7 +87,7 @@ async function againstGroup(unsettled: number): Promise<readonly Curve[]> {
   const branches: Curve['points'][number][] = []
   for (const size of [2, 4, 8, 16, 32, 64, 128]) {
     const ms = median(await group.commit(all.slice(0, size), transactions, 1))
-    branches.push(tell('branches', size, ms))
+    branches.push(reportPoint('branches', size, ms))
   }
   const [well, sick] = [participantsNamed('well', 2), participantsNamed('sick', 1)]
   for (const silent of sick) group.voters.manners.set(silent, 'silent')
@@ -96,7 +96,7 @@ async function againstGroup(unsettled: number): Promise<readonly Curve[]> {
   for (const size of upTo(unsettled, 1_000)) {
     await group.commit([...sick, ...well.slice(0, 1)], size - left, 256)
     left = size
-    doubts.push(tell('in doubt', size, median(await group.commit(well, transactions, 1))))
+    doubts.push(reportPoint('in doubt', size, median(await group.commit(well, transactions, 1))))
   }
   return [
     { title: 'with its branches', along: 'branches', points: branches },
@@ -104,22 +104,22 @@ async function againstGroup(unsettled: number): Promise<readonly Curve[]> {
   ]
 }
 
-/** What services and their databases do: two of them, in this process, with servers of their own. */
+/** Measures services and their databases: two services in this process, each with a separate server. */
 async function againstDatabases(rows: number): Promise<readonly Curve[]> {
   await using stack = new AsyncDisposableStack()
   const servers = [stack.use(await startPostgres()), stack.use(await startPostgres())]
   const verdict = stack.use(await startInProcess())
-  for (const [place, name] of names.entries()) {
-    const url = servers[place]?.url ?? ''
-    await withClient(url, (client) => client.query('create table kept (id serial primary key, value text)'))
-    stack.use(await keeper(name, url).serve({ world: verdict.world }))
+  for (const [index, name] of names.entries()) {
+    const url = servers[index]?.url ?? ''
+    await withClient(url, (client) => client.query('create table stored_values (id serial primary key, value text)'))
+    stack.use(await defineStore(name, url).serve({ world: verdict.world }))
   }
   const client = stack.use(await connect({ world: verdict.world, owner: 'bench' }))
   const measure = async (value: string, count: number): Promise<number> => {
     const times: number[] = []
     for (let done = 0; done < count; done += 1) {
       const beganMs = performance.now()
-      await client.submit(names.map((name) => client.call<Keeper>(name).keep(value)))
+      await client.submit(names.map((name) => client.call<StoreContract>(name).store(value)))
       times.push(performance.now() - beganMs)
     }
     return median(times)
@@ -127,14 +127,14 @@ async function againstDatabases(rows: number): Promise<readonly Curve[]> {
   await measure('value', warmUp)
   const sizes: Curve['points'][number][] = []
   for (const size of [100, 1_000, 10_000, 65_000]) {
-    sizes.push(tell('bytes of a value', size, await measure('x'.repeat(size), transactions)))
+    sizes.push(reportPoint('bytes of a value', size, await measure('x'.repeat(size), transactions)))
   }
   const journals: Curve['points'][number][] = []
   let filled = 0
   for (const size of upTo(rows, 10_000)) {
     await Promise.all(servers.map(({ url }) => withClient(url, (client) => fillJournal(client, filled, size))))
     filled = size
-    journals.push(tell('rows in the journals', size, await measure('value', transactions)))
+    journals.push(reportPoint('rows in the journals', size, await measure('value', transactions)))
   }
   return [
     { title: 'with the size of its values', along: 'bytes', points: sizes },
@@ -142,16 +142,16 @@ async function againstDatabases(rows: number): Promise<readonly Curve[]> {
   ]
 }
 
-/** A service that keeps what it is given, and gives it back. */
-function keeper(name: string, connectionString: string) {
+/** A service that stores a value, and returns it. */
+function defineStore(name: string, connectionString: string) {
   return defineParticipant({
     name,
     resource: postgres({ connectionString }),
     operations: {
-      keep: {
+      store: {
         input: z.string(),
         async run(value, { sql }) {
-          await sql.query('insert into kept (value) values ($1)', [value])
+          await sql.query('insert into stored_values (value) values ($1)', [value])
           return value
         },
       },
@@ -159,9 +159,9 @@ function keeper(name: string, connectionString: string) {
   })
 }
 
-type Keeper = ReturnType<typeof keeper>
+type StoreContract = ReturnType<typeof defineStore>
 
-function tell(what: string, size: number, ms: number): Curve['points'][number] {
+function reportPoint(what: string, size: number, ms: number): Curve['points'][number] {
   console.log(`${size.toLocaleString('en-US').padStart(10)} ${what}: ${ms.toFixed(2)} ms`)
   return { size, ms }
 }

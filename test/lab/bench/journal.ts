@@ -32,8 +32,8 @@ export async function walOfBranch(system: System): Promise<number> {
 
 /** Where the logs end, added up. */
 async function positionsOf(clients: readonly pg.Client[]): Promise<number> {
-  const ask = `select pg_current_wal_insert_lsn() - '0/0' as bytes`
-  const found = await Promise.all(clients.map((client) => client.query<{ bytes: string }>(ask)))
+  const walPositionQuery = `select pg_current_wal_insert_lsn() - '0/0' as bytes`
+  const found = await Promise.all(clients.map((client) => client.query<{ bytes: string }>(walPositionQuery)))
   return found.reduce((sum, { rows: [row] }) => sum + Number(row?.bytes), 0)
 }
 

@@ -1,14 +1,14 @@
-/** One bank of the benchmark on MySQL or MariaDB as a process: a participant of Verdict, or driven by hand for the floor. */
+/** One bank of the benchmark on MySQL or MariaDB as a process: a participant of Verdict, or driven by hand for the baseline. */
 import { type BankName, banks } from './bank.ts'
 import { defineMysqlBank } from './mysql-bank.ts'
-import { serveMysqlFloor } from './mysql-floor.ts'
+import { serveMysqlBaseline } from './mysql-floor.ts'
 
 const { BANK, DATABASE_URL, NATS_URL, SYSTEM } = process.env
 const name = banks.find((bank) => bank === BANK)
 if (name === undefined || DATABASE_URL === undefined || NATS_URL === undefined)
   throw new Error('BANK, DATABASE_URL and NATS_URL are needed')
 
-const serve = SYSTEM === 'floor' ? serveMysqlFloor : serveVerdict
+const serve = SYSTEM === 'floor' ? serveMysqlBaseline : serveVerdict
 const stop = await serve(name, DATABASE_URL, NATS_URL)
 console.log(JSON.stringify({ msg: 'serving' }))
 process.once('SIGTERM', () => {

@@ -51,7 +51,7 @@ export function mysqlStore(programs: MysqlPrograms): BankStore {
       const database = await startMysqlDatabase({ ...programs, settings }, 'bank', tmpdir())
       await withClient(database.url, async (client) => {
         await client.query('create table account (id integer primary key, cents bigint not null check (cents >= 0))')
-        const rows = Array.from({ length: accounts }, (_, place) => [place + 1, openingCents])
+        const rows = Array.from({ length: accounts }, (_, index) => [index + 1, openingCents])
         await client.query('insert into account values ?', [rows])
       })
       return database

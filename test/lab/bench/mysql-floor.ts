@@ -7,10 +7,10 @@ import type { Prepare } from './floor.ts'
 const sessions = 200
 
 /**
- * The floor on MySQL or MariaDB: a bank whose XA transactions are driven by hand, with no journal, no recovery and no log. One round trip prepares, one
+ * The baseline on MySQL or MariaDB: a bank whose XA transactions are driven by hand, with no journal, no recovery and no log. One round trip prepares, one
  * commits. Both are of one session, since MariaDB keeps a prepared transaction with that.
  */
-export async function serveMysqlFloor(
+export async function serveMysqlBaseline(
   bank: BankName,
   databaseUrl: string,
   natsUrl: string,

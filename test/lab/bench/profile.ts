@@ -31,10 +31,10 @@ export function telemetryShare(folder: string): number {
   for (const file of readdirSync(folder)) {
     const profile = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Profile
     const frames = new Map(profile.nodes.map(({ id, callFrame }) => [id, callFrame]))
-    for (let place = Math.ceil(profile.samples.length * coldShare); place < profile.samples.length; place++) {
-      const frame = frames.get(profile.samples[place] ?? 0)
+    for (let index = Math.ceil(profile.samples.length * coldShare); index < profile.samples.length; index++) {
+      const frame = frames.get(profile.samples[index] ?? 0)
       if (frame === undefined || notBusy.has(frame.functionName)) continue
-      const micros = profile.timeDeltas[place] ?? 0
+      const micros = profile.timeDeltas[index] ?? 0
       busy += micros
       if (isTelemetry.test(frame.url)) telemetry += micros
     }

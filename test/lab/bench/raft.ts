@@ -25,7 +25,7 @@ etcd is written to by its gRPC interface: over Node's HTTP/2 alone, or by the li
 more CPU for each write. Each system takes so many writes before anything is measured (--warm-up): cold code costs more.
 --before also measures a checkout of an older state of this repository, with its packages installed, and prints the ratios of rates and of
 CPU to it: medians over the rounds, with the least and the greatest, each of two turns that follow each other.
---consensus names the algorithms to measure, each with a group of its own: raft, paxos, or both. Default: raft.
+--consensus names the algorithms to measure, each with a separate group: raft, paxos, or both. Default: raft.
 --json prints one JSON object a line instead. --profile has each replica write a CPU profile into a folder.
 `
 
@@ -156,12 +156,12 @@ function clientOf(name: string): EtcdClient {
 async function compare(systems: readonly System[], inFlight: number, measureMs: number, rounds: number): Promise<void> {
   const measured = systems.map(() => [] as Figures[])
   for (let round = 0; round < rounds; round += 1) {
-    for (const [place, system] of systems.entries()) measured[place]?.push(await measure(system, inFlight, measureMs))
+    for (const [index, system] of systems.entries()) measured[index]?.push(await measure(system, inFlight, measureMs))
   }
-  const figures = systems.map((_, place) => mediansOf(printed, measured[place] ?? []))
+  const figures = systems.map((_, index) => mediansOf(printed, measured[index] ?? []))
   const etcdPerSecond = figures[systems.findIndex(({ name }) => name === 'etcd')]?.perSecond
-  for (const [place, { name }] of systems.entries()) {
-    const of = figures[place]
+  for (const [index, { name }] of systems.entries()) {
+    const of = figures[index]
     if (of !== undefined) print(name, inFlight, of, etcdPerSecond === undefined ? null : of.perSecond / etcdPerSecond)
   }
   const [before, now] = measured

@@ -10,7 +10,7 @@ import { startGroup } from './system.ts'
 const usage = `npm run bench:rest -- [--json] [--seconds 20] [--after 15]
 
 Starts a group of three replicas and a NATS server, leaves them alone for a while (--after), and prints for each process what it took of
-a core meanwhile, and how often it woke up in a second. Linux only.
+a core meanwhile, and its wake-ups per second. Linux only.
 --json prints one JSON object a line instead.
 `
 

@@ -7,7 +7,7 @@ export interface Received {
   readonly bytes: number
 }
 
-/** The sink of all telemetry: what it costs is told apart. */
+/** The sink of all telemetry, whose cost is reported separately. */
 export class Sink implements AsyncDisposable {
   readonly #service: Service
 

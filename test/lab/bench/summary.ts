@@ -12,7 +12,7 @@ type Levels = ReadonlyMap<number, Figures>
 /** The loads that the summary speaks of: a service that is rarely used, a usual one, and one that fills the machine. */
 const [rare, usual, full] = [1, 8, 32]
 
-/** How Verdict stands to its floor, as far as the loads were measured that this is told of. */
+/** Compares Verdict with the baseline, at those of the summary's loads that were measured. */
 export function sumUp(
   levelsOf: (row: 'verdict' | 'visible' | 'floor') => Levels,
   {
@@ -33,23 +33,23 @@ export function sumUp(
   const add = (what: string, value: number | undefined, digits = 2): void => {
     if (value !== undefined) lines.push({ what, value, digits })
   }
-  const [verdict, visible, floor] = [levelsOf('verdict'), levelsOf('visible'), levelsOf('floor')]
+  const [verdict, visible, baseline] = [levelsOf('verdict'), levelsOf('visible'), levelsOf('floor')]
   const ratio = (ours: number | undefined, theirs: number | undefined): number | undefined =>
     ours === undefined || theirs === undefined ? undefined : ours / theirs
-  const ofFloor = (inFlight: number, figure: keyof Figures): number | undefined =>
-    ratio(verdict.get(inFlight)?.[figure], floor.get(inFlight)?.[figure])
+  const ofBaseline = (inFlight: number, figure: keyof Figures): number | undefined =>
+    ratio(verdict.get(inFlight)?.[figure], baseline.get(inFlight)?.[figure])
   for (const inFlight of [full, usual])
-    add(`rate with ${inFlight} in flight, of the floor's`, ofFloor(inFlight, 'perSecond'))
-  add("median time with one in flight, of the floor's", ofFloor(rare, 'p50Ms'))
+    add(`rate with ${inFlight} in flight, of the floor's`, ofBaseline(inFlight, 'perSecond'))
+  add("median time with one in flight, of the floor's", ofBaseline(rare, 'p50Ms'))
   add(
     "the same with the default `wait`, of that with `wait: 'decided'`",
     ratio(visible.get(rare)?.p50Ms, verdict.get(rare)?.p50Ms),
   )
-  add(`PostgreSQL's CPU for a transfer with ${full} in flight, of the floor's`, ofFloor(full, 'postgresMs'))
-  add(`the two services' CPU for a transfer with ${full} in flight, of the floor's`, ofFloor(full, 'banksMs'))
+  add(`PostgreSQL's CPU for a transfer with ${full} in flight, of the floor's`, ofBaseline(full, 'postgresMs'))
+  add(`the two services' CPU for a transfer with ${full} in flight, of the floor's`, ofBaseline(full, 'banksMs'))
   add(`the three replicas' CPU for a transfer with ${full} in flight, ms`, verdict.get(full)?.replicasMs)
   add('context switches of the machine for a transfer with one in flight', verdict.get(rare)?.switches, 0)
-  add('the same for the floor', floor.get(rare)?.switches, 0)
+  add('the same for the floor', baseline.get(rare)?.switches, 0)
   add('CPU of a group at rest with its NATS server, cores', restCores, 3)
   add("bytes in PostgreSQL's log for a branch with 400,000 rows in the journal", walBytes, 0)
   add('median time of a transaction of one service that defers a call, of one without it', keepingRatio)

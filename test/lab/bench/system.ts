@@ -59,9 +59,9 @@ export interface SystemOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** A checkout whose programs are measured instead of ours. */
   readonly checkout?: string
-  /** Processes of others whose CPU is told apart too. */
+  /** Other processes whose CPU is also reported separately. */
   readonly beside?: ReadonlyMap<string, number>
-  /** Where the banks keep their money: PostgreSQL unless said. */
+  /** Where the banks store their money. The default is PostgreSQL. */
   readonly store?: BankStore
 }
 
@@ -109,8 +109,8 @@ export class System {
     const urls = databases.map(({ url }) => url)
     const services = [
       ...replicas.map(([replica, own]) => service(replica, 'services/coordinator/src/main.ts', own)),
-      ...urls.map((url, place) => {
-        const bank = banks[place] ?? ''
+      ...urls.map((url, index) => {
+        const bank = banks[index] ?? ''
         return service(bank, store.program, { DATABASE_URL: url, BANK: bank })
       }),
     ]
@@ -188,7 +188,7 @@ export class System {
     return [
       ['client', pid],
       ...this.#services.map(({ name, pid = 0 }) => [name, pid] as [string, number]),
-      ...this.databases.map(({ pid = 0 }, place) => [`postgres-${banks[place]}`, pid] as [string, number]),
+      ...this.databases.map(({ pid = 0 }, index) => [`postgres-${banks[index]}`, pid] as [string, number]),
       ['nats-server', this.#nats.pid ?? 0],
       ...this.#beside,
     ]
@@ -205,7 +205,7 @@ export async function startGroup(nats: NatsServer, folder: string): Promise<read
   return replicas
 }
 
-/** Makes a group with the programs of a checkout, and says for each of its replicas how it is started. */
+/** Creates a group with the programs of a checkout, and returns how each of its replicas is started. */
 async function initialiseGroup(
   nats: NatsServer,
   folder: string,

@@ -2,10 +2,10 @@
  * What telemetry costs: the transfer of `bench.ts` without it, with metrics alone, with a tenth of all transactions sampled, and with all
  * of them, in every process (client, services, replicas). `npm run bench:telemetry -- --help`.
  *
- * Each turn starts a system of its own with empty stores, warms it up, measures, and stops it: what differs from one start to the next
+ * Each turn starts a new system with empty stores, warms it up, measures, and stops it: what differs from one start to the next
  * (which code was compiled how, where a file lies) would otherwise look like a cost of one variant, however many rounds. Every round has
  * a turn of each variant, each round begins with another one, and a ratio compares two turns of the same round. `off again` is without
- * telemetry like `off`: its ratios say how much of the others' is chance.
+ * telemetry like `off`: its ratios show how much of the others' is chance.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -24,7 +24,7 @@ Prints for each variant, as medians over the rounds: rate, median and 99th perce
 its least and greatest value, the CPU seconds per 1,000 transfers of all processes but the sink with the same ratio, that ratio again with the servers' CPU as the
 yardstick (both PostgreSQL and NATS do the same for a transfer in every variant, so what the machine does to all falls out), and how they
 divide. Spans and metrics go by OTLP to a sink that reads them and throws them away. The sink has a
-process of its own, whose CPU is in a column of its own, yet comes from the same cores: the rate has to bear it.
+separate process, whose CPU has a separate column, yet comes from the same cores: the rate has to bear it.
 Last, in microseconds: what the calls of the OpenTelemetry API cost for one transfer with telemetry off.
 --before also measures a checkout of an older state of this repository, with its packages installed.
 --profile runs every process under the profiler, and prints for each variant which share of JavaScript's busy time went into telemetry's

@@ -25,9 +25,9 @@ const verdict = namespace()
 const on = subjects(verdict)
 const owner = ownerName('bench')
 const inbox = on.inbox(owner, makeToken(systemRandom.bytes(12)))
-const handedOver = 'ctl' // the kind of subject on which a group speaks to participants
+const handedOver = 'ctl' // the kind of subject on which a group sends to participants
 
-/** How a participant behaves when it is told an outcome. Each votes at once. */
+/** How a participant behaves when it receives an outcome. Each votes at once. */
 export type Manner = 'acknowledges' | 'silent' | 'gone'
 
 /**
@@ -37,9 +37,9 @@ export type Manner = 'acknowledges' | 'silent' | 'gone'
 export class Voters implements Bus {
   readonly maxPayloadBytes: number = 1024 * 1024
   /** Outcomes that were sent to each. */
-  readonly told = new Map<ParticipantName, number>()
+  readonly outcomeCounts = new Map<ParticipantName, number>()
   readonly manners = new Map<ParticipantName, Manner>()
-  /** CPU milliseconds that the participants themselves took, to read what they are told. */
+  /** CPU milliseconds that the participants themselves took to decode their messages. */
   readingMs = 0
   readonly #handlers = new Map<string, (message: BusMessage) => void>()
   readonly #waiting = new Map<number, (message: Message) => void>()
@@ -71,10 +71,10 @@ export class Voters implements Bus {
     return this.#handlers.has(on.vote(group, '*'))
   }
 
-  /** Asks who the group is. */
-  async meet(group: GroupId): Promise<Welcome> {
+  /** Requests the group's id and epoch. */
+  async hello(group: GroupId): Promise<Welcome> {
     const { name } = parseGroupId(group)
-    return (await this.#ask(on.hello(name, '*'), on.hello(name, owner), { type: 'hello' })) as Welcome
+    return (await this.#request(on.hello(name, '*'), on.hello(name, owner), { type: 'hello' })) as Welcome
   }
 
   /** Commits a transaction of these participants. */
@@ -83,13 +83,13 @@ export class Voters implements Bus {
     const id = makeId({ group: name, incarnation, epoch, owner, mark: 'once' }, systemRandom.bytes(12))
     const list = listOf(participants)
     const message = { type: 'commit', id, list, digest: digestOf(id, list), leftMs: 60_000, wait: 'decided' } as const
-    const answer = await this.#ask(on.group(group, '*'), on.group(group, owner), message)
+    const answer = await this.#request(on.group(group, '*'), on.group(group, owner), message)
     if (answer.type !== 'decided' || answer.answer.kind !== 'committed') {
       throw new Error(`Expected a commit, found ${JSON.stringify(answer)}.`)
     }
   }
 
-  #ask(filter: string, subject: string, message: Message): Promise<Message> {
+  #request(filter: string, subject: string, message: Message): Promise<Message> {
     this.#requests += 1
     const request = this.#requests
     const { promise, resolve } = Promise.withResolvers<Message>()
@@ -108,10 +108,10 @@ export class Voters implements Bus {
     }
     const [, , kind, group, participant] = tokens
     if (kind !== handedOver || participant === undefined) return
-    this.#tell(group as GroupId, participantName(participant), payload, onNoResponders)
+    this.#deliver(group as GroupId, participantName(participant), payload, onNoResponders)
   }
 
-  #tell(group: GroupId, participant: ParticipantName, payload: Uint8Array, unheard?: () => void): void {
+  #deliver(group: GroupId, participant: ParticipantName, payload: Uint8Array, onNoResponders?: () => void): void {
     const before = process.cpuUsage()
     const { message } = decodePacket(payload)
     const { user, system } = process.cpuUsage(before)
@@ -124,9 +124,9 @@ export class Voters implements Bus {
       return
     }
     if (message.type !== 'outcome') return
-    this.told.set(participant, (this.told.get(participant) ?? 0) + 1)
+    this.outcomeCounts.set(participant, (this.outcomeCounts.get(participant) ?? 0) + 1)
     const manner = this.manners.get(participant) ?? 'acknowledges'
-    if (manner === 'gone') unheard?.()
+    if (manner === 'gone') onNoResponders?.()
     if (manner !== 'acknowledges') return
     const { id, digest, outcome } = message
     const { instance } = openingOf(participant)
@@ -160,5 +160,5 @@ function listOf(participants: readonly ParticipantName[]): BranchList {
 
 /** Names of participants that no other has. */
 export function participantsNamed(prefix: string, count: number): readonly ParticipantName[] {
-  return Array.from({ length: count }, (_, place) => participantName(`${prefix}${String(place + 1).padStart(3, '0')}`))
+  return Array.from({ length: count }, (_, index) => participantName(`${prefix}${String(index + 1).padStart(3, '0')}`))
 }

@@ -1,5 +1,5 @@
 /**
- * The independent audit: reads all stores by their own means and the ledgers of all clients, and says whether they agree. It shares no code
+ * The independent audit: reads all stores directly and the ledgers of all clients, and reports whether they agree. It shares no code
  * with what it audits, so that a fault there cannot hide itself here.
  */
 import { globSync, readFileSync } from 'node:fs'
@@ -9,7 +9,7 @@ import { type Books, type Receipt, readMysql, readPostgres, readStore } from './
 import { check } from './checker.ts'
 import { entriesIn } from './ledger.ts'
 
-const maxShown = 5 // problems of one kind: the first few tell the story
+const maxShown = 5 // problems of one kind: the first few are enough
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -36,8 +36,8 @@ console.log(balanced ? '  The books balance.' : '  THE BOOKS DO NOT BALANCE.')
 process.exitCode = balanced ? 0 : 1
 
 /** `name=postgres://…`, `name=mysql://…` or `name=folder`. */
-function read(place: string): Promise<Books> {
-  const [, bank = '', where = ''] = /^([^=]+)=(.*)$/.exec(place) ?? []
+function read(storeArgument: string): Promise<Books> {
+  const [, bank = '', where = ''] = /^([^=]+)=(.*)$/.exec(storeArgument) ?? []
   if (where.startsWith('postgres:')) return readPostgres(bank, where)
   if (where.startsWith('mysql:')) return readMysql(bank, where)
   return readStore(bank, where, accountsEach, openingCents)

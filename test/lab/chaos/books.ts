@@ -24,7 +24,7 @@ export interface Books {
   readonly receipts: readonly Receipt[]
   /** Keys of the deferred calls that are not done. */
   readonly waiting: readonly string[]
-  /** What the store says of branches that ended. */
+  /** The outcomes that the store has for ended branches. */
   readonly ended: readonly { readonly id: string; readonly state: string }[]
   /** Transactions whose branch is prepared and not ended. */
   readonly prepared: readonly string[]
@@ -34,7 +34,7 @@ export interface Books {
 
 const idParts = 5 // between `_`, behind `verdict` and the participant, in the name of a prepared transaction
 
-/** Waits for nobody: a row that is locked is left out. */
+/** Never waits for a lock: a row that is locked is left out. */
 const freeAccounts = 'select id from account for update skip locked'
 
 /** Reads a PostgreSQL database with plain SQL. */
@@ -96,7 +96,7 @@ function lockedOf(all: readonly { readonly id: number }[], free: readonly { read
   return all.map(({ id }) => id).filter((id) => !found.has(id))
 }
 
-/** Reads an LMDB folder: the first letter of a key says whose it is, `d` users', `p` a prepared branch's, `e` an ended one's, `c` a deferred call's. */
+/** Reads an LMDB folder. The first letter of a key is its kind: `d` user data, `p` a prepared branch, `e` an ended branch, `c` a deferred call. */
 export async function readStore(bank: string, path: string, accounts: number, openingCents: number): Promise<Books> {
   const store = open<Buffer, Buffer>(path, {
     readOnly: true,

@@ -12,7 +12,7 @@ import { oneMachine, separateHosts } from './hosts.ts'
 import { faultKinds, planFaults, weights } from './plan.ts'
 import { report, unexplainedFalls } from './report.ts'
 import { enterSandbox } from './sandbox.ts'
-import { auditIndependently, settle, settleTimeoutMs } from './settling.ts'
+import { auditIndependently, idleDeadlineMs, waitUntilIdle } from './settling.ts'
 import { System } from './system.ts'
 import { TransferTotals } from './transfer-totals.ts'
 
@@ -23,13 +23,13 @@ npm run chaos -- --locks [--minutes 2]
 
 Three hosts with three coordinators, two PostgreSQL servers, five instances of three participants, three NATS servers and three clients, that
 move money between accounts, while processes and servers are killed and paused, disks filled and the network cut, at random. An auditor reads
-the total all the while. In the end everything must be settled, and an independent audit compares what the stores hold with what the clients
-were told. Exit code 1 if anything is wrong; logs, ledgers and data then stay where the last line says.
+the total all the while. In the end everything must be settled, and an independent audit compares what the stores hold with the clients'
+results. Exit code 1 if anything is wrong; logs, ledgers and data then stay where the last line shows.
 
   --minutes N  how long faults strike
   --seed N     the plan of the faults; the same number gives the same plan
   --keep       keeps logs, ledgers and data also when all is well
-  --calls N    the same for N minutes, and each transfer defers a call by tx.after. The audit also tells whether each took effect once, and whether
+  --calls N    the same for N minutes, and each transfer defers a call by tx.after. The audit also checks whether each took effect once, and whether
                requests to other systems were repeated only under their keys
   --mysql N    the same for N minutes, with a bank in MySQL, one in PostgreSQL and one in MariaDB
   --locks      instead: processes add to a set in two databases under one lock, while its holder is stopped or killed; for half of the
@@ -105,44 +105,44 @@ async function main(durationMs: number, seed: number): Promise<number> {
     sound = await run(system, planFaults(seed, durationMs, kinds), interrupted.signal)
     return sound ? 0 : 1
   } finally {
-    const isKept = values.keep || !sound
-    if (isKept) await keep(system)
+    const keepsFiles = values.keep || !sound
+    if (keepsFiles) await keep(system)
     await system[Symbol.asyncDispose]()
-    if (isKept) console.log(`Logs, ledgers and data: ${system.folder}`)
+    if (keepsFiles) console.log(`Logs, ledgers and data: ${system.folder}`)
     else system.remove()
   }
 }
 
 async function run(system: System, plan: ReturnType<typeof planFaults>, signal: AbortSignal): Promise<boolean> {
   const startedMs = Date.now()
-  const say = (text: string): void => {
+  const print = (text: string): void => {
     console.log(text)
     appendFileSync(join(system.folder, 'journal.txt'), `${text}\n`)
   }
   const totals = new TransferTotals(system.ledgerFiles)
-  const injector = new FaultInjector(system, totals, say)
+  const injector = new FaultInjector(system, totals, print)
   const progress = setInterval(() => {
     totals.poll()
-    say(`${seconds(Date.now() - startedMs)}  ${stand(totals)}`)
+    print(`${seconds(Date.now() - startedMs)}  ${stand(totals)}`)
   }, progressEveryMs)
   await injector.run(plan, signal)
   const faultsOverMs = Date.now()
-  say(
-    `${seconds(faultsOverMs - startedMs)}  faults are over; everything is to be settled within ${settleTimeoutMs / 1_000} s`,
+  print(
+    `${seconds(faultsOverMs - startedMs)}  faults are over; everything is to be settled within ${idleDeadlineMs / 1_000} s`,
   )
-  const open = await settle(system, totals)
+  const open = await waitUntilIdle(system, totals)
   clearInterval(progress)
   totals.poll()
-  say(`${seconds(Date.now() - startedMs)}  ${open.length === 0 ? 'settled' : `NOT SETTLED: ${open.join('; ')}`}`)
+  print(`${seconds(Date.now() - startedMs)}  ${open.length === 0 ? 'settled' : `NOT SETTLED: ${open.join('; ')}`}`)
   const falls = unexplainedFalls(system.programs, injector.done)
-  for (const { name, how } of falls) say(`ENDED BY ITSELF: ${name}, with ${how}; see its log`)
+  for (const { name, how } of falls) print(`ENDED BY ITSELF: ${name}, with ${how}; see its log`)
   await Promise.all(system.participants.map((program) => program.stop()))
-  say(report({ totals, faults: injector.done, startedMs, faultsOverMs }))
-  say('The independent audit:')
+  print(report({ totals, faults: injector.done, startedMs, faultsOverMs }))
+  print('The independent audit:')
   const { balanced, text } = await auditIndependently(system, load.accounts)
-  say(text.trimEnd())
+  print(text.trimEnd())
   const sound = balanced && open.length === 0 && falls.length === 0
-  say(sound ? 'CHAOS SURVIVED.' : 'CHAOS FOUND SOMETHING.')
+  print(sound ? 'CHAOS SURVIVED.' : 'CHAOS FOUND SOMETHING.')
   return sound
 }
 

@@ -1,28 +1,28 @@
 import { describe, expect, test } from 'vitest'
 import type { Books } from './books.ts'
 import { check, type Evidence } from './checker.ts'
-import type { Begun, Entry, Told } from './ledger.ts'
+import type { Begun, Entry, TransferResult } from './ledger.ts'
 
 const openingCents = 100
 
 function begun(transfer: string, cents: number): Begun {
-  const places = [
+  const bankAccounts = [
     { bank: 'bank-a', account: 0 },
     { bank: 'vault', account: 1 },
   ] as const
-  return { kind: 'begun', transfer, places, cents, way: 'one-shot', confirmedBy: 'bank-a', atMs: 0 }
+  return { kind: 'begun', transfer, bankAccounts, cents, way: 'one-shot', confirmedBy: 'bank-a', atMs: 0 }
 }
 
-function told(transfer: string, what: Told['what']): Told {
-  return { kind: 'told', transfer, what, atMs: 1 }
+function resultEntry(transfer: string, what: TransferResult['what']): TransferResult {
+  return { kind: 'result', transfer, what, atMs: 1 }
 }
 
 const entries: readonly Entry[] = [
   begun('t1', 5),
-  told('t1', 'doubt'),
-  told('t1', 'committed'),
+  resultEntry('t1', 'doubt'),
+  resultEntry('t1', 'committed'),
   begun('t2', 7),
-  told('t2', 'aborted'),
+  resultEntry('t2', 'aborted'),
   begun('t3', 1),
   { kind: 'audited', what: 'committed', cents: 400, atMs: 2 },
   { kind: 'audited', what: 'aborted', atMs: 3 },
@@ -68,11 +68,11 @@ function problemsOf(evidence: Evidence): string[] {
   return check(evidence).flatMap(({ what, problems }) => (problems.length === 0 ? [] : [what.replace(/ \(.*/, '')]))
 }
 
-test('books that agree with what was told are in order', () => {
+test("books that agree with the clients' results have no problem", () => {
   expect(problemsOf(sound)).toEqual([])
 })
 
-test('what nobody was told of may be there as a whole', () => {
+test('a transfer without a result may be completely applied', () => {
   const moved = (books: Books, cents: number, account: number): Books => ({
     ...books,
     balances: new Map([...books.balances].map(([at, held]) => [at, at === account ? held + cents : held])),
@@ -83,42 +83,42 @@ test('what nobody was told of may be there as a whole', () => {
   expect(problemsOf({ ...sound, books, requests: [...requests, called] })).toEqual([])
 })
 
-describe('it is seen when', () => {
+describe('the checker reports a problem if', () => {
   test.each<{ it: string; evidence: Partial<Evidence>; found: string }>([
     {
-      it: 'a transfer was told both outcomes',
-      evidence: { entries: [...entries, told('t1', 'aborted')] },
-      found: 'nobody was told two outcomes of one transfer',
+      it: 'a transfer was reported with both outcomes',
+      evidence: { entries: [...entries, resultEntry('t1', 'aborted')] },
+      found: 'no transfer was reported with two outcomes',
     },
     {
-      it: 'half of what was told committed is missing',
+      it: 'half of a committed transfer is missing',
       evidence: { books: [bank, { ...vault, movements: [] }] },
-      found: 'what was told committed is there, once, everywhere',
+      found: 'each committed transfer is applied once in all its banks',
     },
     {
-      it: 'what was told committed is there twice',
+      it: 'a committed transfer is applied twice',
       evidence: { books: [{ ...bank, movements: [...bank.movements, ...bank.movements] }, vault] },
-      found: 'what was told committed is there, once, everywhere',
+      found: 'each committed transfer is applied once in all its banks',
     },
     {
-      it: 'what was told committed moved another sum',
+      it: 'a committed transfer moved another sum',
       evidence: { books: [bank, { ...vault, movements: [{ transfer: 't1', account: 1, cents: 6 }] }] },
-      found: 'what was told committed is there, once, everywhere',
+      found: 'each committed transfer is applied once in all its banks',
     },
     {
-      it: 'what was told aborted is there',
-      evidence: { entries: entries.map((entry) => (entry === entries[2] ? told('t1', 'aborted') : entry)) },
-      found: 'what was told aborted is nowhere',
+      it: 'an aborted transfer is applied',
+      evidence: { entries: entries.map((entry) => (entry === entries[2] ? resultEntry('t1', 'aborted') : entry)) },
+      found: 'no aborted transfer is applied',
     },
     {
-      it: 'what nobody was told of is there by half',
+      it: 'a transfer without a result is half applied',
       evidence: {
         books: [{ ...bank, movements: [...bank.movements, { transfer: 't3', account: 0, cents: -1 }] }, vault],
       },
-      found: 'what nobody was told of is there, once, everywhere, or nowhere',
+      found: 'each transfer without a result is applied once in all its banks, or in none',
     },
     {
-      it: 'there is something that nobody began',
+      it: 'a store has a transfer that no client began',
       evidence: {
         books: [{ ...bank, movements: [...bank.movements, { transfer: 't9', account: 0, cents: 0 }] }, vault],
       },
@@ -164,7 +164,7 @@ describe('it is seen when', () => {
     {
       it: 'two stores differ about a transaction',
       evidence: { books: [bank, { ...vault, ended: [{ id: 'x1', state: 'aborted' }] }] },
-      found: 'all stores say the same of each transaction',
+      found: 'all stores agree about each transaction',
     },
     {
       it: 'an ended transaction keeps an account locked',
@@ -174,7 +174,7 @@ describe('it is seen when', () => {
     {
       it: 'a store holds a branch both prepared and ended',
       evidence: { books: [bank, { ...vault, prepared: ['x1'] }] },
-      found: 'all stores say the same of each transaction',
+      found: 'all stores agree about each transaction',
     },
     {
       it: 'a call after the commit is lost',
@@ -212,9 +212,9 @@ describe('it is seen when', () => {
       found: 'every audit saw the whole total',
     },
     {
-      it: 'a client met a hazard',
-      evidence: { entries: [...entries, told('t3', 'hazard')] },
-      found: 'nobody met a hazard',
+      it: 'a client got a hazard',
+      evidence: { entries: [...entries, resultEntry('t3', 'hazard')] },
+      found: 'no client got a hazard',
     },
   ])('$it', ({ evidence, found }) => {
     expect(problemsOf({ ...sound, ...evidence })).toContain(found)

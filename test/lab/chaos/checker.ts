@@ -1,5 +1,5 @@
 import type { Books, Receipt } from './books.ts'
-import type { Begun, Entry, Told } from './ledger.ts'
+import type { Begun, Entry, TransferResult } from './ledger.ts'
 
 /** What was examined, and what is wrong with it. */
 export interface Finding {
@@ -20,31 +20,35 @@ export interface Evidence {
 
 type Outcome = 'committed' | 'aborted'
 
-/** Holds what the stores have against what the clients were told, and the stores against each other. */
+/** Compares the stores with the clients' results, and with each other. */
 export function check({ books, entries, requests, openingCents }: Evidence): Finding[] {
   const begun = new Map(entries.filter((entry) => entry.kind === 'begun').map((entry) => [entry.transfer, entry]))
-  const told = outcomesTold(entries)
+  const outcomesByTransfer = reportedOutcomes(entries)
   const moved = movementsOf(books)
   return [
     {
-      what: `nobody was told two outcomes of one transfer (${begun.size} transfers)`,
-      problems: [...told].filter(([, outcomes]) => outcomes.size > 1).map(([transfer]) => transfer),
+      what: `no transfer was reported with two outcomes (${begun.size} transfers)`,
+      problems: [...outcomesByTransfer].filter(([, outcomes]) => outcomes.size > 1).map(([transfer]) => transfer),
     },
     {
-      what: `what was told committed is there, once, everywhere (${count(told, 'committed')})`,
+      what: `each committed transfer is applied once in all its banks (${count(outcomesByTransfer, 'committed')})`,
       problems: [...begun.values()].flatMap((transfer) =>
-        told.get(transfer.transfer)?.has('committed') ? differences(transfer, moved.get(transfer.transfer)) : [],
+        outcomesByTransfer.get(transfer.transfer)?.has('committed')
+          ? differences(transfer, moved.get(transfer.transfer))
+          : [],
       ),
     },
     {
-      what: `what was told aborted is nowhere (${count(told, 'aborted')})`,
-      problems: [...begun.keys()].filter((transfer) => told.get(transfer)?.has('aborted') && moved.has(transfer)),
+      what: `no aborted transfer is applied (${count(outcomesByTransfer, 'aborted')})`,
+      problems: [...begun.keys()].filter(
+        (transfer) => outcomesByTransfer.get(transfer)?.has('aborted') && moved.has(transfer),
+      ),
     },
     {
-      what: 'what nobody was told of is there, once, everywhere, or nowhere',
+      what: 'each transfer without a result is applied once in all its banks, or in none',
       problems: [...begun.values()].flatMap((transfer) => {
         const found = moved.get(transfer.transfer)
-        return told.has(transfer.transfer) || found === undefined ? [] : differences(transfer, found)
+        return outcomesByTransfer.has(transfer.transfer) || found === undefined ? [] : differences(transfer, found)
       }),
     },
     {
@@ -64,12 +68,14 @@ export function check({ books, entries, requests, openingCents }: Evidence): Fin
       what: 'no account is locked any more',
       problems: books.flatMap(({ bank, locked }) => locked.map((account) => `${bank}/${account}`)),
     },
-    { what: 'all stores say the same of each transaction', problems: contradictions(books) },
+    { what: 'all stores agree about each transaction', problems: contradictions(books) },
     ...deferredCallFindings(books, requests, [...begun.values()], new Set(moved.keys())),
     auditFinding(books, entries, openingCents),
     {
-      what: 'nobody met a hazard',
-      problems: entries.flatMap((entry) => (entry.kind === 'told' && entry.what === 'hazard' ? [entry.transfer] : [])),
+      what: 'no client got a hazard',
+      problems: entries.flatMap((entry) =>
+        entry.kind === 'result' && entry.what === 'hazard' ? [entry.transfer] : [],
+      ),
     },
   ]
 }
@@ -85,7 +91,7 @@ function deferredCallFindings(
     books.flatMap(({ bank, receipts }) => receipts.map((receipt) => ({ bank, ...receipt }))),
     ({ transfer }) => transfer,
   )
-  const asked = Map.groupBy(requests, ({ transfer }) => transfer)
+  const requestsByTransfer = Map.groupBy(requests, ({ transfer }) => transfer)
   const deferring = begun.filter(({ confirmedBy }) => confirmedBy !== undefined)
   const keysOf = (receipts: readonly Receipt[] = []): string => [...new Set(receipts.map(({ key }) => key))].join()
   return [
@@ -100,9 +106,9 @@ function deferredCallFindings(
     {
       what: `its request to another system was repeated only under its key (${requests.length} requests)`,
       problems: deferring.flatMap(({ transfer }) =>
-        keysOf(asked.get(transfer)) === keysOf(done.get(transfer))
+        keysOf(requestsByTransfer.get(transfer)) === keysOf(done.get(transfer))
           ? []
-          : [`${transfer}: requested under ${keysOf(asked.get(transfer)) || 'no key'}`],
+          : [`${transfer}: requested under ${keysOf(requestsByTransfer.get(transfer)) || 'no key'}`],
       ),
     },
     {
@@ -112,14 +118,14 @@ function deferredCallFindings(
   ]
 }
 
-function outcomesTold(entries: readonly Entry[]): Map<string, Set<Outcome>> {
-  const told = new Map<string, Set<Outcome>>()
-  const isOutcome = (what: Told['what']): what is Outcome => what === 'committed' || what === 'aborted'
+function reportedOutcomes(entries: readonly Entry[]): Map<string, Set<Outcome>> {
+  const outcomesByTransfer = new Map<string, Set<Outcome>>()
+  const isOutcome = (what: TransferResult['what']): what is Outcome => what === 'committed' || what === 'aborted'
   for (const entry of entries) {
-    if (entry.kind !== 'told' || !isOutcome(entry.what)) continue
-    told.set(entry.transfer, (told.get(entry.transfer) ?? new Set()).add(entry.what))
+    if (entry.kind !== 'result' || !isOutcome(entry.what)) continue
+    outcomesByTransfer.set(entry.transfer, (outcomesByTransfer.get(entry.transfer) ?? new Set()).add(entry.what))
   }
-  return told
+  return outcomesByTransfer
 }
 
 /** By transfer: movements as `bank/account cents`, sorted. */
@@ -136,7 +142,7 @@ function movementsOf(books: readonly Books[]): Map<string, string[]> {
   return moved
 }
 
-function differences({ transfer, places: [from, to], cents }: Begun, found: readonly string[] = []): string[] {
+function differences({ transfer, bankAccounts: [from, to], cents }: Begun, found: readonly string[] = []): string[] {
   const expected = [`${from.bank}/${from.account} ${-cents}`, `${to.bank}/${to.account} ${cents}`].toSorted()
   if (expected.join() === found.join()) return []
   return [`${transfer}: expected ${expected.join(' and ')}, found ${found.join(' and ') || 'nothing'}`]
@@ -188,6 +194,6 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((all, number) => all + number, 0)
 }
 
-function count(told: ReadonlyMap<string, ReadonlySet<Outcome>>, outcome: Outcome): number {
-  return [...told.values()].filter((outcomes) => outcomes.has(outcome)).length
+function count(outcomesByTransfer: ReadonlyMap<string, ReadonlySet<Outcome>>, outcome: Outcome): number {
+  return [...outcomesByTransfer.values()].filter((outcomes) => outcomes.has(outcome)).length
 }

@@ -1,4 +1,4 @@
-/** A client, as a process: transfers between random accounts, a ledger of its own, and the same ids again after its death. */
+/** A client process. It transfers between random accounts, writes a ledger, and repeats the same ids after a crash. */
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import {
@@ -12,7 +12,7 @@ import {
 } from '@verdict/client'
 import { z } from 'zod'
 import type { Bank } from './bank.ts'
-import { type Begun, entriesIn, Ledger, type Place, type Told } from './ledger.ts'
+import { type BankAccount, type Begun, entriesIn, Ledger, type TransferResult } from './ledger.ts'
 
 /** One in this many transfers that defer a call also defers one that hangs. */
 const hangEvery = 10
@@ -57,26 +57,26 @@ await Promise.all(Array.from({ length: lanes }, (_, lane) => work(lane)))
 await verdict.close()
 process.exit(0)
 
-/** Asks again for what an earlier life was not told, then begins what is new. */
+/** Repeats the transfers for which an earlier process got no outcome, and then begins new ones. */
 async function work(lane: number): Promise<void> {
-  for (let old = before.transfers.pop(); old !== undefined; old = before.transfers.pop()) await settle(old, true)
+  for (let old = before.transfers.pop(); old !== undefined; old = before.transfers.pop()) await runToOutcome(old, true)
   while (!stopping) {
     const transfer = newTransfer(lane)
     await ledger.write(transfer)
-    await settle(transfer, false)
+    await runToOutcome(transfer, false)
     await pause(Math.random() * paceMs)
   }
 }
 
 function newTransfer(lane: number): Begun {
   made += 1
-  const [from, to] = ownAccounts ? ownPlaces(lane) : [randomPlace(), randomPlace()]
-  const isKept = keepEvery === 0 || made % keepEvery !== 0
+  const [from, to] = ownAccounts ? laneAccounts(lane) : [randomAccount(), randomAccount()]
+  const hasIdempotencyKey = keepEvery === 0 || made % keepEvery !== 0
   return {
     kind: 'begun',
     transfer: `${name}-${made}`,
-    ...(isKept ? { id: verdict.newId() } : {}),
-    places: sameAccount(from, to) ? [from, { ...to, account: (to.account + 1) % accounts }] : [from, to],
+    ...(hasIdempotencyKey ? { id: verdict.newId() } : {}),
+    bankAccounts: sameAccount(from, to) ? [from, { ...to, account: (to.account + 1) % accounts }] : [from, to],
     cents: ownAccounts ? 1 : 1 + Math.floor(Math.random() * 500),
     way: Math.random() < oneShots ? 'one-shot' : 'interactive',
     ...(defers && { confirmedBy: pick(banks) }),
@@ -84,23 +84,23 @@ function newTransfer(lane: number): Begun {
   }
 }
 
-/** Runs a transfer until its outcome is told, under the same id. */
-async function settle(transfer: Begun, isOld: boolean): Promise<void> {
+/** Runs a transfer under the same id until it has an outcome. */
+async function runToOutcome(transfer: Begun, isOld: boolean): Promise<void> {
   for (let run = isOld ? 2 : 1; ; run += 1) {
-    const told = await runOnce(transfer, run)
-    await ledger.write(told)
-    if (told.what !== 'doubt') return
+    const entry = await runOnce(transfer, run)
+    await ledger.write(entry)
+    if (entry.what !== 'doubt') return
     if (transfer.id === undefined || run > maxRuns) {
-      await ledger.write({ kind: 'told', transfer: transfer.transfer, what: 'unknown', atMs: Date.now() })
+      await ledger.write({ kind: 'result', transfer: transfer.transfer, what: 'unknown', atMs: Date.now() })
       return
     }
     await pause(againPauseMs)
   }
 }
 
-async function runOnce(transfer: Begun, run: number): Promise<Told> {
-  const told = (what: Told['what'], code?: string, note?: string): Told => ({
-    kind: 'told',
+async function runOnce(transfer: Begun, run: number): Promise<TransferResult> {
+  const resultEntry = (what: TransferResult['what'], code?: string, note?: string): TransferResult => ({
+    kind: 'result',
     transfer: transfer.transfer,
     what,
     ...(code === undefined ? {} : { code }),
@@ -108,52 +108,55 @@ async function runOnce(transfer: Begun, run: number): Promise<Told> {
     atMs: Date.now(),
   })
   // The outcome can no longer be found out, and a run under another id could transfer twice.
-  if (run > 1 && transfer.id === undefined) return told('doubt', 'cannot-ask')
+  if (run > 1 && transfer.id === undefined) return resultEntry('doubt', 'cannot-retry')
   try {
     await execute(verdict, transfer)
-    return told('committed')
+    return resultEntry('committed')
   } catch (error) {
-    if (isCommittedWithHazards(error)) return told('hazard', error.code, error.message)
-    if (isInDoubt(error)) return told('doubt', error.code, error.message)
+    if (isCommittedWithHazards(error)) return resultEntry('hazard', error.code, error.message)
+    if (isInDoubt(error)) return resultEntry('doubt', error.code, error.message)
     if (!isTransactionAborted(error)) throw error
-    // What an earlier run asked for may still be decided otherwise: this run's failure is final only once it is recorded.
-    return told(run === 1 || error.recorded ? 'aborted' : 'doubt', error.reason.code, error.message)
+    // The request of an earlier run may still be decided otherwise, so this run's failure is final only once it is recorded.
+    return resultEntry(run === 1 || error.recorded ? 'aborted' : 'doubt', error.reason.code, error.message)
   }
 }
 
-async function execute(client: Verdict, { transfer, id, places, cents, way, confirmedBy, atMs }: Begun): Promise<void> {
+async function execute(
+  client: Verdict,
+  { transfer, id, bankAccounts, cents, way, confirmedBy, atMs }: Begun,
+): Promise<void> {
   // Every run of a transfer must defer the same calls, so this depends only on its ledger entry.
   const hanging = Math.floor(atMs) % hangEvery === 0 ? { untilMs: atMs + hangMs } : undefined
-  const [from, to] = places
-  const kept = id === undefined ? {} : { id }
+  const [from, to] = bankAccounts
+  const idOption = id === undefined ? {} : { id }
   const moves = [
-    { place: from, cents: -cents },
-    { place: to, cents },
-  ].toSorted((a, b) => inLockOrder(a.place, b.place))
+    { target: from, cents: -cents },
+    { target: to, cents },
+  ].toSorted((a, b) => inLockOrder(a.target, b.target))
   if (way === 'one-shot') {
-    const calls: readonly PlannedCall[] = moves.map(({ place, cents: moved }) =>
-      client.call<Bank>(place.bank).move({ transfer, account: place.account, cents: moved }),
+    const calls: readonly PlannedCall[] = moves.map(({ target, cents: moved }) =>
+      client.call<Bank>(target.bank).move({ transfer, account: target.account, cents: moved }),
     )
     const after = confirmedBy === undefined ? [] : [client.call<Bank>(confirmedBy).confirm({ transfer })]
     if (confirmedBy !== undefined && hanging) after.push(client.call<Bank>(confirmedBy).hang(hanging))
-    await client.submit(calls, { ...kept, after })
+    await client.submit(calls, { ...idOption, after })
     return
   }
   const work = async (tx: Transaction): Promise<void> => {
-    for (const { place, cents: moved } of moves)
-      await tx.on<Bank>(place.bank).move({ transfer, account: place.account, cents: moved })
+    for (const { target, cents: moved } of moves)
+      await tx.on<Bank>(target.bank).move({ transfer, account: target.account, cents: moved })
     if (confirmedBy !== undefined) tx.after<Bank>(confirmedBy).confirm({ transfer })
     if (confirmedBy !== undefined && hanging) tx.after<Bank>(confirmedBy).hang(hanging)
   }
   await (id === undefined ? client.transaction(work) : client.transaction(work, { id }))
 }
 
-function randomPlace(): Place {
+function randomAccount(): BankAccount {
   return { bank: pick(banks), account: Math.floor(Math.random() * accounts) }
 }
 
 /** Two banks, so that there are always two branches; one account of each is the lane's. */
-function ownPlaces(lane: number): [Place, Place] {
+function laneAccounts(lane: number): [BankAccount, BankAccount] {
   const account = Number(/\d+$/.exec(name)?.[0] ?? 0) * lanes + lane
   const first = Math.floor(Math.random() * banks.length)
   const second = (first + 1 + Math.floor(Math.random() * (banks.length - 1))) % banks.length
@@ -164,11 +167,11 @@ function ownPlaces(lane: number): [Place, Place] {
 }
 
 /** All transactions lock in this order, the auditor's too, so that few deadlock. */
-function inLockOrder(one: Place, other: Place): number {
+function inLockOrder(one: BankAccount, other: BankAccount): number {
   return one.bank === other.bank ? one.account - other.account : one.bank < other.bank ? -1 : 1
 }
 
-function sameAccount(one: Place, other: Place): boolean {
+function sameAccount(one: BankAccount, other: BankAccount): boolean {
   return one.bank === other.bank && one.account === other.account
 }
 
@@ -176,13 +179,13 @@ function pick<T>(values: readonly [T, ...T[]]): T {
   return values[Math.floor(Math.random() * values.length)] ?? values[0]
 }
 
-/** What the ledger says of earlier lives of this client. */
+/** Reads from the ledger what earlier processes of this client have left. */
 function unfinished(): { readonly transfers: Begun[]; readonly made: number } {
   let text = ''
   try {
     text = readFileSync(ledgerFile, 'utf8')
   } catch {
-    // The first life.
+    // This is the first start.
   }
   const open = new Map<string, Begun>()
   let count = 0
@@ -190,7 +193,7 @@ function unfinished(): { readonly transfers: Begun[]; readonly made: number } {
     if (entry.kind === 'begun') {
       open.set(entry.transfer, entry)
       count = Math.max(count, Number(entry.transfer.slice(entry.transfer.lastIndexOf('-') + 1)))
-    } else if (entry.kind === 'told' && entry.what !== 'doubt') open.delete(entry.transfer)
+    } else if (entry.kind === 'result' && entry.what !== 'doubt') open.delete(entry.transfer)
   }
   return { transfers: [...open.values()], made: count }
 }

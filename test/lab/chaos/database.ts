@@ -14,7 +14,7 @@ import type { Host } from './hosts.ts'
 
 const restartPauseMs = 500
 const patientLooks = 40 // half a minute: recovery takes a second, on a busy machine ten
-const askTimeoutMs = 1_500
+const queryTimeoutMs = 1_500
 const creationTimeoutMs = 30_000 // on a machine that is busy with other things
 
 export type DatabaseKind = 'PostgreSQL' | 'MySQL' | 'MariaDB'
@@ -88,7 +88,7 @@ export class Database implements AsyncDisposable {
   /** Starts it again, as often as it takes; harmless while it runs. */
   async start(): Promise<void> {
     for (let looks = 1; !(await this.answers()); looks += 1) {
-      // A server whose recovery met a full disk was seen to stay as it was for ever: neither up nor ended.
+      // A server whose recovery ran into a full disk was seen to hang forever: it neither came up nor ended.
       if (looks % patientLooks === 0) await this.#server.kill()
       try {
         if (this.#server.pid === undefined) await this.#server.restart()
@@ -114,11 +114,11 @@ export class Database implements AsyncDisposable {
   }
 
   async answers(): Promise<boolean> {
-    return (await this.ask('select 1')) === undefined
+    return (await this.tryQuery('select 1')) === undefined
   }
 
   /** Runs a statement; returns what went wrong, if anything. */
-  async ask(text: string): Promise<string | undefined> {
+  async tryQuery(text: string): Promise<string | undefined> {
     try {
       await this.query(text)
       return undefined
@@ -127,7 +127,7 @@ export class Database implements AsyncDisposable {
     }
   }
 
-  async query(text: string, timeoutMs: number = askTimeoutMs): Promise<Rows> {
+  async query(text: string, timeoutMs: number = queryTimeoutMs): Promise<Rows> {
     return this.kind === 'PostgreSQL'
       ? queryPostgres(this.ourUrl, text, timeoutMs)
       : queryMysql(this.ourUrl, text, timeoutMs)
@@ -138,8 +138,10 @@ export class Database implements AsyncDisposable {
   }
 
   #urlAt(address: string): string {
-    const place = `${address}:${this.#server.port}`
-    return this.kind === 'PostgreSQL' ? `postgres://postgres@${place}/postgres` : `mysql://root@${place}/bank`
+    const hostAndPort = `${address}:${this.#server.port}`
+    return this.kind === 'PostgreSQL'
+      ? `postgres://postgres@${hostAndPort}/postgres`
+      : `mysql://root@${hostAndPort}/bank`
   }
 }
 

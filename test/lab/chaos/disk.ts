@@ -14,7 +14,7 @@ export class Disk implements Disposable {
     this.folder = disk.folder
   }
 
-  /** Returns the reason, for people, when this machine does not permit that. */
+  /** Returns the reason as a message if this machine does not permit that. */
   static mount(bytes: number): Disk | string {
     const disk = SmallDisk.mount(bytes)
     return typeof disk === 'string' ? disk : new Disk(disk)

@@ -16,23 +16,23 @@ export interface InjectedFault {
   seen: string | undefined
 }
 
-export type Say = (text: string) => void
+export type Print = (text: string) => void
 
-/** Injects the planned faults, each at its time, and records which transfers they met. */
+/** Injects the planned faults, each at its time, and records which transfers were in flight. */
 export class FaultInjector {
   readonly done: InjectedFault[] = []
   readonly #system: System
   readonly #totals: TransferTotals
-  readonly #say: Say
+  readonly #print: Print
   readonly #startedMs = Date.now()
   /** Parts of the system that are broken at the moment. */
   readonly #broken = new Set<string>()
   readonly #running = new Set<Promise<void>>()
 
-  constructor(system: System, totals: TransferTotals, say: Say) {
+  constructor(system: System, totals: TransferTotals, print: Print) {
     this.#system = system
     this.#totals = totals
-    this.#say = say
+    this.#print = print
   }
 
   /** Returns when all of them are over. */
@@ -50,9 +50,9 @@ export class FaultInjector {
   async #inject(planned: PlannedFault, signal: AbortSignal): Promise<void> {
     const fault = await aim(this.#system, planned)
     const line = `${seconds(Date.now() - this.#startedMs)}  ${planned.kind}`
-    if (fault === undefined) return this.#say(`${line}: there is nothing to strike`)
+    if (fault === undefined) return this.#print(`${line}: there is nothing to strike`)
     const busy = fault.parts.find((part) => this.#broken.has(part))
-    if (busy !== undefined) return this.#say(`${line}: passed over, ${busy} is broken already`)
+    if (busy !== undefined) return this.#print(`${line}: passed over, ${busy} is broken already`)
     await this.#break(planned, fault, line, signal)
   }
 
@@ -69,7 +69,7 @@ export class FaultInjector {
       seen: undefined,
     }
     this.done.push(strike)
-    this.#say(
+    this.#print(
       `${line}: ${fault.target}, for ${(durationMs / 1_000).toFixed(1)} s, with ${inFlight.length} transfers in flight`,
     )
     await fault.begin()
@@ -78,7 +78,7 @@ export class FaultInjector {
     strike.toMs = Date.now()
     for (const part of fault.parts) this.#broken.delete(part)
     if (strike.seen !== undefined)
-      this.#say(`${seconds(strike.toMs - this.#startedMs)}  ${kind}: ${fault.target}, over: ${strike.seen}`)
+      this.#print(`${seconds(strike.toMs - this.#startedMs)}  ${kind}: ${fault.target}, over: ${strike.seen}`)
   }
 }
 

@@ -9,12 +9,12 @@ import type { System } from './system.ts'
 
 /** A fault that can strike now. */
 export interface Fault {
-  /** What it strikes, for people. */
+  /** The display name of the part that it strikes. */
   readonly target: string
   /** Parts of the system that no other fault may strike meanwhile. */
   readonly parts: readonly string[]
   begin(): Promise<void> | void
-  /** Ends it, and says what was seen of it, if it can be seen from outside. */
+  /** Ends the fault, and returns its observed effect, if that is visible from outside. */
   end(): Promise<string | undefined>
 }
 
@@ -199,13 +199,13 @@ function fillStore(program: Program, disk: Disk): Fault {
 
 const wentOn = 'it went on without more room'
 
-/** Makes a database ask for room, again and again, as a busier one would; the result says what it answered. */
+/** Makes a database allocate space again and again, as a busier one would. The returned function reports its last error. */
 function nudge(database: Database): () => Promise<string | undefined> {
   let seen: string | undefined
   let over = false
   const nudging = (async () => {
     while (!over) {
-      seen = (await database.ask('create temporary table t(); select pg_switch_wal()')) ?? seen
+      seen = (await database.tryQuery('create temporary table t(); select pg_switch_wal()')) ?? seen
       await wait(nudgeMs)
     }
   })()
@@ -228,7 +228,7 @@ function cut(system: System, target: string, ways: readonly Way[]): Fault {
     },
     end: async () => {
       const resent = ends.reduce((sum, end) => sum + resentBy(system, end) - (before.get(end) ?? 0), 0)
-      for (const way of ways) system.network.mend(way)
+      for (const way of ways) system.network.repair(way)
       return `${Math.max(0, resent)} packets were sent again`
     },
   }

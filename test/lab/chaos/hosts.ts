@@ -18,15 +18,15 @@ export type HostName = (typeof hostNames)[number]
 /** One way between two hosts. */
 export type Way = readonly [from: HostName, to: HostName]
 
-/** A machine address that no host has: what is sent there is lost without a word. */
+/** A hardware address that no host has, so packets to it are silently lost. */
 const nowhere = '02:00:00:00:00:00'
 
 /** The hosts of the system and the network between them. */
 export interface Network {
   readonly hosts: Readonly<Record<HostName, Host>>
-  /** Lets what is sent on a way get lost, until it is mended. */
+  /** Drops the packets in one direction until `repair` is called. */
   cut(way: Way): void
-  mend(way: Way): void
+  repair(way: Way): void
 }
 
 /** All hosts are this machine; nothing can be cut. */
@@ -35,15 +35,15 @@ export function oneMachine(): Network {
   const refuse = (): never => {
     throw new Error('All hosts are this machine: nothing can be cut.')
   }
-  return { hosts: { a: host('a'), b: host('b'), c: host('c') }, cut: refuse, mend: refuse }
+  return { hosts: { a: host('a'), b: host('b'), c: host('c') }, cut: refuse, repair: refuse }
 }
 
 /** Three network namespaces with a link between each two, and one to us that is never cut. In the sandbox only. */
 export function separateHosts(): Network {
   execFileSync('sh', ['-c', ownNames])
   for (const name of hostNames) addHost(name)
-  for (const [place, from] of hostNames.entries()) {
-    for (const to of hostNames.slice(place + 1)) addLink(from, to)
+  for (const [index, from] of hostNames.entries()) {
+    for (const to of hostNames.slice(index + 1)) addLink(from, to)
   }
   const host = (name: HostName): Host => ({
     name,
@@ -55,7 +55,7 @@ export function separateHosts(): Network {
     hosts: { a: host('a'), b: host('b'), c: host('c') },
     cut: ([from, to]) =>
       ip(from, 'neigh', 'replace', addressOf(to), 'lladdr', nowhere, 'nud', 'permanent', 'dev', `to-${to}`),
-    mend: ([from, to]) => ip(from, 'neigh', 'del', addressOf(to), 'dev', `to-${to}`),
+    repair: ([from, to]) => ip(from, 'neigh', 'del', addressOf(to), 'dev', `to-${to}`),
   }
 }
 

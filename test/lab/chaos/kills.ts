@@ -4,7 +4,7 @@ import { killLeaders } from './leader-kills.ts'
 
 const usage = `npm run kills -- [--kills 100]
 
-Kills the leading coordinator so often, with kill -9, while 24 transfers are in flight. A client whose commit met the dying leader goes on
+Kills the leading coordinator so often, with kill -9, while 24 transfers are in flight. A client whose commit reached the dying leader goes on
 at the next one: nothing is aborted, nothing is in doubt, no operation runs twice. Prints the pauses; exit code 1 if anything else was seen.
 `
 
@@ -21,7 +21,7 @@ async function demonstrate(kills: number): Promise<boolean> {
   })
   const pauses = seen.pausesMs.toSorted((a, b) => a - b)
   console.log(`${seen.kills} leaders killed, with ${seen.inFlight} transfers in flight altogether`)
-  console.log(`committed ${seen.committed}, aborted ${seen.aborted}, told "in doubt" ${seen.doubts}`)
+  console.log(`committed ${seen.committed}, aborted ${seen.aborted}, in doubt ${seen.doubts}`)
   for (const why of seen.aborts) console.log(`aborted: ${why}`)
   console.log(`operations that ran more than once: ${seen.executedAgain}`)
   console.log(`pause without a commit: median ${pauses[Math.floor(pauses.length / 2)]} ms, longest ${pauses.at(-1)} ms`)

@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { oneMachine } from './hosts.ts'
-import { auditIndependently, settle } from './settling.ts'
+import { auditIndependently, waitUntilIdle } from './settling.ts'
 import { System } from './system.ts'
 import { TransferTotals } from './transfer-totals.ts'
 
@@ -15,7 +15,7 @@ export interface Seen {
   readonly aborted: number
   /** Why, and whether it was in flight when a leader was killed. */
   readonly aborts: readonly string[]
-  /** Answers "in doubt": a client had to ask again by itself. */
+  /** The number of results "in doubt", after which a client had to retry. */
   readonly doubts: number
   /** Operations that ran more than once for one transfer, or ran and belong to none. */
   readonly executedAgain: number
@@ -28,11 +28,11 @@ export interface Seen {
   readonly isFlawless: boolean
 }
 
-/** Every lane has accounts of its own, so that nothing but the death of a leader can be in its way. */
+/** Every lane has separate accounts, so that only the death of a leader can delay it. */
 const load = { lanes: 8, accounts: 24, ownAccounts: true, keepEvery: 0, paceMs: 20, defers: false } as const
 const clients = 3
 /** Between one kill and the next, once all are back. */
-const settleMs = 300
+const killPauseMs = 300
 const progressBetweenKills = 20
 const pollMs = 10
 const patienceMs = 60_000
@@ -57,7 +57,7 @@ export async function killLeaders(kills: number, onKill: (kill: number, pauseMs:
     let inFlight = 0
     for (let kill = 1; kill <= kills; kill += 1) {
       await moreCommitted(totals)
-      await pause(settleMs * Math.random())
+      await pause(killPauseMs * Math.random())
       const leader = await until('there is a leader', () => system.leader())
       totals.poll()
       inFlight += totals.open.size
@@ -74,7 +74,7 @@ export async function killLeaders(kills: number, onKill: (kill: number, pauseMs:
       onKill(kill, pauseMs)
       await leader.program.start()
     }
-    const open = await settle(system, totals)
+    const open = await waitUntilIdle(system, totals)
     totals.poll()
     const { committed, aborted, doubts } = totals
     const aborts = totals.abortNotes.map(({ transfer, note, atMs }) => {

@@ -2,7 +2,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Ledger, LedgerReader, type Told } from './ledger.ts'
+import { Ledger, LedgerReader, type TransferResult } from './ledger.ts'
 import { TransferTotals } from './transfer-totals.ts'
 
 let folder: string
@@ -14,31 +14,31 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true }))
 
-function told(transfer: string, atMs = 0): Told {
-  return { kind: 'told', transfer, what: 'committed', atMs }
+function resultEntry(transfer: string, atMs = 0): TransferResult {
+  return { kind: 'result', transfer, what: 'committed', atMs }
 }
 
 test('a ledger goes on after half a line that its killed writer left', async () => {
-  await new Ledger(file).write(told('t1'))
+  await new Ledger(file).write(resultEntry('t1'))
   appendFileSync(file, '{"kind":"begun","tra')
-  await new Ledger(file).write(told('t2'))
-  expect(new LedgerReader(file).read()).toEqual([told('t1'), told('t2')])
+  await new Ledger(file).write(resultEntry('t2'))
+  expect(new LedgerReader(file).read()).toEqual([resultEntry('t1'), resultEntry('t2')])
 })
 
 test('a reader takes each entry once, and half a line when its rest has come', async () => {
   const reader = new LedgerReader(file)
   expect(reader.read()).toEqual([])
-  await new Ledger(file).write(told('t1'))
-  appendFileSync(file, JSON.stringify(told('t2')))
-  expect(reader.read()).toEqual([told('t1')])
+  await new Ledger(file).write(resultEntry('t1'))
+  appendFileSync(file, JSON.stringify(resultEntry('t2')))
+  expect(reader.read()).toEqual([resultEntry('t1')])
   appendFileSync(file, '\n')
-  expect(reader.read()).toEqual([told('t2')])
+  expect(reader.read()).toEqual([resultEntry('t2')])
   expect(reader.read()).toEqual([])
 })
 
 test('the longest pause is that between two commits, or between one and an end of the time', async () => {
   const ledger = new Ledger(file)
-  for (const atMs of [1_000, 1_400, 1_500]) await ledger.write(told(`t${atMs}`, atMs))
+  for (const atMs of [1_000, 1_400, 1_500]) await ledger.write(resultEntry(`t${atMs}`, atMs))
   const totals = new TransferTotals([file])
   totals.poll()
   expect(totals.longestPauseMs(900, 1_600)).toBe(400)

@@ -1,12 +1,12 @@
 import { closeSync, existsSync, fdatasync, openSync, readFileSync, readSync, statSync, writeSync } from 'node:fs'
 
-/** What a client writes down of one transfer. Money moves from the first place to the second. */
+/** A client's record of one transfer. Money moves from the first account to the second. */
 export interface Begun {
   readonly kind: 'begun'
   readonly transfer: string
-  /** The id under which it is run again, if it is kept. */
+  /** The idempotency key under which it is run again, if it has one. */
   readonly id?: string
-  readonly places: readonly [Place, Place]
+  readonly bankAccounts: readonly [BankAccount, BankAccount]
   readonly cents: number
   readonly way: 'interactive' | 'one-shot'
   /** The bank that gets a call after the commit. */
@@ -14,18 +14,18 @@ export interface Begun {
   readonly atMs: number
 }
 
-export interface Place {
+export interface BankAccount {
   readonly bank: string
   readonly account: number
 }
 
-/** What it was told. `doubt` is no outcome; `unknown` says that it will not ask again. */
-export interface Told {
-  readonly kind: 'told'
+/** The result that a client got. `doubt` is no outcome, and `unknown` means that the client will not retry. */
+export interface TransferResult {
+  readonly kind: 'result'
   readonly transfer: string
   readonly what: 'committed' | 'aborted' | 'doubt' | 'unknown' | 'hazard'
   readonly code?: string
-  /** For people. */
+  /** The error message. */
   readonly note?: string
   readonly atMs: number
 }
@@ -39,9 +39,9 @@ export interface Audited {
   readonly atMs: number
 }
 
-export type Entry = Begun | Told | Audited
+export type Entry = Begun | TransferResult | Audited
 
-/** A file of a process's own, in which it writes down what it does before it does it, and what it is told once it is told. */
+/** The file in which one process records each action before it begins, and each result when it arrives. */
 export class Ledger {
   readonly #file: number
   #waiting: (() => void)[] = []
@@ -84,7 +84,7 @@ function endLine(path: string): void {
   closeSync(file)
 }
 
-/** Entries in lines of text. Half a line tells nothing, since what it announced was not begun. */
+/** Parses lines of entries. Half a line is ignored, because the action that it announced was not begun. */
 export function entriesIn(text: string): Entry[] {
   return text.split('\n').flatMap((line) => {
     try {

@@ -14,7 +14,7 @@ export interface ProgramOptions {
   readonly command: readonly string[]
   readonly environment: Readonly<Record<string, string>>
   readonly logFolder: string
-  /** A line of its output that says that it serves. */
+  /** The line of output by which it reports that it is ready. */
   readonly ready: RegExp
 }
 
@@ -56,7 +56,7 @@ export class Program {
     return this.#serves
   }
 
-  /** What the line said by which it told that it serves. */
+  /** The match of the line by which it reported that it is ready. */
   get ready(): RegExpExecArray | undefined {
     return this.#readyMatch
   }
@@ -85,7 +85,7 @@ export class Program {
     this.#child?.kill('SIGCONT')
   }
 
-  /** Asks it to stop, and waits for its end. Returns false when it had to be killed. */
+  /** Signals it to stop, and waits for its end. Returns false if it had to be killed. */
   async stop(timeoutMs: number = stopTimeoutMs): Promise<boolean> {
     this.#wanted = false
     const child = this.#child
@@ -101,7 +101,7 @@ export class Program {
     return obeyed
   }
 
-  /** Looks from now on for something in its log: the result says what was found. */
+  /** Watches its log from now on. The returned function reports what was found. */
   watchLog(pattern: RegExp): () => string | undefined {
     const from = existsSync(this.logFile) ? statSync(this.logFile).size : 0
     return () => pattern.exec(readFileSync(this.logFile).subarray(from).toString())?.[0]

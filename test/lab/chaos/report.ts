@@ -37,20 +37,20 @@ export function report({
   return [
     `Transfers: ${begun} begun, ${committed} committed, ${aborted} aborted, ${unknown} not known to their clients, ${hazards} with hazards, ${open.size} open`,
     `Aborted because of: ${reasons.join(', ') || 'nothing'}`,
-    `Told "in doubt" ${doubts} times, and asked again`,
+    `In doubt ${doubts} times, and retried`,
     `Audits: ${audited} read the total, ${audits.length - audited} were aborted or in doubt`,
     `Longest pause without a commit: ${spent}`,
-    'Faults, and what became of the transfers that they met:',
+    'Faults, and what became of the transfers that were in flight:',
     ...faultKinds.flatMap((kind) => lineOf(kind, faults, totals)),
   ].join('\n')
 }
 
 function lineOf(kind: FaultKind, faults: readonly InjectedFault[], { outcomes }: TransferTotals): readonly string[] {
-  const own = faults.filter((fault) => fault.kind === kind)
-  if (own.length === 0) return [`  ${kind.padEnd(22)} never`]
-  const met = own.flatMap(({ inFlight }) => inFlight)
-  const ended = (what: string): number => met.filter((transfer) => outcomes.get(transfer) === what).length
-  const inVain = own.filter(({ inFlight }) => inFlight.length === 0).length
-  const counts = `${String(own.length).padStart(4)} times, ${inVain} in vain; met ${met.length}: `
+  const faultsOfKind = faults.filter((fault) => fault.kind === kind)
+  if (faultsOfKind.length === 0) return [`  ${kind.padEnd(22)} never`]
+  const affected = faultsOfKind.flatMap(({ inFlight }) => inFlight)
+  const ended = (what: string): number => affected.filter((transfer) => outcomes.get(transfer) === what).length
+  const inVain = faultsOfKind.filter(({ inFlight }) => inFlight.length === 0).length
+  const counts = `${String(faultsOfKind.length).padStart(4)} times, ${inVain} in vain; hit ${affected.length}: `
   return [`  ${kind.padEnd(22)} ${counts}${ended('committed')} committed, ${ended('aborted')} aborted`]
 }

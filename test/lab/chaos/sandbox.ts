@@ -4,8 +4,8 @@ const mark = 'CHAOS_SANDBOX'
 const enter = ['unshare', '--mount', '--net']
 
 /**
- * Moves this process into a network and a mount namespace of its own, by starting itself anew in them: all network interfaces and disks
- * that it makes go with it and its children, however it ends. Returns when it is there, or, with the reason for people, when this
+ * Moves this process into a new network and mount namespace, by starting itself again in them: all network interfaces and disks
+ * that it makes go with it and its children, however it ends. Returns when it is there, or with the reason as a message if this
  * machine does not permit that.
  */
 export function enterSandbox(): { readonly hindrance: string | undefined } {

@@ -9,7 +9,7 @@ import type { System } from './system.ts'
 import type { TransferTotals } from './transfer-totals.ts'
 
 /** Once faults have stopped everything is settled within this: longer than any pause between two inquiries of a participant. */
-export const settleTimeoutMs = 120_000
+export const idleDeadlineMs = 120_000
 const pollMs = 200
 const patientMs = 15_000 // for the answer of a database on a machine that is busy with other things
 
@@ -21,19 +21,20 @@ const openInPostgres = `select gid as what from pg_prepared_xacts
 const openInMysql = `select concat('transaction of session ', trx_mysql_thread_id, ' since ', trx_started) as what
   from information_schema.innodb_trx where trx_mysql_thread_id <> connection_id()`
 
-/** Sees the system get on again, and lets all transactions come to their end; returns what had not within the bound, or is wrong. */
-export async function settle(system: System, totals: TransferTotals): Promise<readonly string[]> {
-  const endsAtMs = performance.now() + settleTimeoutMs
+/** Waits until the system commits again and all transactions have ended. Returns what is still open after the time limit, or is wrong. */
+export async function waitUntilIdle(system: System, totals: TransferTotals): Promise<readonly string[]> {
+  const endsAtMs = performance.now() + idleDeadlineMs
   const left = (): number => Math.max(1, endsAtMs - performance.now())
   const starting = Promise.all(system.programs.map((program) => program.start()))
   await Promise.race([starting, pause(left(), undefined, { ref: false })])
   const down = system.programs.filter(({ serves }) => !serves)
   if (down.length > 0) return down.map(({ name }) => `${name} does not serve again`)
   if (!(await getsOn(system, totals, left))) return ['everything serves, and yet transfers and audits do not get on']
-  const asking: readonly Program[] = [...system.clients, ...system.auditors]
-  const obeyed = await Promise.all(asking.map((program) => program.stop(left())))
-  const late = asking.filter((_, place) => !obeyed[place])
-  if (late.length > 0) return late.map(({ name }) => `${name} was not told the outcome of all that it began`)
+  const callers: readonly Program[] = [...system.clients, ...system.auditors]
+  const obeyed = await Promise.all(callers.map((program) => program.stop(left())))
+  const late = callers.filter((_, index) => !obeyed[index])
+  if (late.length > 0)
+    return late.map(({ name }) => `${name} did not get the outcome of every transaction that it began`)
   for (;;) {
     const open = await whatIsOpen(system)
     if (open.length === 0) return []
@@ -73,12 +74,12 @@ async function whatIsOpen(system: System): Promise<readonly string[]> {
   return [...open, ...[...prepared, ...waiting].map((what) => `vault: ${what}`)]
 }
 
-/** Runs the audit as a program of its own, which shares no code with what it audits. */
+/** Runs the audit as a separate program, which shares no code with what it audits. */
 export async function auditIndependently(
   system: System,
   accounts: number,
 ): Promise<{ readonly balanced: boolean; readonly text: string }> {
-  const places = system.banks.map((name) => {
+  const storeArguments = system.banks.map((name) => {
     const database = system.databases.find((one) => one.name === name)
     return `${name}=${database?.ourUrl ?? system.vaultFolder}`
   })
@@ -89,7 +90,7 @@ export async function auditIndependently(
     String(accounts),
     '--opening',
     String(openingCents),
-    ...places,
+    ...storeArguments,
   ]
   try {
     const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, 'audit.ts'), ...args], {

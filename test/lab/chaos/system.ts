@@ -18,7 +18,7 @@ const node = [process.execPath, ...startOptions] as const
 const megabyte = 1024 * 1024
 /** Disks that can be filled: room for all of a long run, and little enough to be full within a moment. */
 const diskBytes = { n3: 128 * megabyte, 'bank-b': 320 * megabyte, vault: 128 * megabyte } as const
-const askTimeoutMs = 500
+const statusTimeoutMs = 500
 const openingTimeoutMs = 30_000 // a machine that is busy with other things flushes slowly
 
 export interface SystemOptions {
@@ -42,7 +42,7 @@ export interface SystemOptions {
   readonly withSmallDisks: boolean
 }
 
-/** What a replica says of itself. */
+/** The status that a replica reports. */
 export interface ReplicaStatus {
   readonly replica: string
   readonly role: string
@@ -106,8 +106,8 @@ export class System implements AsyncDisposable {
     this.nats = hostNames.map((at) =>
       program(`nats-${at}`, at, natsCommand(hosts, at, parts.natsPorts), /Server is ready/),
     )
-    this.replicas = hostNames.map((at, place) => {
-      const name = `n${place + 1}`
+    this.replicas = hostNames.map((at, index) => {
+      const name = `n${index + 1}`
       return program(name, at, [...node, join(root, 'services/coordinator/src/main.ts')], /^.*"msg":"serving".*$/, {
         VERDICT_REPLICA: name,
         VERDICT_GROUP_FILE: join(folder, 'group', 'manifest.json'),
@@ -130,14 +130,14 @@ export class System implements AsyncDisposable {
       })
     }
     const instances = (number: 1 | 2): Program[] =>
-      this.databases.map(({ name }, place) =>
-        bank(name, number, hostNames[(place + number - 1) % hostNames.length] ?? 'a'),
+      this.databases.map(({ name }, index) =>
+        bank(name, number, hostNames[(index + number - 1) % hostNames.length] ?? 'a'),
       )
     this.participants = [...instances(1), bank('vault', 1, 'c'), ...(withSecondInstances ? instances(2) : [])]
     const ledgerFile = (name: string): string => join(folder, `${name}.jsonl`)
-    this.clients = Array.from({ length: clients }, (_, place) => {
-      const name = `client-${place}`
-      return script(name, hostNames[place % hostNames.length] ?? 'a', 'client.ts', {
+    this.clients = Array.from({ length: clients }, (_, index) => {
+      const name = `client-${index}`
+      return script(name, hostNames[index % hostNames.length] ?? 'a', 'client.ts', {
         ledgerFile: ledgerFile(name),
         ...load,
       })
@@ -154,8 +154,8 @@ export class System implements AsyncDisposable {
     const natsPorts = { a: await ports(), b: await ports(), c: await ports() }
     const { disks, diskHindrance } = mountDisks(options.withSmallDisks)
     const databases = await Promise.all(
-      options.databases.map((kind, place) => {
-        const at = hostNames[place] ?? 'a'
+      options.databases.map((kind, index) => {
+        const at = hostNames[index] ?? 'a'
         return Database.start({ name: `bank-${at}`, kind, host: hosts[at], disk: disks.get(`bank-${at}`) })
       }),
     )
@@ -180,18 +180,18 @@ export class System implements AsyncDisposable {
     return [...this.nats, ...this.replicas, ...this.participants, ...this.clients, ...this.auditors]
   }
 
-  /** Where the clients and the auditor write down what they were told. */
+  /** The files in which the clients and the auditor record their results. */
   get ledgerFiles(): readonly string[] {
     return [...this.clients, ...this.auditors].map(({ name }) => join(this.folder, `${name}.jsonl`))
   }
 
-  /** What each replica that answers says of itself. */
+  /** The status of each replica that replies. */
   async statuses(): Promise<readonly ReplicaStatus[]> {
     const answers = await Promise.all(this.replicas.map(statusOf))
     return answers.filter((answer) => answer !== undefined)
   }
 
-  /** The replica that leads, by its own word, with its term. */
+  /** The replica that considers itself leader, with its term. */
   async leader(): Promise<{ readonly program: Program; readonly status: ReplicaStatus } | undefined> {
     const [newest] = (await this.statuses()).filter(({ role }) => role === 'leader').toSorted((a, b) => b.term - a.term)
     const program = this.replicas.find(({ name }) => name === newest?.replica)
@@ -246,7 +246,7 @@ function mountDisks(wanted: boolean): {
   readonly diskHindrance: string | undefined
 } {
   const disks = new Map<string, Disk>()
-  if (!wanted) return { disks, diskHindrance: 'no small disks were asked for' }
+  if (!wanted) return { disks, diskHindrance: 'no small disks were requested' }
   for (const [name, bytes] of Object.entries(diskBytes)) {
     const disk = Disk.mount(bytes)
     if (typeof disk === 'string') return { disks, diskHindrance: disk }
@@ -260,7 +260,7 @@ async function statusOf({ serves, ready, host }: Program): Promise<ReplicaStatus
   try {
     const { address } = JSON.parse(ready[0]) as { readonly address: { readonly port: number } }
     const answer = await fetch(`http://${host.ourAddress}:${address.port}/status`, {
-      signal: AbortSignal.timeout(askTimeoutMs),
+      signal: AbortSignal.timeout(statusTimeoutMs),
     })
     return (await answer.json()) as ReplicaStatus
   } catch {

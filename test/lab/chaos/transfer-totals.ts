@@ -1,19 +1,19 @@
-import { type Audited, type Begun, type Entry, LedgerReader, type Told } from './ledger.ts'
+import { type Audited, type Begun, type Entry, LedgerReader, type TransferResult } from './ledger.ts'
 
-/** What all ledgers say together, while it happens. */
+/** The running totals of all ledgers. */
 export class TransferTotals {
   /** Transfers that were begun and have no outcome yet, by name. */
   readonly open = new Map<string, Begun>()
-  /** What each transfer came to, where that was told. */
-  readonly outcomes = new Map<string, Told['what']>()
+  /** The result of each transfer that has one. */
+  readonly outcomes = new Map<string, TransferResult['what']>()
   readonly aborts = new Map<string, number>()
-  /** What clients were told of aborted transfers, for people. */
-  readonly abortNotes: Told[] = []
+  /** The results of aborted transfers, for the report. */
+  readonly abortNotes: TransferResult[] = []
   readonly audits: Audited[] = []
   begun = 0
   committed = 0
   aborted = 0
-  /** Answers "in doubt", after which a client asked again. */
+  /** The number of results "in doubt", after which a client retried. */
   doubts = 0
   /** Transfers whose client cannot find out. */
   unknown = 0
@@ -30,12 +30,12 @@ export class TransferTotals {
     for (const reader of this.#readers) for (const entry of reader.read()) this.#take(entry)
   }
 
-  /** The longest time within which no client was told of a commit, between two times. */
+  /** The longest time in which no client got a commit, between two times. */
   longestPauseMs(fromMs: number, toMs: number): number {
     const times = [fromMs, ...this.#committedAtMs.filter((atMs) => atMs > fromMs && atMs < toMs), toMs].toSorted(
       (a, b) => a - b,
     )
-    return times.reduce((longest, atMs, place) => Math.max(longest, atMs - (times[place - 1] ?? atMs)), 0)
+    return times.reduce((longest, atMs, index) => Math.max(longest, atMs - (times[index - 1] ?? atMs)), 0)
   }
 
   /** How many audits were committed. */
@@ -52,12 +52,12 @@ export class TransferTotals {
       case 'audited':
         this.audits.push(entry)
         return
-      case 'told':
-        this.#told(entry)
+      case 'result':
+        this.#addResult(entry)
     }
   }
 
-  #told(entry: Told): void {
+  #addResult(entry: TransferResult): void {
     const { transfer, what, code = 'unknown', atMs } = entry
     switch (what) {
       case 'doubt':

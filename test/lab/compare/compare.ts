@@ -4,11 +4,11 @@ import { readFigures, writeFigures } from './page.ts'
 
 const words = process.argv.slice(2)
 const isWriting = words.includes('--write')
-const asked = words.filter((word) => word !== '--write').join(' ')
+const requested = words.filter((word) => word !== '--write').join(' ')
 
 if (words.includes('--help')) process.stdout.write(usage)
 else {
-  const commands = asked === '' ? [...readFigures().keys()] : [asked]
+  const commands = requested === '' ? [...readFigures().keys()] : [requested]
   for (const command of commands) {
     const figures = await runComparison(command)
     console.log(command)

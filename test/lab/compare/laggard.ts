@@ -32,7 +32,7 @@ export async function playLaggard(
     await scene.outcomes(Array.from({ length }, (_, count) => replica.propose(paddedCommand(count))))
   }
 
-  // The laggard's link holds its requests until the followers no longer expect the leader, so that the laggard is usually the first to ask for support.
+  // The laggard's link holds its requests until the followers no longer expect the leader, so that the laggard is usually the first to request support.
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = defaultSettings
   const silentAtMs = simulation.nowMs + electionTimeoutMaxMs
   const returnAtMs = silentAtMs + electionTimeoutMinMs

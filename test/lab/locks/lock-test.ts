@@ -14,22 +14,22 @@ const pauseMs = 300
 
 const writerCount = 3
 
-/** A service that keeps the set in its database. */
-function keeper(name: string, connectionString: string) {
+/** A service that stores the set in its database. */
+function defineSetStore(name: string, connectionString: string) {
   return defineParticipant({
     name,
     resource: postgres({ connectionString }),
     operations: {
-      keep: async (members: readonly string[], { sql }) => {
-        await sql.query('update kept set members = $1', [members])
+      store: async (members: readonly string[], { sql }) => {
+        await sql.query('update member_set set members = $1', [members])
       },
     },
   })
 }
-export type Keeper = ReturnType<typeof keeper>
+export type SetStore = ReturnType<typeof defineSetStore>
 
 export interface LockTestResult {
-  /** Elements whose writers were told that they are committed. */
+  /** Elements whose writers got `committed`. */
   readonly committed: number
   /** Those of them that one of the databases does not have. */
   readonly lost: readonly string[]
@@ -39,7 +39,7 @@ export interface LockTestResult {
 
 /**
  * Processes add to a set under one lock, while its holder is stopped until the next one has written, or is killed.
- * Locks of other systems lose entries in this test. `guarded` says whether the processes write under the lease, or only
+ * Locks of other systems lose entries in this test. `guarded` selects whether the processes write under the lease, or only
  * rely on having it.
  */
 export async function runLockTest(options: {
@@ -59,15 +59,17 @@ export async function runLockTest(options: {
   resources.use(dev)
   const urls = await Promise.all(['north', 'south'].map((name) => makeDatabase(server, name)))
   const servers = Object.values(dev.setting)
-  for (const [place, name] of ['north', 'south'].entries()) {
+  for (const [index, name] of ['north', 'south'].entries()) {
     const settings = { idleMs: 1_000 } // a writer that stands still keeps no rows locked
-    resources.use(await keeper(name, urls[place] ?? '').serve({ servers, settings }))
+    resources.use(await defineSetStore(name, urls[index] ?? '').serve({ servers, settings }))
   }
   const writers = new Writers([options.guarded ? 'guarded' : 'trusting', urls], dev.setting)
   resources.defer(() => writers.stop())
   const [frozen, killed] = await writers.strike(options)
   await writers.stop()
-  const sets = await Promise.all(urls.map((url) => query<{ members: string[] }>({ url }, 'select members from kept')))
+  const sets = await Promise.all(
+    urls.map((url) => query<{ members: string[] }>({ url }, 'select members from member_set')),
+  )
   const lost = [...writers.committed].filter((element) => sets.some(([row]) => !row?.members.includes(element)))
   return { committed: writers.committed.size, lost, frozen, killed }
 }
@@ -75,11 +77,11 @@ export async function runLockTest(options: {
 async function makeDatabase(server: PostgresServer, name: string): Promise<string> {
   await query(server, `create database ${name}`)
   const url = server.url.replace(/\/[^/]*$/, `/${name}`)
-  await query({ url }, "create table kept as select '{}'::text[] as members")
+  await query({ url }, "create table member_set as select '{}'::text[] as members")
   return url
 }
 
-/** The processes that write, and what they were told. */
+/** The processes that write, and their results. */
 class Writers {
   readonly committed = new Set<string>()
   readonly #args: readonly [kind: string, urls: readonly string[]]

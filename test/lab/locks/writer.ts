@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, isLeaseLost, isTransactionAborted, LeaseUnavailable } from '@verdict/client'
 import { query } from '../../../infra/servers/query.ts'
-import type { Keeper } from './lock-test.ts'
+import type { SetStore } from './lock-test.ts'
 
 const [, , kind, name, pauseMs, north, south] = process.argv
 const databases = [north, south].map((url = '') => ({ url }))
@@ -15,15 +15,15 @@ for (let made = 1; ; made += 1) {
   try {
     await using lease = await verdict.lock('set')
     const sets = await Promise.all(
-      databases.map((database) => query<{ members: string[] }>(database, 'select * from kept')),
+      databases.map((database) => query<{ members: string[] }>(database, 'select * from member_set')),
     )
     const members = sets.map(([row]) => row?.members ?? [])
     console.log('holding')
     await sleep(Number(pauseMs))
     const element = `${name}-${made}`
     await (kind === 'guarded' ? lease : verdict).transaction(async (tx) => {
-      await tx.on<Keeper>('north').keep([...(members[0] ?? []), element])
-      await tx.on<Keeper>('south').keep([...(members[1] ?? []), element])
+      await tx.on<SetStore>('north').store([...(members[0] ?? []), element])
+      await tx.on<SetStore>('south').store([...(members[1] ?? []), element])
     })
     console.log(element)
   } catch (error) {

@@ -8,10 +8,10 @@ const header = 44
 export function chart({ title, along, gauges, samples }: Watched): string {
   const height = header + gauges.length * panel.height
   const end = samples.at(-1)?.at ?? 1
-  const panels = gauges.map(({ name, unit }, place) => {
-    const values = samples.map((sample) => sample.values[place] ?? 0)
+  const panels = gauges.map(({ name, unit }, index) => {
+    const values = samples.map((sample) => sample.values[index] ?? 0)
     return drawPanel(
-      header + place * panel.height,
+      header + index * panel.height,
       name,
       unit,
       samples.map(({ at }) => at / end),
@@ -39,7 +39,7 @@ function drawPanel(
   const most = Math.max(1, ...values)
   const x = (share: number): string => (panel.left + share * (width - panel.left - panel.right)).toFixed(1)
   const y = (value: number): string => (bottom - (value / most) * (bottom - ceiling)).toFixed(1)
-  const points = values.map((value, place) => `${x(along[place] ?? 0)},${y(value)}`).join(' ')
+  const points = values.map((value, index) => `${x(along[index] ?? 0)},${y(value)}`).join(' ')
   return `<g><text x="${panel.left}" y="${ceiling - 8}">${escapeText(name)}</text>
 <line x1="${x(0)}" y1="${bottom}" x2="${x(1)}" y2="${bottom}" stroke="#999"/>
 <line x1="${x(0)}" y1="${ceiling}" x2="${x(1)}" y2="${ceiling}" stroke="#ddd"/>
@@ -48,7 +48,7 @@ function drawPanel(
 <polyline points="${points}" fill="none" stroke="#1f6fb2" stroke-width="1.5"/></g>`
 }
 
-/** A value for people: bytes in MiB, rows as they are. */
+/** Formats a value: bytes in MiB, rows as they are. */
 export function format(value: number, unit: 'bytes' | 'rows'): string {
   return unit === 'bytes' ? `${(value / 1024 / 1024).toFixed(1)} MiB` : formatCount(value)
 }

@@ -7,7 +7,7 @@ const mib = 1024 * 1024
 
 /** Forty samples of one gauge. */
 function watched(valueAt: (share: number) => number): Watched {
-  const samples = Array.from({ length: 40 }, (_, place) => ({ at: place + 1, values: [valueAt((place + 1) / 40)] }))
+  const samples = Array.from({ length: 40 }, (_, index) => ({ at: index + 1, values: [valueAt((index + 1) / 40)] }))
   return { title: 'a run & more', decided: 40, along: 'seconds', gauges: [{ name: 'memory', unit: 'bytes' }], samples }
 }
 
@@ -24,7 +24,7 @@ test.each([
   expect(growthOf(watched(valueAt))).toMatchObject([{ name: 'memory', isGrowing }])
 })
 
-test('a run that was too short tells nothing', () => {
+test('a run that was too short is refused', () => {
   const short = watched(() => 1)
   expect(() => growthOf({ ...short, samples: short.samples.slice(0, 5) })).toThrow(/expected at least 16/)
 })

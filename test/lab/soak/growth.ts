@@ -23,16 +23,16 @@ export interface Growth {
   readonly isGrowing: boolean
 }
 
-/** @throws Error when the run was too short to tell. */
+/** @throws Error if the run was too short to show a trend. */
 export function growthOf({ gauges, samples }: Watched): readonly Growth[] {
   if (samples.length < minSamples)
-    throw new Error(`${samples.length} samples do not tell whether anything grows: expected at least ${minSamples}.`)
+    throw new Error(`${samples.length} samples do not show whether anything grows: expected at least ${minSamples}.`)
   const end = samples.at(-1)?.at ?? 0
-  const shown = (from: number, to: number, place: number): readonly number[] =>
-    samples.flatMap(({ at, values }) => (at > from * end && at <= to * end ? [values[place] ?? 0] : []))
-  return gauges.map(({ name, unit }, place) => {
-    const before = median(shown(0.25, 0.75, place))
-    const last = Math.min(...shown(0.75, 1, place))
+  const shown = (from: number, to: number, index: number): readonly number[] =>
+    samples.flatMap(({ at, values }) => (at > from * end && at <= to * end ? [values[index] ?? 0] : []))
+  return gauges.map(({ name, unit }, index) => {
+    const before = median(shown(0.25, 0.75, index))
+    const last = Math.min(...shown(0.75, 1, index))
     const share = before === 0 ? 0 : last / before - 1
     return { name, unit, before, last, share, isGrowing: last - before > noise[unit] && share > maxGrowthShare }
   })

@@ -1,4 +1,4 @@
-/** The load of the soak: a closed loop of transfers between its banks in a process of its own, controlled as that of the benchmark. */
+/** The load of the soak: a closed loop of transfers between its banks in a separate process, controlled like that of the benchmark. */
 import { createHistogram } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
 import { connect, isTransactionAborted } from '@verdict/client'
@@ -36,7 +36,7 @@ async function measure({ inFlight, warmUpMs, measureMs }: Round): Promise<Measur
   return { perSecond: counted.committed / (measureMs / 1_000), p50Ms, p99Ms, ...counted }
 }
 
-/** False when it was refused, as it was meant to be; anything else that goes wrong is told. */
+/** Returns false if the transfer was refused as intended. Any other failure is reported. */
 async function transfer(): Promise<boolean> {
   const from = { account: oneOf(refusedOf) ? 0 : randomAccount(), cents: -1 }
   const to = { account: randomAccount(), cents: 1 }

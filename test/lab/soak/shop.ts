@@ -110,14 +110,18 @@ function rowMeter(path: string): Meter {
 }
 
 function tableMeters(client: pg.Client): Meter[] {
-  const ask = async (sql: string): Promise<number> =>
+  const queryNumber = async (sql: string): Promise<number> =>
     Number((await client.query<{ value: string }>(`select ${sql} as value`)).rows[0]?.value)
   return [
-    { name: 'bank-a: rows of the journal', unit: 'rows', read: () => ask('(select count(*) from verdict.branch)') },
+    {
+      name: 'bank-a: rows of the journal',
+      unit: 'rows',
+      read: () => queryNumber('(select count(*) from verdict.branch)'),
+    },
     {
       name: 'bank-a: journal with its indexes',
       unit: 'bytes',
-      read: () => ask("pg_total_relation_size('verdict.branch')"),
+      read: () => queryNumber("pg_total_relation_size('verdict.branch')"),
     },
   ]
 }

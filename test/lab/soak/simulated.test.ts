@@ -11,9 +11,9 @@ test('R11: a group holds what it decided within its retention, in memory and on 
   const load = { transactions: 16_000, perEpoch: 400, keptEpochs: 3 }
   try {
     await using group = await GroupOfOne.start(folder, { retainedEntries: 1_000 })
-    const { samples, mostKept, late } = await simulate(group, load, 40)
+    const { samples, mostRetained, late } = await simulate(group, load, 40)
     // One epoch more than are kept is under way, a few are late, and aborts, one in twenty, stay two epochs longer.
-    expect(mostKept).toBeLessThanOrEqual((load.keptEpochs + 1) * load.perEpoch + 20 + (2 * load.perEpoch) / 20)
+    expect(mostRetained).toBeLessThanOrEqual((load.keptEpochs + 1) * load.perEpoch + 20 + (2 * load.perEpoch) / 20)
     for (const id of late) expect(recordOf(group.space, id)).toMatchObject({ outcome: 'committed', settled: false })
     expect(late.length).toBeGreaterThan(0)
     const bytes = samples.map(({ values }) => values[1] ?? 0)

@@ -40,7 +40,7 @@ export const gauges: readonly Gauge[] = [
 export interface Run {
   readonly samples: readonly Sample[]
   /** Most records that were kept at the end of an epoch. */
-  readonly mostKept: number
+  readonly mostRetained: number
   /** Committed long before the horizon and not settled yet: these must be there. */
   readonly late: readonly TransactionId[]
 }
@@ -58,18 +58,18 @@ export async function simulate(
   const { transactions, perEpoch } = load
   const history = new History(group, load.keptEpochs)
   const samples: Sample[] = []
-  let mostKept = 0
+  let mostRetained = 0
   while (history.decided < transactions) {
     for (let left = perEpoch; left > 0; left -= inFlight) await history.decide(Math.min(left, inFlight))
     await history.advance()
-    const { decided, kept } = history
-    mostKept = Math.max(mostKept, kept)
+    const { decided, retained } = history
+    mostRetained = Math.max(mostRetained, retained)
     if (decided < (samples.length + 1) * (transactions / maxSamples)) continue
-    const sample = { at: decided, values: [kept, group.fileBytes(), memoryOf('self')] }
+    const sample = { at: decided, values: [retained, group.fileBytes(), memoryOf('self')] }
     samples.push(sample)
     onSample(sample)
   }
-  return { samples, mostKept, late: history.late }
+  return { samples, mostRetained, late: history.late }
 }
 
 /** What was decided, and what of it is still kept. The log keeps the order in which it is proposed to. */
@@ -85,7 +85,7 @@ class History {
     this.#keptEpochs = keptEpochs
   }
 
-  get kept(): number {
+  get retained(): number {
     return this.decided - this.#forgotten
   }
 

@@ -21,7 +21,7 @@ npm run soak -- --simulated N [--per-epoch 20000] [--svg FILE]
   --svg FILE       draws memory, files and rows over the run
 
 Ends with 1 when the last quarter never shows less than ${maxGrowthShare * 100} % more of anything than the median of the half before it, and with 2
-when too few transactions were decided to tell.
+when too few transactions were decided to show a trend.
 `
 const samplesPerRun = 120
 /** So many entries of the log are kept for followers, and about as much of everything else is full by then: before that all grows. */
@@ -80,7 +80,7 @@ async function soakSimulated(folder: string): Promise<Watched> {
   await using group = await GroupOfOne.start(folder)
   const startedMs = performance.now()
   let count = 0
-  const { samples, mostKept } = await simulate(
+  const { samples, mostRetained } = await simulate(
     group,
     { transactions, perEpoch, keptEpochs },
     samplesPerRun,
@@ -89,7 +89,7 @@ async function soakSimulated(folder: string): Promise<Watched> {
     },
   )
   const perSecond = transactions / ((performance.now() - startedMs) / 1_000)
-  console.log(`${formatCount(perSecond)} decisions a second, at most ${formatCount(mostKept)} records kept`)
+  console.log(`${formatCount(perSecond)} decisions a second, at most ${formatCount(mostRetained)} records kept`)
   const title = `${formatCount(transactions)} simulated transactions, ${formatCount(perEpoch)} in an epoch, each kept for ${keptEpochs} epochs`
   return { title, decided: transactions, along: 'transactions', gauges, samples }
 }
@@ -106,7 +106,7 @@ function report(watched: Watched): number {
     )
   }
   if (watched.decided < minDecided) {
-    console.log(`\nToo few transactions to tell: expected at least ${formatCount(minDecided)}. Run for longer.`)
+    console.log(`\nToo few transactions to show a trend: expected at least ${formatCount(minDecided)}. Run for longer.`)
     return 2
   }
   const growing = growths.filter(({ isGrowing }) => isGrowing).map(({ name }) => name)

@@ -35,7 +35,7 @@ test('R15: a vote counts only for the participant whose subject it came on', asy
   expect(stage.group.record(stage.wire.idOf('commit'))).toBeUndefined()
   votes.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
 })
 
 test('R15: an acknowledgement counts only for the participant whose subject it came on', async () => {
@@ -63,7 +63,7 @@ test('R15: another owner neither commits nor aborts a transaction whose id it kn
   const reason = { code: reasonCodes.clientAborted, message: 'No.', retryable: false }
   const subject = under.group(stage.group.id, mallory)
   const answers = [commit, { type: 'abort', id, list, digest, reason } as const].map((message) =>
-    stage.wire.ask(mallory, subject, message),
+    stage.wire.request(mallory, subject, message),
   )
   await stage.until(() => answers.every(({ length }) => length > 0))
   expect(answers.flat()).toMatchObject([{ type: 'failure' }, { type: 'failure' }])
@@ -73,7 +73,7 @@ test('R15: another owner neither commits nor aborts a transaction whose id it kn
 
   held.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
 })
 
 test('R15: another owner neither calls in a branch whose token it knows nor releases it', async () => {
@@ -85,8 +85,8 @@ test('R15: another owner neither calls in a branch whose token it knows nor rele
   if (call.type !== 'call' || result.type !== 'result' || result.token === undefined) throw new Error('expected a call')
   const { token, instance, id } = result
   const subject = under.call('alpha' as ParticipantName, instance, mallory)
-  const answers = stage.wire.ask(mallory, subject, { ...call, token, n: 2 })
-  stage.wire.say(subject, { type: 'release', id, token })
+  const answers = stage.wire.request(mallory, subject, { ...call, token, n: 2 })
+  stage.wire.publish(subject, { type: 'release', id, token })
   await stage.until(() => answers.length > 0)
   expect(answers).toMatchObject([{ type: 'failure' }])
   await stage.pass(200)
@@ -94,12 +94,12 @@ test('R15: another owner neither calls in a branch whose token it knows nor rele
 
   held.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test("R15: nobody is made to speak into another's inbox", async () => {
+test('R15: a request whose reply subject belongs to another client gets no reply', async () => {
   const stage = await Stage.set()
   const held = stage.wire.hold('commit from client')
   stage.client.transfer('alpha', 'beta')
@@ -111,49 +111,58 @@ test("R15: nobody is made to speak into another's inbox", async () => {
   const call = stage.wire.first('call to alpha')
   if (call.message.type !== 'call') throw new Error('expected a call')
   const args = encodePayload({ key: 'b', amount: 1 }, 'what is not locked')
-  stage.wire.askFrom(victim, under.hello(group.manifest.name, mallory), { type: 'hello' })
-  stage.wire.askFrom(victim, under.look(group.id, mallory), { type: 'look', ids: [id] })
-  stage.wire.askFrom(victim, under.group(group.id, mallory), { ...own, id })
-  stage.wire.askFrom(victim, under.status(group.id, group.leader.name, mallory), { type: 'status' })
-  stage.wire.askFrom(victim, under.firstCall('alpha' as ParticipantName, mallory), { ...call.message, id, args })
+  stage.wire.requestWithInbox(victim, under.hello(group.manifest.name, mallory), { type: 'hello' })
+  stage.wire.requestWithInbox(victim, under.look(group.id, mallory), { type: 'look', ids: [id] })
+  stage.wire.requestWithInbox(victim, under.group(group.id, mallory), { ...own, id })
+  stage.wire.requestWithInbox(victim, under.status(group.id, group.leader.name, mallory), { type: 'status' })
+  stage.wire.requestWithInbox(victim, under.firstCall('alpha' as ParticipantName, mallory), {
+    ...call.message,
+    id,
+    args,
+  })
   await stage.pass(1_000)
   expect(stage.wire.sent.filter(({ subject }) => subject.startsWith(victim))).toEqual([])
 })
 
-test('R15: an answer counts only when it comes from the one that was asked', async () => {
+test('R15: a reply counts only if it comes from the recipient of the request', async () => {
   const stage = await Stage.set()
   const stranger = new Group(stage.simulation, 'main', 'm')
   const held = stage.wire.hold('commit from client')
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => held.messages.length > 0)
-  const [asked] = held.messages
-  const { id, digest } = committed(asked)
-  if (asked?.replyTo === undefined) throw new Error('expected a reply subject')
+  const [request] = held.messages
+  const { id, digest } = committed(request)
+  if (request?.replyTo === undefined) throw new Error('expected a reply subject')
   const decided = { type: 'decided', id, digest, epoch: 1 as never } as const
   const answer = { kind: 'committed', applied: true, hazards: [] } as const
   for (const answerer of [
     { kind: 'participant', participant: gamma },
     { kind: 'replica', group: stranger.id, replica: 'm1' },
   ] as const) {
-    stage.wire.askFrom(asked.replyTo, answerSubject(asked.replyTo, answerer), { ...decided, answer }, asked.request)
+    stage.wire.requestWithInbox(
+      request.replyTo,
+      answerSubject(request.replyTo, answerer),
+      { ...decided, answer },
+      request.request,
+    )
   }
   await stage.pass(200)
-  expect(transfer.told).toBe('nothing yet')
+  expect(transfer.result).toBe('nothing yet')
   expect(stage.client.verdict.counters.foreign).toBe(2)
   held.drop()
   stage.wire.lose('vote from beta')
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('aborted')
+  expect(transfer.result).toBe('aborted')
 })
 
-test('R3, R15: that nothing is recorded is told only by a leader that leads still', async () => {
+test('R3, R15: only a leader that still leads reports that nothing is recorded', async () => {
   const stage = await Stage.set()
   const auditor = await stage.anotherClient('auditor', 'audit')
   const deposed = stage.group.isolateLeader()
   await stage.newLeader(deposed)
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   const look = auditor.begin((verdict) => verdict.look(transfer.id))
   await stage.until(() => look.done)
   await stage.pass(500)
@@ -162,7 +171,7 @@ test('R3, R15: that nothing is recorded is told only by a leader that leads stil
   await stage.rest()
 })
 
-test('R15: a replica that leads no more says nothing to anybody: "not leader" is no answer', async () => {
+test('R15: a deposed leader sends no reply, not even "not leader"', async () => {
   const stage = await Stage.set()
   const { leader } = stage.group
   const others = stage.group.replicas.filter((replica) => replica !== leader).map(({ name }) => name)
@@ -174,7 +183,7 @@ test('R15: a replica that leads no more says nothing to anybody: "not leader" is
   await stage.anotherClient('newcomer')
   const runs = [stage.client.transfer('alpha', 'beta'), stage.client.submit('alpha', 'beta', { key: 'b' })]
   await stage.until(() => runs.every(({ done }) => done))
-  expect(runs.map(({ told }) => told)).toEqual(['committed', 'committed'])
+  expect(runs.map(({ result }) => result)).toEqual(['committed', 'committed'])
   await stage.rest()
   expect(
     spoken()
@@ -183,7 +192,7 @@ test('R15: a replica that leads no more says nothing to anybody: "not leader" is
   ).toEqual([])
 })
 
-test('R2: without a majority nothing is told, and what is prepared waits for as long as that takes', async () => {
+test('R2: without a majority no outcome is sent, and prepared branches wait for as long as that lasts', async () => {
   const stage = await Stage.set()
   const votes = stage.wire.hold('vote')
   const transfer = stage.client.transfer('alpha', 'beta')
@@ -194,16 +203,16 @@ test('R2: without a majority nothing is told, and what is prepared waits for as 
   votes.release()
   await stage.until(() => stage.group.status(leader).lastIndex > lastIndex)
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('in doubt')
+  expect(transfer.result).toBe('in doubt')
   await stage.pass(120_000)
   const answers = stage.wire.all('decided').map(({ message }) => message.type === 'decided' && message.answer.kind)
-  expect(new Set(answers)).toEqual(new Set(['pending'])) // "ask again", of the leader that had to step down
+  expect(new Set(answers)).toEqual(new Set(['pending'])) // the leader that had to step down replies "retry"
   expect(stage.alpha.database.prepared().length + stage.beta.database.prepared().length).toBe(2)
   await stage.rest()
   const look = stage.client.begin((verdict) => verdict.look(transfer.id))
   await stage.until(() => look.done)
-  const moved = stage.told(transfer.id) === 'committed' ? 10 : 0
-  expect(look.value).toMatchObject({ kind: 'recorded', outcome: stage.told(transfer.id) })
+  const moved = stage.sentOutcome(transfer.id) === 'committed' ? 10 : 0
+  expect(look.value).toMatchObject({ kind: 'recorded', outcome: stage.sentOutcome(transfer.id) })
   expect(stage.balances()).toEqual({ alpha: 100 - moved, beta: 100 + moved })
 })
 
@@ -222,10 +231,10 @@ test('R5: the results of a one-shot outlive the leader that had them', async () 
   const { stage, submit, old } = await leaderDiesWithTheResults()
   await stage.newLeader(old)
   await stage.until(() => submit.done)
-  expect([submit.told, submit.value?.values]).toEqual(['committed', [90, 110]])
+  expect([submit.result, submit.value?.values]).toEqual(['committed', [90, 110]])
 })
 
-test('R5: the results of a one-shot are told again to a client that lost the answer, though all is settled by then', async () => {
+test('R5: the results of a one-shot are sent again to a client that lost the reply, although the transaction is settled', async () => {
   const stage = await Stage.set()
   const end = stage.wire.lose('decided')
   const submit = stage.client.submit('alpha', 'beta')
@@ -233,21 +242,21 @@ test('R5: the results of a one-shot are told again to a client that lost the ans
   await stage.rest()
   end()
   await stage.until(() => submit.done)
-  expect([submit.told, submit.value?.values]).toEqual(['committed', [90, 110]])
+  expect([submit.result, submit.value?.values]).toEqual(['committed', [90, 110]])
 })
 
-test('R5: results that died with everybody who had them are told as unknown, and the commit as a commit', async () => {
+test('R5: if every process that had the results has died, the client gets the commit without results', async () => {
   const { stage, submit, old } = await leaderDiesWithTheResults()
   stage.beta.restart()
   await stage.newLeader(old)
   await stage.until(() => submit.done)
-  expect(submit.told).toBe('committed')
+  expect(submit.result).toBe('committed')
   expect([undefined, [90, 110]]).toContainEqual(submit.value?.values)
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test("wait: 'applied' is answered when every branch has applied it, 'decided' before", async () => {
+test("wait: 'applied' returns when every branch has applied the commit, and 'decided' returns earlier", async () => {
   const stage = await Stage.set()
   const outcome = stage.wire.hold('outcome to beta')
   const decided = stage.client.transfer('alpha', 'beta', { key: 'a' })
@@ -260,15 +269,15 @@ test("wait: 'applied' is answered when every branch has applied it, 'decided' be
   stage.simulation.afterEachStep(() => applied.done && open())
   await stage.until(() => decided.done)
   await stage.pass(3_000)
-  expect([decided.told, applied.told]).toEqual(['committed', 'nothing yet'])
+  expect([decided.result, applied.result]).toEqual(['committed', 'nothing yet'])
   expect(stage.beta.balance('a')).toBe(100)
 
   outcome.release()
   await stage.until(() => seen.done)
-  expect([applied.told, seen.value]).toEqual(['committed', 110])
+  expect([applied.result, seen.value]).toEqual(['committed', 110])
 })
 
-test('R8: the words of a group reach a participant only on the subject of that group', async () => {
+test('R8: a participant accepts the messages of a group only on the subject of that group', async () => {
   const stage = await Stage.set()
   const stranger = new Group(stage.simulation, 'other', 'm')
   const votes = stage.wire.hold('vote')
@@ -279,11 +288,11 @@ test('R8: the words of a group reach a participant only on the subject of that g
   const token = branch?.name.token ?? ('' as Token)
   const beta = under.control(stranger.id, 'beta' as ParticipantName)
   for (const outcome of ['committed', 'aborted'] as const) {
-    stage.wire.say(beta, { type: 'outcome', id, digest, token, outcome, horizon: 0 as never })
+    stage.wire.publish(beta, { type: 'outcome', id, digest, token, outcome, horizon: 0 as never })
   }
   await stage.pass(200)
   expect(stage.beta.database.prepared()).toHaveLength(1)
   votes.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
 })

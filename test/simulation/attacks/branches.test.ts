@@ -6,7 +6,7 @@ import { type Sent, under } from './wire.ts'
 
 const anyToken = 'a'.repeat(20) as Token
 
-/** The commit that a client asked for, for the named branches only: as another process of its owner might ask. */
+/** The client's commit request, for the named branches only, as another process of its owner might send it. */
 function commitOf({ message }: Sent, ...participants: readonly string[]) {
   if (message.type !== 'commit') throw new Error(`expected a commit, found ${message.type}`)
   const { id } = message
@@ -14,11 +14,11 @@ function commitOf({ message }: Sent, ...participants: readonly string[]) {
   return { ...message, list, digest: digestOf(id, list) }
 }
 
-function ask(stage: Stage, commit: ReturnType<typeof commitOf>) {
-  return stage.wire.ask('teller', under.group(stage.group.id, parseId(commit.id).owner), commit)
+function requestCommit(stage: Stage, commit: ReturnType<typeof commitOf>) {
+  return stage.wire.request('teller', under.group(stage.group.id, parseId(commit.id).owner), commit)
 }
 
-/** A client opened branches at alpha, beta and gamma, and died when it was about to ask for the commit. */
+/** A client opened branches at alpha, beta and gamma, and died just before it requested the commit. */
 async function threeOpenBranches() {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {} } })
   const commit = stage.wire.hold('commit from client')
@@ -31,9 +31,9 @@ async function threeOpenBranches() {
   )
   await stage.until(() => commit.messages.length > 0)
   stage.client.process.crash()
-  const [asked] = commit.messages
-  if (asked === undefined) throw new Error('no commit was held')
-  return { stage, asked }
+  const [commitRequest] = commit.messages
+  if (commitRequest === undefined) throw new Error('no commit was held')
+  return { stage, commitRequest }
 }
 
 /** Doubles a first call of alpha until each of its instances has executed it. */
@@ -64,7 +64,7 @@ test('R5: a branch that died and was opened again under the same name is not the
   open()
   await stage.until(() => run.done)
 
-  expect(run.told).toBe('aborted')
+  expect(run.result).toBe('aborted')
   expect(stage.alpha.executed).toHaveLength(2)
   const votes = stage.wire.all('vote from alpha').map(({ message }) => message.type === 'vote' && message.vote.kind)
   expect(votes).not.toContain('prepared')
@@ -80,13 +80,13 @@ test('R5: a vote of another opening than the listed one is not counted', async (
   const [real] = votes.messages
   if (real?.message.type !== 'vote' || real.message.vote.kind !== 'prepared') throw new Error('expected a vote')
   const { message } = real
-  stage.wire.say(real.subject, { ...message, vote: { ...real.message.vote, token: anyToken } })
+  stage.wire.publish(real.subject, { ...message, vote: { ...real.message.vote, token: anyToken } })
   await stage.pass(200)
   expect(stage.group.record(message.id)).toBeUndefined()
 
   votes.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
@@ -103,11 +103,11 @@ test('R5: a branch that executed more calls than the list names refuses', async 
   )
   await stage.until(() => commit.messages.length > 0)
   stage.client.process.crash()
-  const [asked] = commit.messages
-  if (asked?.message.type !== 'commit') throw new Error('expected a commit')
-  const { message } = asked
+  const [commitRequest] = commit.messages
+  if (commitRequest?.message.type !== 'commit') throw new Error('expected a commit')
+  const { message } = commitRequest
   const list = sealList(message.list.map((branch) => (branch.kind === 'called' ? { ...branch, calls: 1 } : branch)))
-  const answers = ask(stage, { ...message, list, digest: digestOf(message.id, list) })
+  const answers = requestCommit(stage, { ...message, list, digest: digestOf(message.id, list) })
   await stage.until(() => answers.length > 0)
 
   expect(answers).toMatchObject([{ answer: { kind: 'aborted', reason: { code: 'unknown-branch' } } }])
@@ -127,7 +127,7 @@ test('R5: a call that failed poisons the transaction, though its error is caught
     }),
   )
   await stage.until(() => run.done)
-  expect(run.told).toBe('given up')
+  expect(run.result).toBe('given up')
   expect(run.reason).toBe('not-today')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
@@ -149,7 +149,7 @@ test('R5: a call without an answer poisons the transaction, though it was execut
   stage.beta.crash()
   await stage.until(() => run.done)
   expect(stage.beta.executed).toEqual(['beta-1 add'])
-  expect([run.told, run.reason]).toEqual(['given up', 'unreachable'])
+  expect([run.result, run.reason]).toEqual(['given up', 'unreachable'])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
@@ -165,7 +165,7 @@ test('R5: a doubled call is executed once, before its answer and after it', asyn
   await stage.pass(100)
   result.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   expect(stage.alpha.executed).toEqual(['alpha-1 add'])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
@@ -178,14 +178,14 @@ test('R5: a first call that reached two instances opens two branches; one of the
   const call = stage.wire.first('call to alpha')
   await arriveEverywhere(stage, call)
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
-  // The client lets the other one go as soon as it hears of it.
+  expect(transfer.result).toBe('committed')
+  // The client releases the other branch as soon as it receives its reply.
   await stage.until(() => stage.alpha.database.locks().length === 0, 500)
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R5: an instance with another opening of the branch neither prepares nor refuses it: it says busy', async () => {
+test('R5: an instance with another opening of the branch replies busy, and neither prepares nor refuses it', async () => {
   const stage = await Stage.set({ services: { alpha: { instances: 2 }, beta: {} } })
   const commit = stage.wire.hold('commit from client')
   const transfer = stage.client.transfer('alpha', 'beta')
@@ -197,33 +197,33 @@ test('R5: an instance with another opening of the branch neither prepares nor re
   const prepare = stage.wire.hold('prepare to alpha')
   commit.release()
   await stage.until(() => prepare.messages.length > 0)
-  const [asked] = prepare.messages
-  if (asked === undefined) throw new Error('no prepare was held')
+  const [commitRequest] = prepare.messages
+  if (commitRequest === undefined) throw new Error('no prepare was held')
   const name = 'alpha' as ParticipantName
-  stage.wire.again(asked, under.controlInstance(stage.group.id, name, stage.alpha.instanceId(other)))
+  stage.wire.again(commitRequest, under.controlInstance(stage.group.id, name, stage.alpha.instanceId(other)))
   await stage.until(() => stage.wire.has('vote from alpha'))
   expect(stage.wire.all('vote from alpha')).toMatchObject([{ message: { vote: { kind: 'busy' } } }])
 
   prepare.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R4: a request with another list waits for the decision, and hears conflict', async () => {
-  const { stage, asked } = await threeOpenBranches()
+test('R4: a request with another list waits for the decision, and then gets conflict', async () => {
+  const { stage, commitRequest } = await threeOpenBranches()
   const votes = stage.wire.hold('vote from beta')
-  const one = ask(stage, commitOf(asked, 'alpha', 'beta'))
+  const one = requestCommit(stage, commitOf(commitRequest, 'alpha', 'beta'))
   await stage.until(() => votes.messages.length > 0)
-  const other = ask(stage, commitOf(asked, 'alpha', 'gamma'))
+  const other = requestCommit(stage, commitOf(commitRequest, 'alpha', 'gamma'))
   await stage.pass(200)
   expect([...one, ...other]).toEqual([])
 
   votes.release()
   await stage.until(() => one.length > 0 && other.length > 0)
   expect(one).toMatchObject([{ answer: { kind: 'committed' } }])
-  const { digest } = commitOf(asked, 'alpha', 'beta')
+  const { digest } = commitOf(commitRequest, 'alpha', 'beta')
   expect(other).toMatchObject([{ answer: { kind: 'conflict', recorded: digest, outcome: 'committed' } }])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 90, gamma: 100 })
@@ -232,9 +232,9 @@ test('R4: a request with another list waits for the decision, and hears conflict
 test.each(['remembers its vote', 'was restarted since'])(
   'R4: a vote for one list never counts for another, and a participant that %s gives no second one',
   async (how) => {
-    const { stage, asked } = await threeOpenBranches()
+    const { stage, commitRequest } = await threeOpenBranches()
     const votes = stage.wire.hold('vote')
-    ask(stage, commitOf(asked, 'alpha', 'beta'))
+    requestCommit(stage, commitOf(commitRequest, 'alpha', 'beta'))
     await stage.until(() => votes.messages.length === 2)
     const ofAlpha = votes.messages.find(({ from }) => from.startsWith('alpha'))
     if (ofAlpha === undefined) throw new Error('alpha has not voted')
@@ -243,7 +243,7 @@ test.each(['remembers its vote', 'was restarted since'])(
     if (how !== 'remembers its vote') stage.alpha.restart()
     const prepare = stage.wire.hold('prepare to alpha')
 
-    const answers = ask(stage, commitOf(asked, 'alpha', 'gamma'))
+    const answers = requestCommit(stage, commitOf(commitRequest, 'alpha', 'gamma'))
     await stage.until(() => prepare.messages.length > 0 && stage.wire.has('vote from gamma'))
     stage.wire.again(ofAlpha)
     await stage.pass(200)
@@ -258,7 +258,7 @@ test.each(['remembers its vote', 'was restarted since'])(
 )
 
 /** beta only reads in a one-shot; its process then forgets, its data changes, and the one-shot arrives there once more. */
-test('R8, R10: the ghost of a read-only branch that writes when it runs again is discarded', async () => {
+test('R8, R10: a late copy of a read-only branch that writes when it runs again is discarded', async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>
     verdict.submit([
@@ -304,7 +304,7 @@ test('R8: a prepare that arrives after the abort finds a tombstone, and prepares
   const prepare = stage.wire.hold('prepare to beta')
   const submit = stage.client.submit('alpha', 'beta', { budgetMs: 2_000 })
   await stage.until(() => submit.done)
-  expect(submit.told).toBe('aborted')
+  expect(submit.result).toBe('aborted')
   await stage.rest()
   stage.beta.restart()
   await stage.until(() => stage.beta.serving.size === 1)
@@ -320,7 +320,7 @@ test('R8: a prepare that arrives after the abort finds a tombstone, and prepares
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('whatever was ever said may be heard again, in any order, and changes nothing', async () => {
+test('replaying all messages in any order changes nothing', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   const runs = [
@@ -333,10 +333,10 @@ test('whatever was ever said may be heard again, in any order, and changes nothi
   await stage.rest()
   const ids = runs.map((run) => run.id)
   const before = ids.map((one) => stage.group.record(one))
-  const told = [...stage.wire.sent]
+  const messages = [...stage.wire.sent]
   for (const round of [1, 2, 3]) {
-    const order = told.map((sent) => ({ sent, place: stage.simulation.random.fraction() }))
-    for (const { sent } of order.toSorted((one, other) => one.place - other.place)) {
+    const order = messages.map((sent) => ({ sent, sortKey: stage.simulation.random.fraction() }))
+    for (const { sent } of order.toSorted((one, other) => one.sortKey - other.sortKey)) {
       stage.wire.again(sent)
       await stage.pass(stage.simulation.random.integer(0, 20))
     }

@@ -35,7 +35,7 @@ export class Client {
     return this.#verdict
   }
 
-  /** Begins something; the script goes on meanwhile. */
+  /** Starts work in the client, without waiting for it. */
   begin<T>(work: (verdict: Verdict) => Promise<T>): Run<T> {
     return new Run(work(this.verdict))
   }
@@ -88,13 +88,13 @@ export interface TransferOptions {
   readonly id?: string
 }
 
-/** The overloads of `transaction` tell a kept id from none by its type. */
+/** The overloads of `transaction` use the type of the options to distinguish an idempotency key from none. */
 function withId(options: Omit<TransferOptions, 'key' | 'amount'>): { readonly id: string } {
   return options as { readonly id: string }
 }
 
-/** What a client is told: `given up` is an abort that nothing is recorded of, `refused` that what it asked cannot be asked. */
-export type Told =
+/** The result that a client gets. `given up` is an abort without a record, and `refused` means that the request was invalid. */
+export type RunResult =
   | 'nothing yet'
   | 'refused'
   | 'committed'
@@ -103,29 +103,29 @@ export type Told =
   | 'in doubt'
   | 'committed with hazards'
 
-/** Something that a client began, and what came of it. */
+/** Work that a client has started, and its result. */
 export class Run<T> {
-  told: Told = 'nothing yet'
+  result: RunResult = 'nothing yet'
   value: T | undefined
   error: unknown
-  /** Resolves once something was told. */
-  readonly settled: Promise<void>
+  /** Resolves once there is a result. */
+  readonly ended: Promise<void>
 
   constructor(promise: Promise<T>) {
-    this.settled = promise.then(
+    this.ended = promise.then(
       (value) => {
         this.value = value
-        this.told = 'committed'
+        this.result = 'committed'
       },
       (error: unknown) => {
         this.error = error
-        this.told = toldBy(error)
+        this.result = resultOfError(error)
       },
     )
   }
 
   get done(): boolean {
-    return this.told !== 'nothing yet'
+    return this.result !== 'nothing yet'
   }
 
   /** Why it was aborted; undefined when it was not. */
@@ -133,7 +133,7 @@ export class Run<T> {
     return this.error instanceof TransactionAborted ? this.error.reason.code : undefined
   }
 
-  /** The id, once its client was told something that names it. */
+  /** The transaction's id, once the client has a result that names it. */
   get id(): TransactionId {
     const { value, error } = this
     if (error instanceof TransactionAborted || error instanceof InDoubt || error instanceof CommittedWithHazards)
@@ -142,7 +142,7 @@ export class Run<T> {
   }
 }
 
-function toldBy(error: unknown): Told {
+function resultOfError(error: unknown): RunResult {
   if (error instanceof InDoubt) return 'in doubt'
   if (error instanceof CommittedWithHazards) return 'committed with hazards'
   if (error instanceof TransactionAborted) return error.recorded ? 'aborted' : 'given up'

@@ -26,7 +26,7 @@ const move = (
     await tx.on<ServiceContract>('beta').add({ key, amount })
   }, options)
 
-test('R20: a holder that stands still with all prepared commits nothing once another one has its lock', async () => {
+test('R20: a paused holder with all branches prepared commits nothing once another client has its lock', async () => {
   const stage = await Stage.set()
   const other = await stage.anotherClient('other')
   const lease = await holding(stage, stage.client)
@@ -42,7 +42,7 @@ test('R20: a holder that stands still with all prepared commits nothing once ano
   expect(() => lease.throwIfLost()).toThrow('is no longer held')
   commit.release()
   await stage.until(() => late.done)
-  expect([moved.told, late.told, isLeaseLost(late.error)]).toEqual(['committed', 'aborted', true])
+  expect([moved.result, late.result, isLeaseLost(late.error)]).toEqual(['committed', 'aborted', true])
   await stage.rest()
   expect([stage.balances(), stage.balances('b')]).toEqual([
     { alpha: 75, beta: 125 },
@@ -59,7 +59,7 @@ test('R20: nothing commits under a lock that was released before', async () => {
       await verdict.transaction((tx) => tx.set(verdict.setting<number>('count'), time), { under: lease })
     })
     await stage.until(() => late.done)
-    expect([late.told, isLeaseLost(late.error)]).toEqual(['aborted', true])
+    expect([late.result, isLeaseLost(late.error)]).toEqual(['aborted', true])
   }
 })
 
@@ -73,13 +73,13 @@ test('R19: a claim ends with its client, and the next one in the queue holds', a
   stage.client.process.crash()
   const fromMs = stage.simulation.nowMs
   await stage.until(() => waiting[1]?.done === true)
-  expect(waiting[1]?.told).toBe('committed')
+  expect(waiting[1]?.result).toBe('committed')
   const tookMs = stage.simulation.nowMs - fromMs
   expect(tookMs).toBeGreaterThan(ttlMs * 0.6)
   expect(tookMs).toBeLessThan(ttlMs + 1_000)
 })
 
-test('R19: who may lose a lease early loses it about a second after its connection, and nobody else does', async () => {
+test('R19: only a lease that may be lost early ends about a second after its connection', async () => {
   const stage = await Stage.set()
   const other = await stage.anotherClient('other')
   const lease = await holding(stage, stage.client, { releaseWhen: 'disconnected' })
@@ -107,10 +107,10 @@ test('R19: a lease outlives its leader, and one leader after another', async () 
   expect([waiting.done, lease.signal.aborted]).toEqual([false, false])
   const moved = stage.client.begin(() => move(lease))
   await stage.until(() => moved.done)
-  expect(moved.told).toBe('committed')
+  expect(moved.result).toBe('committed')
   const released = stage.client.begin(() => lease.release())
   await stage.until(() => released.done && waiting.done)
-  expect(waiting.told).toBe('committed')
+  expect(waiting.result).toBe('committed')
 })
 
 test('R21: the next holder starts when all have applied what the last one committed', async () => {
@@ -120,7 +120,7 @@ test('R21: the next holder starts when all have applied what the last one commit
   const outcome = stage.wire.hold('outcome')
   const moved = stage.client.begin(() => move(lease, 10, { wait: 'decided' }))
   await stage.until(() => moved.done)
-  expect(moved.told).toBe('committed')
+  expect(moved.result).toBe('committed')
   const released = stage.client.begin(() => lease.release())
   const impatient = other.begin((verdict) => verdict.lock('stock', { waitMs: 500 }))
   await stage.until(() => released.done && impatient.done)
@@ -137,7 +137,7 @@ test('R21: the next holder starts when all have applied what the last one commit
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R20: when nobody is left who knows the leases, what is prepared under them is aborted', async () => {
+test('R20: branches prepared under leases are aborted if no process that knows the leases is left', async () => {
   const stage = await Stage.set()
   const other = await stage.anotherClient('other')
   const lease = await holding(stage, stage.client)
@@ -154,7 +154,7 @@ test('R20: when nobody is left who knows the leases, what is prepared under them
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R20: a new leader that heard of it by a participant first commits when the owner asks again', async () => {
+test('R20: a new leader that first learns of a transaction from a participant commits it when the owner repeats the request', async () => {
   const stage = await Stage.set()
   const lease = await holding(stage, stage.client)
   const vote = stage.wire.hold('vote')
@@ -169,13 +169,13 @@ test('R20: a new leader that heard of it by a participant first commits when the
   expect(moving.done).toBe(false)
   commit.release()
   await stage.until(() => moving.done)
-  expect(moving.told).toBe('committed')
+  expect(moving.result).toBe('committed')
   dead.start()
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R20: of many who count up one setting nobody is lost, whoever dies', async () => {
+test('R20: no increment of a setting by concurrent clients is lost, whichever process dies', async () => {
   const stage = await Stage.set()
   const clients = [stage.client, await stage.anotherClient('second'), await stage.anotherClient('third')]
   const counting = clients.map((client) =>
@@ -189,7 +189,7 @@ test('R20: of many who count up one setting nobody is lost, whoever dies', async
   await stage.newLeader(dead)
   dead.start()
   await stage.until(() => counting.every(({ done }) => done))
-  expect(counting.map(({ told }) => told)).toEqual(['committed', 'committed', 'committed'])
+  expect(counting.map(({ result }) => result)).toEqual(['committed', 'committed', 'committed'])
   const read = stage.client.begin((verdict) => verdict.setting<number>('count').get())
   await stage.until(() => read.done)
   expect(read.value?.value).toBe(30)
@@ -211,15 +211,15 @@ test('R20: a transaction that has read a setting is aborted when that was change
   await stage.until(() => changed.done)
   commit.release()
   await stage.until(() => moving.done)
-  expect([moving.told, moving.reason]).toEqual(['aborted', 'setting-changed'])
+  expect([moving.result, moving.reason]).toEqual(['aborted', 'setting-changed'])
   const read = other.begin((verdict) => verdict.setting<string>('seen').get())
   await stage.until(() => read.done)
-  expect([read.told, read.value]).toEqual(['committed', undefined])
+  expect([read.result, read.value]).toEqual(['committed', undefined])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R22: nobody believes in a lease any more that another one has', async () => {
+test('R22: a client no longer considers a lease valid once another client has it', async () => {
   const stage = await Stage.set()
   const other = await stage.anotherClient('other')
   const lease = await holding(stage, stage.client)
@@ -229,7 +229,7 @@ test('R22: nobody believes in a lease any more that another one has', async () =
     stage.group.replicas.map(({ name }) => name),
   )
   await stage.until(() => waiting.done)
-  expect([waiting.told, lease.signal.aborted]).toEqual(['committed', true])
+  expect([waiting.result, lease.signal.aborted]).toEqual(['committed', true])
 })
 
 test('R22: a machine that was suspended knows at once that its lease may be gone', async () => {
@@ -240,17 +240,17 @@ test('R22: a machine that was suspended knows at once that its lease may be gone
   expect(() => lease.throwIfLost()).toThrow('The lock stock is no longer held')
 })
 
-test('a group of an earlier format says what it lacks, and has it once it is raised', async () => {
+test('a group of an earlier format reports which feature it lacks, and has the feature once the format is raised', async () => {
   const stage = await Stage.set({ format: 2 })
   const refused = stage.client.begin((verdict) => verdict.lock('stock'))
   await stage.until(() => refused.done)
   expect(String(refused.error)).toMatch(/has format 2, .* need format 3\. .* run: verdict group upgrade --group main$/)
-  stage.wire.ask('ops', under.operate(stage.group.id, 'ops' as never), { type: 'upgrade', to: 3 })
+  stage.wire.request('ops', under.operate(stage.group.id, 'ops' as never), { type: 'upgrade', to: 3 })
   await stage.until(() => stage.group.status().format === 3)
   await holding(stage, stage.client)
 })
 
-test('what an instance says of itself while it is registered again is not lost', async () => {
+test("an instance's update of its metadata is not lost while it is registered again", async () => {
   const stage = await Stage.set()
   const registering = stage.client.begin((verdict) => verdict.service<string>('render').register('one'))
   await stage.until(() => registering.done)
@@ -289,10 +289,10 @@ test.each([false, true])('a one-shot has its values also from the next leader (u
   await stage.newLeader(dead)
   await stage.until(() => submitted.done)
   dead.start()
-  expect([submitted.told, submitted.value?.values]).toEqual(['committed', [90, 110]])
+  expect([submitted.result, submitted.value?.values]).toEqual(['committed', [90, 110]])
 })
 
-test('whoever runs a kept id again under the next lease hears no complaint of other calls', async () => {
+test('a client that reruns an idempotency key under the next lease gets no warning about different calls', async () => {
   const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
@@ -302,7 +302,7 @@ test('whoever runs a kept id again under the next lease hears no complaint of ot
       lease.submit([verdict.call<ServiceContract>('alpha').add({ key: 'a', amount: 1 })], { id }),
     )
     await stage.until(() => paid.done)
-    expect([paid.told, paid.value?.replayed]).toEqual(['committed', run === 1])
+    expect([paid.result, paid.value?.replayed]).toEqual(['committed', run === 1])
     const released = stage.client.begin(() => lease.release())
     await stage.until(() => released.done)
   }

@@ -5,7 +5,7 @@ import { Stage } from './stage.ts'
 
 type Add = (stage: Stage, how?: { ms?: number; sick?: string }) => Run<unknown>
 
-/** Begins to add 1 in one shot; what alpha does there may take its time, or come to no end at one of its instances. */
+/** Begins to add 1 in one shot. The operation may be slow, or may hang at one of alpha's instances. */
 function oneShot(...others: string[]): Add {
   return (stage, { ms, sick } = {}) =>
     stage.client.begin((verdict) => {
@@ -23,21 +23,21 @@ const oneShots: [string, Add][] = [
   ['lone one-shots', oneShot()],
 ]
 
-/** Does it so many times, one after another, each of which has to commit; and says how long each took. */
+/** Runs so many transactions one after another, expects each to commit, and returns how long each took. */
 async function times(stage: Stage, count: number, begin: (stage: Stage) => Run<unknown>): Promise<number[]> {
   const tookMs: number[] = []
   for (let nth = 0; nth < count; nth += 1) {
     const begunMs = stage.simulation.nowMs
     const run = begin(stage)
     await stage.until(() => run.done)
-    expect(run.told).toBe('committed')
+    expect(run.result).toBe('committed')
     tookMs.push(Math.round(stage.simulation.nowMs - begunMs))
   }
   return tookMs
 }
 
-/** An instance of alpha that runs what came first. */
-function whoRan(stage: Stage): number {
+/** The number of the instance of alpha that ran the first operation. */
+function firstExecutor(stage: Stage): number {
   return Number(stage.alpha.executed[0]?.split(' ')[0]?.at(-1))
 }
 
@@ -56,7 +56,7 @@ test.each([
 })
 
 describe.each(oneShots)('R5: of several instances that may take %s', (_, begin) => {
-  test('one runs it, though that takes time', async () => {
+  test('only one runs it, although it is slow', async () => {
     const stage = await Stage.set({ services: { alpha: { instances: 3 }, beta: {} } })
     await times(stage, 1, () => begin(stage, { ms: 4_000 }))
     expect(stage.alpha.executed).toHaveLength(1)
@@ -64,32 +64,32 @@ describe.each(oneShots)('R5: of several instances that may take %s', (_, begin) 
     expect(stage.balances().alpha).toBe(101)
   })
 
-  test('one may have no answer from its database: another one takes them', async () => {
+  test('another one takes over if one gets no reply from its database', async () => {
     const stage = await Stage.set({ services: { alpha: { instances: 2, silentStore: 1 }, beta: {} } })
     expect(Math.max(...(await times(stage, 8, () => begin(stage))))).toBeLessThan(1_500)
   })
 
-  test('one may come to no end: another one is tried in time', async () => {
+  test('another one is tried in time if one hangs', async () => {
     const stage = await Stage.set({ services: { alpha: { instances: 2 }, beta: {} } })
     const tookMs = await times(stage, 8, () => begin(stage, { sick: 'alpha-1' }))
     expect(Math.max(...tookMs)).toBeGreaterThan(5_000) // half of the budget
     expect(Math.max(...tookMs)).toBeLessThan(8_000)
   })
 
-  test('one may die at work: another one begins soon', async () => {
+  test('another one begins soon if one dies while it runs the operation', async () => {
     const stage = await Stage.set({ services: { alpha: { instances: 2 }, beta: {} } })
     const run = begin(stage, { ms: 2_000 })
     await stage.until(() => stage.alpha.executed.length === 1)
     await stage.pass(1_800)
-    stage.alpha.crash(whoRan(stage))
+    stage.alpha.crash(firstExecutor(stage))
     await stage.until(() => run.done, 4_000)
-    expect(run.told).toBe('committed')
+    expect(run.result).toBe('committed')
     await stage.rest()
     expect(stage.balances().alpha).toBe(101)
   })
 
   test.each([1, 2, 3, 4])(
-    'one may wake while another one is at work, and wait for its lock in vain (seed %i)',
+    'one may resume while another one runs the operation, and wait for its lock in vain (seed %i)',
     async (seed) => {
       const stage = await Stage.set({ seed, services: { alpha: { instances: 2 }, beta: {} } })
       stage.alpha.instance(1).pause()
@@ -97,14 +97,14 @@ describe.each(oneShots)('R5: of several instances that may take %s', (_, begin) 
       await stage.pass(1_800)
       stage.alpha.instance(1).resume()
       await stage.until(() => run.done)
-      expect(run.told).toBe('committed')
+      expect(run.result).toBe('committed')
       await stage.rest()
       expect(stage.balances().alpha).toBe(101)
     },
   )
 })
 
-test('R5: an operation may refuse with the word of an instance that stops', async () => {
+test('R5: an operation may refuse with the same code as an instance that is stopping', async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>
     verdict.submit([
@@ -113,12 +113,12 @@ test('R5: an operation may refuse with the word of an instance that stops', asyn
     ]),
   )
   await stage.until(() => run.done)
-  expect([run.told, run.reason]).toEqual(['aborted', 'draining'])
+  expect([run.result, run.reason]).toEqual(['aborted', 'draining'])
   expect(stage.wire.all('prepare')).toHaveLength(2)
 })
 
 test.each([1, 2, 3, 4, 5, 6])(
-  'R5, R17: who holds a branch of an earlier run would not take a one-shot under its id (seed %i)',
+  'R5, R17: an instance that holds a branch of an earlier run does not take a one-shot under the same id (seed %i)',
   async (seed) => {
     const stage = await Stage.set({ seed, services: { alpha: { instances: 2 }, beta: {} } })
     const next = await stage.anotherClient('next')
@@ -136,11 +136,11 @@ test.each([1, 2, 3, 4, 5, 6])(
     stage.client.process.crash()
     const run = next.submit('alpha', 'beta', { id })
     await stage.until(() => run.done, 3_000)
-    expect(run.told).toBe('committed')
+    expect(run.result).toBe('committed')
   },
 )
 
-/** Begins a transaction that keeps a lock, and a place, at alpha for a while. */
+/** Begins a transaction that holds a lock and a branch slot at alpha for a while. */
 function hold(stage: Stage, key: string, ms: number): Run<unknown> {
   return stage.client.begin((verdict) =>
     verdict.transaction(async (tx) => {
@@ -150,7 +150,7 @@ function hold(stage: Stage, key: string, ms: number): Run<unknown> {
   )
 }
 
-test('R5, R8: a late copy of a one-shot that was refused hears of the abort, and keeps its lock from nobody', async () => {
+test('R5, R8: a late copy of a refused one-shot learns of the abort, and its lock blocks no other transaction', async () => {
   const stage = await Stage.set()
   const holder = hold(stage, 'a', 2_050)
   await stage.until(() => stage.wire.has('result from alpha'))
@@ -165,7 +165,7 @@ test('R5, R8: a late copy of a one-shot that was refused hears of the abort, and
   expect(run.reason).toBe('lock-timeout')
   const next = oneShot()(stage)
   await stage.until(() => next.done)
-  expect(next.told).toBe('committed')
+  expect(next.result).toBe('committed')
 })
 
 test.each([1, 3, 4])(
@@ -178,11 +178,11 @@ test.each([1, 3, 4])(
     await stage.pass(3_000)
     hold(stage, 'b', 2_000)
     await stage.until(() => run.done)
-    expect(run.told).toBe('committed')
+    expect(run.result).toBe('committed')
   },
 )
 
-test('R9: a lone COMMIT that gets no answer is buried once its time is over', async () => {
+test('R9: a one-phase COMMIT that gets no reply is aborted with a tombstone once its time is over', async () => {
   const stage = await Stage.set({ services: { alpha: { instances: 2 } } })
   const { database } = stage.alpha
   const connect = database.connect.bind(database)
@@ -196,16 +196,16 @@ test('R9: a lone COMMIT that gets no answer is buried once its time is over', as
     }
     return connection
   }
-  const told = new Set<unknown>()
+  const results = new Set<unknown>()
   for (let nth = 0; nth < 8; nth += 1) {
     const run = oneShot()(stage)
     await stage.until(() => run.done)
-    told.add(run.told)
+    results.add(run.result)
   }
-  expect(told).toEqual(new Set(['committed', 'aborted']))
+  expect(results).toEqual(new Set(['committed', 'aborted']))
 })
 
-/** A stage on which the leader has heard all instances of alpha. */
+/** A stage on which the leader has received votes from all instances of alpha. */
 async function acquainted(seed: number, instances: number): Promise<Stage> {
   const stage = await Stage.set({ seed, services: { alpha: { instances }, beta: {} } })
   while (new Set(stage.wire.all('vote from alpha').map(({ from }) => from)).size < instances) {
@@ -217,7 +217,7 @@ async function acquainted(seed: number, instances: number): Promise<Stage> {
 }
 
 test.each([2, 4, 6])(
-  'R8: an instance whose vote was lost, and that stands still, is not the only one to hear of the abort (seed %i)',
+  "R8: if a paused instance's vote was lost, another instance also receives the abort (seed %i)",
   async (seed) => {
     const stage = await acquainted(seed, 2)
     const { alpha, wire } = stage
@@ -237,7 +237,7 @@ test.each([2, 4, 6])(
 )
 
 test.each([1, 2, 3])(
-  'R8: the voter stands still, and so does the one that was heard last: a third one hears of the commit (seed %i)',
+  'R8: if the voter and the instance that last contacted the leader are paused, a third instance receives the commit (seed %i)',
   async (seed) => {
     const stage = await acquainted(seed, 3)
     const { alpha, wire } = stage
@@ -253,7 +253,7 @@ test.each([1, 2, 3])(
 )
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'R8: what an instance has prepared is committed by another one soon, where that one stands still (seed %i)',
+  'R8: if the instance that prepared a branch is paused, another instance soon commits the branch (seed %i)',
   async (seed) => {
     const stage = await acquainted(seed, 2)
     const { alpha, wire } = stage
@@ -266,7 +266,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 )
 
-test.each([1, 2, 3])('R9: a lone one-shot whose answer is lost is not run again (seed %i)', async (seed) => {
+test.each([1, 2, 3])('R9: a one-phase one-shot whose reply is lost is not run again (seed %i)', async (seed) => {
   const stage = await Stage.set({ seed, services: { alpha: { instances: 2 } } })
   let lost = 0
   stage.wire.lose('loneDecided from alpha', ({ message }) => {

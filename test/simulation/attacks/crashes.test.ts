@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import type { Run, Told } from './client.ts'
+import type { Run, RunResult } from './client.ts'
 import { Stage } from './stage.ts'
 
 /** Which process crashes, what restarts it, and which results a surviving client may get. */
 interface Death {
   readonly strike: (stage: Stage) => () => void
-  readonly told: readonly Told[]
+  readonly allowedResults: readonly RunResult[]
 }
 
-const anyEnd: readonly Told[] = ['committed', 'aborted', 'given up']
+const anyEnd: readonly RunResult[] = ['committed', 'aborted', 'given up']
 
 const deaths: Readonly<Record<string, Death>> = {
   'the leader crashes': {
@@ -16,14 +16,14 @@ const deaths: Readonly<Record<string, Death>> = {
       const leader = group.crashLeader()
       return () => leader.start()
     },
-    told: ['committed'],
+    allowedResults: ['committed'],
   },
   "the leader's power fails": {
     strike: ({ group: { leader } }) => {
       leader.powerCut()
       return () => leader.start()
     },
-    told: ['committed'],
+    allowedResults: ['committed'],
   },
   'two replicas lose power': {
     strike: ({ group }) => {
@@ -33,35 +33,35 @@ const deaths: Readonly<Record<string, Death>> = {
         for (const replica of two) replica.start()
       }
     },
-    told: ['committed'],
+    allowedResults: ['committed'],
   },
   'a participant crashes': {
     strike: ({ beta }) => {
       beta.crash()
       return () => beta.instance().start()
     },
-    told: anyEnd,
+    allowedResults: anyEnd,
   },
   'a database crashes': {
     strike: ({ beta: { database } }) => {
       database.crash()
       return () => database.restart()
     },
-    told: anyEnd,
+    allowedResults: anyEnd,
   },
   'the client crashes': {
     strike: ({ client }) => {
       client.process.crash()
       return () => client.process.start()
     },
-    told: ['nothing yet'],
+    allowedResults: ['nothing yet'],
   },
 }
 
 const downMs = 400
 
 interface End {
-  readonly told: Told
+  readonly result: RunResult
   /** Messages between the first call and the answer. */
   readonly steps: number
 }
@@ -88,11 +88,11 @@ async function runWithDeath(
   const { alpha, beta } = stage.balances()
   const moved = alpha === 90
   expect([alpha, beta]).toEqual(moved ? [90, 110] : [100, 100])
-  if (run.told === 'committed') expect(moved).toBe(true)
-  if (run.told === 'aborted' || run.told === 'given up') expect(moved).toBe(false)
+  if (run.result === 'committed') expect(moved).toBe(true)
+  if (run.result === 'aborted' || run.result === 'given up') expect(moved).toBe(false)
   const { values } = (run.value ?? {}) as { readonly values?: unknown }
   if (values !== undefined) expect(values).toEqual([90, 110])
-  return { told: run.told, steps: answered }
+  return { result: run.result, steps: answered }
 }
 
 const kinds = {
@@ -105,14 +105,14 @@ const cases = Object.entries(kinds).flatMap(([kind, begin]) =>
 )
 
 test.each(cases)(
-  'R2, R6, R13: whenever $death, a transaction $kind has all of its effects or none, as was told',
+  'R2, R6, R13: whenever $death, a transaction $kind has all of its effects or none, in agreement with its result',
   async ({ begin, how }) => {
     for (const seed of [1, 2, 3]) {
-      const { steps, told } = await runWithDeath(seed, begin, 0, how)
-      expect(told).toBe('committed')
+      const { steps, result } = await runWithDeath(seed, begin, 0, how)
+      expect(result).toBe('committed')
       for (let step = 1; step <= steps; step += 1) {
         const end = await runWithDeath(seed, begin, step, how)
-        expect(how.told, `seed ${seed}, when message ${step} left`).toContain(end.told)
+        expect(how.allowedResults, `seed ${seed}, when message ${step} left`).toContain(end.result)
       }
     }
   },

@@ -25,7 +25,7 @@ async function remove(
   expect(database.prepared()).toEqual([])
 }
 
-test('R8: a failover that loses COMMIT PREPARED is told committed again, though it had acknowledged', async () => {
+test('R8: a participant whose failover loses COMMIT PREPARED receives the commit again, although it had acknowledged it', async () => {
   const stage = await Stage.set()
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => transfer.done)
@@ -39,7 +39,7 @@ test('R8: a failover that loses COMMIT PREPARED is told committed again, though 
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R8, R16: a failover that loses the prepare is a hazard: told, recorded, never acknowledged, never settled', async () => {
+test('R8, R16: a failover that loses the prepare is a hazard that is reported and recorded, and never acknowledged or settled', async () => {
   const stage = await Stage.set()
   const outcome = stage.wire.hold('outcome to beta')
   const transfer = stage.client.transfer('alpha', 'beta', { wait: 'applied' })
@@ -48,7 +48,7 @@ test('R8, R16: a failover that loses the prepare is a hazard: told, recorded, ne
   outcome.release()
   await stage.until(() => transfer.done)
 
-  expect(transfer.told).toBe('committed with hazards')
+  expect(transfer.result).toBe('committed with hazards')
   await stage.newLeader(stage.group.crashLeader())
   await stage.pass(60_000)
   const hazards = [{ participant: 'beta', kind: 'effects-lost' }]
@@ -58,7 +58,7 @@ test('R8, R16: a failover that loses the prepare is a hazard: told, recorded, ne
   expect(stage.beta.database.rows()).toEqual([])
   const later = stage.client.transfer('alpha', 'beta')
   await stage.until(() => later.done)
-  expect(later.told).toBe('committed')
+  expect(later.result).toBe('committed')
 })
 
 test.each([
@@ -68,16 +68,16 @@ test.each([
   ['ROLLBACK PREPARED', 'submit'],
 ] as const)('R13: a vote that was lost is not repeated for what %s has removed since (%s)', async (what, how) => {
   const stage = await Stage.set()
-  const hear = stage.wire.lose('vote from beta')
+  const endLoss = stage.wire.lose('vote from beta')
   const run = stage.client[how]('alpha', 'beta', { budgetMs: 30_000 })
   await stage.until(() => stage.wire.has('vote from beta'))
   await remove(stage, stage.beta, stage.wire.idOf('vote from beta'), what)
-  hear()
+  endLoss()
   await stage.until(() => run.done)
   await stage.rest()
-  // A called branch ran for its client alone. The operations of a one-shot are at hand, and run again.
+  // A called branch ran only for its client. The operations of a one-shot are in the request, so they run again.
   const committed = how === 'submit'
-  expect(run.told).toBe(committed ? 'committed' : 'aborted')
+  expect(run.result).toBe(committed ? 'committed' : 'aborted')
   expect(stage.group.status().hazardous).toBe(0)
   expect(stage.balances()).toEqual(committed ? { alpha: 90, beta: 110 } : { alpha: 100, beta: 100 })
 })
@@ -92,7 +92,7 @@ test.each(['a failover', 'ROLLBACK PREPARED'] as const)(
     await remove(stage, stage.alpha, stage.wire.idOf('vote from alpha'), what)
     await stage.until(() => run.done)
     vote.release()
-    expect([run.told, run.reason]).toEqual(['aborted', 'unknown-branch'])
+    expect([run.result, run.reason]).toEqual(['aborted', 'unknown-branch'])
     await stage.rest()
     expect(stage.group.status().hazardous).toBe(0)
   },
@@ -107,7 +107,7 @@ test('R13: a vote for a one-shot is taken back by the next sweep when a late cop
   stage.wire.again(stage.wire.first('prepare to alpha'))
   await stage.until(() => run.done)
   vote.release()
-  expect([run.told, run.reason]).toEqual(['aborted', 'unknown-branch'])
+  expect([run.result, run.reason]).toEqual(['aborted', 'unknown-branch'])
   await stage.rest()
   expect(stage.group.status().hazardous).toBe(0)
 })
@@ -130,22 +130,22 @@ test.each([1, 2])(
     copy()
     await stage.until(() => run.done)
     vote.release()
-    expect([run.told, run.reason]).toEqual(['aborted', 'unknown-branch'])
+    expect([run.result, run.reason]).toEqual(['aborted', 'unknown-branch'])
     await stage.rest()
     expect(stage.group.status().hazardous).toBe(0)
   },
 )
 
-test('R6, R13: what was rolled back by hand everywhere is aborted by the next leader, though its holders inquire', async () => {
+test('R6, R13: the next leader aborts a transaction that was rolled back by hand everywhere, although its holders inquire', async () => {
   const stage = await Stage.set()
-  const hear = stage.wire.lose('vote')
+  const endLoss = stage.wire.lose('vote')
   stage.client.transfer('alpha', 'beta', { budgetMs: 60_000 })
   await stage.until(() => stage.wire.has('vote from alpha') && stage.wire.has('vote from beta'))
   const id = stage.wire.idOf('commit from client')
   stage.client.process.crash()
   const old = stage.group.crashLeader()
   for (const service of [stage.alpha, stage.beta]) await remove(stage, service, id, 'ROLLBACK PREPARED')
-  hear()
+  endLoss()
   await stage.newLeader(old)
   await stage.until(() => stage.group.record(id) !== undefined)
   expect(stage.group.record(id)).toMatchObject({ outcome: 'aborted' })
@@ -176,13 +176,13 @@ test('R8, R16: an instance whose memory outlived its branch reports no hazard wh
     await stage.pass(100)
   }
   await stage.rest()
-  expect([run.told, stage.wire.all('hazard').length]).toEqual(['committed', 0])
+  expect([run.result, stage.wire.all('hazard').length]).toEqual(['committed', 0])
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R13, R16: what somebody commits by hand while no replica runs is committed everywhere when they are back', async () => {
+test('R13, R16: a transaction with a branch that was committed by hand while no replica ran is committed everywhere afterwards', async () => {
   const stage = await Stage.set()
-  const hear = stage.wire.lose('vote')
+  const endLoss = stage.wire.lose('vote')
   stage.client.transfer('alpha', 'beta', { budgetMs: 60_000 })
   await stage.until(() => stage.wire.has('vote from alpha') && stage.wire.has('vote from beta'))
   const id = stage.wire.idOf('commit from client')
@@ -191,7 +191,7 @@ test('R13, R16: what somebody commits by hand while no replica runs is committed
   const byHand = stage.alpha.database.endByHand(alpha, id, 'commit')
   await stage.pass(10_000)
   expect(await byHand).toBe(true)
-  hear()
+  endLoss()
   for (const replica of stage.group.replicas) replica.start()
   await stage.until(() => stage.group.findLeader() !== undefined && stage.group.record(id) !== undefined)
   await stage.rest()
@@ -199,25 +199,25 @@ test('R13, R16: what somebody commits by hand while no replica runs is committed
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R16: a loss that is found after settling is recorded, though its first reports are lost with their leader', async () => {
+test('R16: a loss that is found after the transaction was settled is recorded, although its first reports are lost with their leader', async () => {
   const stage = await Stage.set()
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => transfer.done)
   await stage.rest()
   stage.beta.database.failover({ kind: 'from-last', record: 'prepare' })
-  const hear = stage.wire.lose('hazard from beta')
+  const endLoss = stage.wire.lose('hazard from beta')
   stage.wire.again(stage.wire.first('outcome to beta'))
   await stage.until(() => stage.wire.all('hazard from beta').length === 2)
   await stage.newLeader(stage.group.crashLeader())
-  hear()
+  endLoss()
   await stage.until(() => stage.group.status().hazardous === 1)
   expect(stage.group.record(transfer.id)).toMatchObject({ hazards: [{ participant: 'beta', kind: 'effects-lost' }] })
   const reports = stage.wire.all('hazard from beta').length
   await stage.pass(120_000)
-  expect(stage.wire.all('hazard from beta').length - reports).toBeLessThanOrEqual(2) // as its outcome is told again
+  expect(stage.wire.all('hazard from beta').length - reports).toBeLessThanOrEqual(2) // once each time that its outcome is resent
 })
 
-test('R16: a branch that somebody rolled back by hand, though it is committed, is a hazard', async () => {
+test('R16: rolling back a branch of a committed transaction by hand is a hazard', async () => {
   const stage = await Stage.set()
   const outcome = stage.wire.hold('outcome to beta')
   const transfer = stage.client.transfer('alpha', 'beta', { wait: 'applied' })
@@ -227,11 +227,11 @@ test('R16: a branch that somebody rolled back by hand, though it is committed, i
   await stage.until(() => byHand.done)
   outcome.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed with hazards')
+  expect(transfer.result).toBe('committed with hazards')
   expect(stage.group.record(id)).toMatchObject({ settled: false, hazards: [{ kind: 'effects-lost' }] })
 })
 
-test('R16: a branch that somebody committed by hand, though it is aborted, is a hazard', async () => {
+test('R16: committing a branch of an aborted transaction by hand is a hazard', async () => {
   const stage = await Stage.set()
   stage.wire.lose('vote from alpha')
   stage.wire.lose('outcome')
@@ -240,7 +240,7 @@ test('R16: a branch that somebody committed by hand, though it is aborted, is a 
   const id = stage.wire.idOf('commit from client')
   const byHand = stage.client.begin(() => stage.beta.database.endByHand(beta, id, 'commit'))
   await stage.until(() => transfer.done)
-  expect([byHand.done, transfer.told]).toEqual([true, 'aborted'])
+  expect([byHand.done, transfer.result]).toEqual([true, 'aborted'])
   await stage.newLeader(stage.group.crashLeader())
   stage.wire.again(stage.wire.first('outcome to beta'))
   await stage.until(() => stage.group.status().hazardous === 1)
@@ -248,7 +248,7 @@ test('R16: a branch that somebody committed by hand, though it is aborted, is a 
 })
 
 /** alpha is prepared under a list that lost: its group has no outcome for it, only `discard`. */
-test('R13: after a failover only an outcome ends a prepared branch, not the word that there is none', async () => {
+test('R13: after a failover only an outcome ends a prepared branch, and a reply that there is no outcome does not', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {}, delta: {} } })
   const other = await stage.anotherClient('other')
   const id = stage.client.verdict.newId()
@@ -259,7 +259,7 @@ test('R13: after a failover only an outcome ends a prepared branch, not the word
   await stage.newLeader(stage.group.crashLeader())
   const second = other.transfer('gamma', 'delta', { id })
   await stage.until(() => second.done)
-  expect(second.told).toBe('committed')
+  expect(second.result).toBe('committed')
   votes.drop()
 
   stage.alpha.database.failover({ kind: 'newest', records: 0 })
@@ -271,7 +271,7 @@ test('R13: after a failover only an outcome ends a prepared branch, not the word
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100, gamma: 90, delta: 110 })
 })
 
-test('R14: outcomes do not wait for the room that branches take, when all of it is waiting for them', async () => {
+test('R14: outcomes are applied even if all branch slots are taken by branches that wait for those outcomes', async () => {
   const stage = await Stage.set({ services: { alpha: { capacity: 1 }, beta: {} } })
   const outcome = stage.wire.hold('outcome to alpha')
   const first = stage.client.transfer('alpha', 'beta')
@@ -286,7 +286,7 @@ test('R14: outcomes do not wait for the room that branches take, when all of it 
 
   outcome.drop()
   await stage.until(() => second.done, 2_000)
-  expect([first.told, second.told]).toEqual(['committed', 'committed'])
+  expect([first.result, second.result]).toEqual(['committed', 'committed'])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 80, beta: 120 })
 })
@@ -317,7 +317,7 @@ test('R7: an audit in one message never reads half of a transfer', async () => {
   await stage.pass(200)
   late.release()
   await stage.until(() => audit.done && transfer.done, 10_000)
-  expect([audit.value?.values, transfer.told]).toEqual([[100, 100], 'committed'])
+  expect([audit.value?.values, transfer.result]).toEqual([[100, 100], 'committed'])
   await stage.rest()
 })
 
@@ -346,7 +346,7 @@ function idOf({ message }: ReturnType<Stage['wire']['first']>): string {
   return 'id' in message ? message.id : ''
 }
 
-test('R7: two participants on one database wait for each other only as long as a lock may take, and are told so', async () => {
+test('R7: two participants on one database wait for each other only until the lock timeout, which the error reports', async () => {
   const stage = await Stage.set({ services: { alpha: {}, ledger: { shares: 'alpha' } } })
   for (const begin of ['transfer', 'submit'] as const) {
     const run = stage.client[begin]('alpha', 'ledger', { budgetMs: 30_000 })
@@ -361,10 +361,10 @@ test('R7: two participants on one database wait for each other only as long as a
     ]),
   )
   await stage.until(() => elsewhere.done)
-  expect(elsewhere.told).toBe('committed')
+  expect(elsewhere.result).toBe('committed')
 })
 
-test('R13: a volume that is put back to before a commit, forgotten by now, looks like a restart, and is not believed', async () => {
+test('R13: a prepared branch from a volume restored to before a deleted commit is not trusted, although that looks like a restart', async () => {
   const stage = await Stage.set({ retention: { keptEpochs: 3, epochMs: 1_000 } })
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => transfer.done)
@@ -376,7 +376,7 @@ test('R13: a volume that is put back to before a commit, forgotten by now, looks
   expect(stage.group.status().troubles).toMatchObject([{ id: transfer.id, participant: beta, kind: 'quarantined' }])
   await stage.pass(60_000)
   expect(stage.beta.database.prepared()).toHaveLength(1)
-  // An operator sees what the others have, and ends it by hand.
+  // An operator checks the data of the other participants, and ends the branch by hand.
   let isEnded = false
   void stage.beta.database.endByHand(beta, transfer.id, 'commit').then(() => {
     isEnded = true

@@ -5,13 +5,13 @@ import type { ServiceContract } from './service.ts'
 import { Stage } from './stage.ts'
 import { under } from './wire.ts'
 
-/** The abort that the owner of a transaction may ask for once it has asked for the commit. */
+/** The abort that the owner of a transaction may request after it has requested the commit. */
 function abortOf({ id, list, digest }: Commit): Message {
   const reason = { code: reasonCodes.clientAborted, message: 'The owner wants it no more.', retryable: false }
   return { type: 'abort', id, list, digest, reason }
 }
 
-function askedCommit(stage: Stage): Commit {
+function requestedCommit(stage: Stage): Commit {
   const { message } = stage.wire.first('commit from client')
   if (message.type !== 'commit') throw new Error('expected a commit')
   return message
@@ -21,7 +21,7 @@ function ownersSubject(stage: Stage, id: TransactionId): string {
   return under.group(stage.group.id, parseId(id).owner)
 }
 
-test('R3: a look never decides: a transaction that it meets under way commits all the same', async () => {
+test('R3: a lookup never decides, so a transaction that it finds in progress still commits', async () => {
   const stage = await Stage.set()
   const auditor = await stage.anotherClient('auditor', 'audit')
   const commit = stage.wire.hold('commit from client')
@@ -43,12 +43,12 @@ test('R3: a look never decides: a transaction that it meets under way commits al
   await findsNothing()
   votes.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R3: a client that gives up before it asked for the commit releases its branches, and nothing is logged', async () => {
+test('R3: a client that gives up before it requests the commit releases its branches, and nothing is logged', async () => {
   const stage = await Stage.set()
   const before = stage.group.status().lastIndex
   const run = stage.client.begin((verdict) =>
@@ -58,19 +58,19 @@ test('R3: a client that gives up before it asked for the commit releases its bra
     }),
   )
   await stage.until(() => run.done)
-  expect(run.told).toBe('given up')
+  expect(run.result).toBe('given up')
   await stage.until(() => stage.alpha.database.locks().length === 0, 100)
   await stage.rest()
   expect(stage.group.status().lastIndex).toBe(before)
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R1: what a leader proposes is not told before it is committed: a deposed leader with all votes tells nothing, and loses', async () => {
+test('R1: a proposal is not sent as an outcome before it is committed, so a deposed leader with all votes sends nothing and loses', async () => {
   const stage = await Stage.set()
   const votes = stage.wire.hold('vote from beta')
   stage.client.transfer('alpha', 'beta')
   await stage.until(() => votes.messages.length > 0)
-  const commit = askedCommit(stage)
+  const commit = requestedCommit(stage)
   stage.client.process.crash()
   const deposed = stage.group.isolateLeader()
   const { lastIndex } = stage.group.status(deposed)
@@ -78,7 +78,7 @@ test('R1: what a leader proposes is not told before it is committed: a deposed l
   await stage.until(() => stage.group.status(deposed).lastIndex > lastIndex)
   await stage.newLeader(deposed)
 
-  const answers = stage.wire.ask('teller', ownersSubject(stage, commit.id), abortOf(commit))
+  const answers = stage.wire.request('teller', ownersSubject(stage, commit.id), abortOf(commit))
   await stage.until(() => answers.length > 0)
   await stage.pass(1_000)
   expect(stage.wire.has(`decided from ${deposed.name}`)).toBe(false)
@@ -100,7 +100,7 @@ test('R1: two leaders drive one transaction at once: one of them decides it, and
   commit.release()
   await stage.until(() => transfer.done)
 
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   expect(stage.wire.has(`prepare from ${deposed.name}`)).toBe(true)
   expect(stage.wire.has(`prepare from ${leader.name}`)).toBe(true)
   expect(stage.wire.has(`decided from ${deposed.name}`)).toBe(false)
@@ -109,21 +109,21 @@ test('R1: two leaders drive one transaction at once: one of them decides it, and
 })
 
 test.each(['the leader and a follower', 'both followers'])(
-  'R1, R13: nothing is told while the flushes of %s hang: then no majority has the decision on disk',
-  async (who) => {
+  'R1, R13: no outcome is sent while the flushes of %s hang, because no majority has the decision on disk',
+  async (slowReplicas) => {
     const stage = await Stage.set()
     const { leader, replicas } = stage.group
     const [one, other] = replicas.filter((replica) => replica !== leader)
     const transfer = stage.client.transfer('alpha', 'beta')
     await stage.until(() => stage.wire.has('commit from client'))
-    for (const slow of who === 'both followers' ? [one, other] : [leader, one]) {
+    for (const slow of slowReplicas === 'both followers' ? [one, other] : [leader, one]) {
       Object.assign(slow?.disk.conditions ?? {}, { minFlushMs: 1_500, maxFlushMs: 1_500 })
     }
     await stage.pass(1_000)
     expect(stage.wire.all('vote').length).toBeGreaterThanOrEqual(2)
     expect([stage.wire.has('decided'), stage.wire.has('outcome')]).toEqual([false, false])
     await stage.until(() => transfer.done)
-    expect(transfer.told).toBe('committed')
+    expect(transfer.result).toBe('committed')
     await stage.rest()
     expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
   },
@@ -148,31 +148,31 @@ test('R2: a vote stays good over terms: those of term 1 decide in term 3', async
 
   for (const vote of ofFirstTerm) stage.wire.again(vote)
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R1: an abort races the commit: both are told the same, and either may win', async () => {
+test('R1: if an abort races the commit, either may win and both requests get the same outcome', async () => {
   const outcomes = new Set<string>()
   for (let delayMs = 0; delayMs < 12; delayMs += 0.5) {
     const stage = await Stage.set({ seed: 1 + delayMs * 2 })
     const transfer = stage.client.transfer('alpha', 'beta')
     await stage.until(() => stage.wire.has('commit from client'))
-    const commit = askedCommit(stage)
+    const commit = requestedCommit(stage)
     await stage.pass(delayMs)
-    const answers = stage.wire.ask('teller', ownersSubject(stage, commit.id), abortOf(commit))
+    const answers = stage.wire.request('teller', ownersSubject(stage, commit.id), abortOf(commit))
     await stage.until(() => transfer.done && answers.length > 0)
-    expect(answers).toMatchObject([{ type: 'decided', answer: { kind: transfer.told } }])
-    outcomes.add(transfer.told)
+    expect(answers).toMatchObject([{ type: 'decided', answer: { kind: transfer.result } }])
+    outcomes.add(transfer.result)
     await stage.rest()
-    const moved = transfer.told === 'committed' ? 10 : 0
+    const moved = transfer.result === 'committed' ? 10 : 0
     expect(stage.balances()).toEqual({ alpha: 100 - moved, beta: 100 + moved })
   }
   expect(outcomes).toEqual(new Set(['committed', 'aborted']))
 })
 
-test('R10: reads alone are told as such, and write nothing to the log', async () => {
+test('R10: a transaction that only reads is reported as read-only, and writes nothing to the log', async () => {
   const stage = await Stage.set()
   const before = stage.group.status().lastIndex
   const run = stage.client.begin((verdict) =>
@@ -187,15 +187,15 @@ test('R10: reads alone are told as such, and write nothing to the log', async ()
   expect(stage.group.status().lastIndex).toBe(before)
 })
 
-test('R3, R4: a doubt comes to an end though nobody ever heard of the commit, which decides nothing when it arrives late', async () => {
+test('R3, R4: a doubt is resolved although the commit request never arrived, and a late arrival of that request decides nothing', async () => {
   const stage = await Stage.set()
   const held = stage.wire.hold('commit from client')
   const run = stage.client.submit('alpha', 'beta', { budgetMs: 1_000 })
   await stage.until(() => run.done)
-  expect(run.told).toBe('in doubt')
-  const asked = stage.client.begin((verdict) => verdict.outcome((run.error as InDoubt).doubt))
-  await stage.until(() => asked.done)
-  expect(asked.value?.outcome).toBe('aborted')
+  expect(run.result).toBe('in doubt')
+  const lookup = stage.client.begin((verdict) => verdict.outcome((run.error as InDoubt).doubt))
+  await stage.until(() => lookup.done)
+  expect(lookup.value?.outcome).toBe('aborted')
   held.release()
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { ServiceContract } from './service.ts'
 import { Stage } from './stage.ts'
 
-/** Longer than a try may take, with the lease of a call whose try has no end. */
+/** Longer than an attempt may take, including the lease of a call whose attempt never ends. */
 const longestTryMs = 60_000
 
 /** Takes 10 from alpha, and defers a call that gives them to beta. */
@@ -18,7 +18,7 @@ async function give(stage: Stage, options?: { readonly delayMs: number }): Promi
 
 const called = (stage: Stage): number => stage.beta.executed.filter((what) => what.endsWith(' add')).length
 
-test('R29: a participant that dies before it hears of the commit makes its deferred calls afterwards', async () => {
+test('R29: a participant that dies before it receives the commit runs its deferred calls afterwards', async () => {
   const stage = await Stage.set()
   const found = stage.wire.lose('outcome to beta')
   await give(stage)
@@ -45,13 +45,13 @@ test('R29: nothing is left of a call that a participant had written when the tra
   stage.alpha.crash()
   lost()
   await stage.until(() => run.done)
-  expect(run.told).toBe('aborted')
+  expect(run.result).toBe('aborted')
   await stage.rest()
   await stage.pass(longestTryMs)
   expect([stage.balances(), called(stage)]).toEqual([{ alpha: 100, beta: 100 }, 0])
 })
 
-// The reply to the COMMIT of the call is lost, whether that took effect or not. The row of the call tells which.
+// The reply to the call's COMMIT is lost, whether or not the COMMIT took effect. The row of the call shows which.
 test.each([1, 2, 3, 4, 5, 6])('R30: a call whose COMMIT has no reply takes effect once, seed %i', async (seed) => {
   const stage = await Stage.set({ seed })
   await give(stage, { delayMs: 5_000 })

@@ -36,7 +36,7 @@ function votesFrom(stage: Stage): () => string[] {
       .flatMap(({ message }) => (message.type === 'vote' ? [message.vote.kind] : []))
 }
 
-test('R12: a row of a commit that its group still needs stays below the floor: a copy runs into it, and a new leader is told', async () => {
+test('R12: the row of a commit that its group still needs stays below the floor, stops a copy, and is reported to a new leader', async () => {
   const stage = await Stage.set({ retention })
   stage.wire.lose('outcome to beta')
   const transfer = stage.client.submit('alpha', 'beta')
@@ -49,7 +49,7 @@ test('R12: a row of a commit that its group still needs stays below the floor: a
   const [vote] = stage.wire.all('vote from alpha')
   stage.wire.again(prepare)
   await stage.pass(longMs)
-  // It is told what the row says, whose effects are there once.
+  // The leader gets the vote that is in the row, and the effects exist once.
   const [again, ...others] = stage.wire.all('vote from alpha').slice(1)
   expect(others).toEqual([])
   expect(again?.message).toMatchObject({ vote: { kind: 'prepared', token: tokenOf(vote) } })
@@ -62,7 +62,7 @@ test('R12: a row of a commit that its group still needs stays below the floor: a
   stage.beta.instance().start()
 })
 
-test('R12: an old copy of what was aborted, and has no tombstone any more, is not prepared again', async () => {
+test('R12: an old copy of an aborted transaction is not prepared again after its tombstone is deleted', async () => {
   const stage = await Stage.set({ retention })
   const run = stage.client.begin((verdict) =>
     verdict.submit([
@@ -71,7 +71,7 @@ test('R12: an old copy of what was aborted, and has no tombstone any more, is no
     ]),
   )
   await stage.until(() => run.done)
-  expect(run.told).toBe('aborted')
+  expect(run.result).toBe('aborted')
   const prepare = stage.wire.first('prepare to alpha')
   await stage.rest()
   await isBehind(stage, run.id)
@@ -84,11 +84,11 @@ test('R12: an old copy of what was aborted, and has no tombstone any more, is no
   await stage.until(() => stage.alpha.serving.size === 1)
   stage.wire.again(prepare)
   await stage.until(() => votes().length === 2)
-  expect(votes()).toEqual(['busy', 'refused']) // who remembers the outcome, and who knows the floor alone
+  expect(votes()).toEqual(['busy', 'refused']) // from the instance that remembers the outcome, and from the one that knows only the floor
   expect(stage.alpha.executed).toHaveLength(1)
 })
 
-test('R12: an instance that has not heard of the horizon is kept by the floor that another one has raised', async () => {
+test('R12: an instance that has not received the horizon is stopped by the floor that another instance has raised', async () => {
   const stage = await Stage.set({ retention, services: { alpha: { instances: 2 }, beta: {} } })
   // In order, so that the outcome goes to the instance that has voted, and the other one remembers nothing of it.
   const run = stage.client.begin((verdict) =>
@@ -103,7 +103,7 @@ test('R12: an instance that has not heard of the horizon is kept by the floor th
   await stage.until(() => run.done)
   const prepare = stage.wire.first('prepare to alpha')
   await stage.rest()
-  // The other one than that which had it: it serves on, and hears of no horizon.
+  // The instance that did not have the branch keeps serving, and receives no horizon.
   const [executed] = stage.alpha.executed
   const [deaf, other] = executed === 'alpha-1 add' ? [2, 1] : [1, 2]
   const ways = [...stage.group.replicas.map(({ name }) => name), 'client']
@@ -119,11 +119,11 @@ test('R12: an instance that has not heard of the horizon is kept by the floor th
   expect(stage.alpha.database.prepared()).toEqual([])
 })
 
-test('R9, R12: a copy of a lone transaction whose row is gone does not take effect again, and is told as expired', async () => {
+test('R9, R12: a copy of a one-phase transaction whose row is deleted does not take effect again, and gets expired', async () => {
   const stage = await Stage.set({ retention, services: { alpha: { instances: 2 }, beta: {} } })
   const run = stage.client.addInOneShot('alpha', -10)
   await stage.until(() => run.done)
-  expect(run.told).toBe('committed')
+  expect(run.result).toBe('committed')
   const alone = stage.wire.first('alone from client')
   const [executed] = stage.alpha.executed
   const [deaf, other] = executed === 'alpha-1 add' ? [2, 1] : [1, 2]
@@ -144,7 +144,7 @@ test('R9, R12: a copy of a lone transaction whose row is gone does not take effe
   expect(stage.balances()).toEqual({ alpha: 90, beta: 100 })
 })
 
-test('R9, R12: a lone transaction that comes back for the first time when it is too old leaves nothing, and is told as expired', async () => {
+test('R9, R12: a one-phase transaction that first arrives when it is too old leaves nothing, and gets expired', async () => {
   const stage = await Stage.set({ retention })
   const held = stage.wire.hold('alone from client')
   const run = stage.client.addInOneShot('alpha', -10, { budgetMs: 900 })

@@ -50,7 +50,7 @@ test('R11: a commit that a participant has not applied outlives the horizon, and
   await forgotten(stage, transfer.id, 'alpha', 'beta')
 })
 
-test('R11: a hazard is never forgotten, be it of a commit', async () => {
+test('R11: the hazard of a commit is never deleted', async () => {
   const stage = await short()
   const outcome = stage.wire.hold('outcome to beta')
   const transfer = stage.client.transfer('alpha', 'beta', { wait: 'applied' })
@@ -61,7 +61,7 @@ test('R11: a hazard is never forgotten, be it of a commit', async () => {
   await staysHazardous(stage, transfer.id, { outcome: 'committed', hazards: [{ kind: 'effects-lost' }] })
 })
 
-test('R11: or be it of an abort', async () => {
+test('R11: the hazard of an abort is never deleted', async () => {
   const stage = await short()
   stage.wire.lose('vote from alpha')
   const outcome = stage.wire.hold('outcome')
@@ -101,19 +101,19 @@ async function longGone(stage: Stage, ready = (): boolean => true): Promise<Tran
   return run.id
 }
 
-test('R11, R12: an abort is forgotten if nobody knew of the branch; its participant is told that it expired, and rolls back', async () => {
+test('R11, R12: an abort is deleted if the group did not know of the branch, whose participant then gets expired and rolls back', async () => {
   const stage = await short()
   stage.wire.lose('vote from alpha')
   expect(stage.group.record(await longGone(stage))).toBeUndefined()
   stage.alpha.instance().start()
   await stage.until(() => stage.alpha.database.prepared().length === 0)
-  expect(told(stage, 'inquiryAnswer to alpha')).toContain('expired')
+  expect(sentAnswers(stage, 'inquiryAnswer to alpha')).toContain('expired')
   expect(stage.wire.has('hazard')).toBe(false)
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R11, R16: an abort is kept for whoever has voted, so that a branch which was committed by hand meanwhile is found out', async () => {
+test('R11, R16: an abort is retained for every participant that has voted, so that a branch committed by hand meanwhile is detected', async () => {
   const stage = await short()
   const votes = stage.wire.hold('vote from beta')
   const id = await longGone(stage, () => {
@@ -129,7 +129,7 @@ test('R11, R16: an abort is kept for whoever has voted, so that a branch which w
   expect(stage.group.record(id)).toMatchObject({ hazards: [{ participant: 'alpha', kind: 'aborted-met-committed' }] })
 })
 
-test('R12, R16: who has committed by hand what nobody knew it to hold finds that out when it looks at its old rows', async () => {
+test('R12, R16: a participant detects in its sweep that it has committed by hand a branch of which the group did not know', async () => {
   const settings = { collectSpreadMs: 100 }
   const stage = await short({ services: { alpha: { settings }, beta: { settings } } })
   stage.wire.lose('vote from alpha')
@@ -141,13 +141,13 @@ test('R12, R16: who has committed by hand what nobody knew it to hold finds that
   const outcome = stage.wire.lose('outcome to alpha')
   stage.alpha.restart()
   await stage.until(() => run.done)
-  expect(run.told).toBe('aborted')
+  expect(run.result).toBe('aborted')
   await stage.until(() => stage.group.status().hazardous === 1)
   outcome()
   expect(stage.wire.has('sweep from alpha')).toBe(true)
 })
 
-test('R11, R17: a kept id that is run when the horizon is about to pass it is decided, and told for the whole retention', async () => {
+test('R11, R17: an idempotency key that is run just before the horizon passes it is decided, and its outcome is available for the whole retention', async () => {
   const stage = await Stage.set({ retention: { keptEpochs: 6, epochMs: 10_000 } })
   await stage.until(() => stage.group.status().horizon > 1)
   const id = stage.client.verdict.newId()
@@ -160,23 +160,23 @@ test('R11, R17: a kept id that is run when the horizon is about to pass it is de
   await stage.pass(1_000)
   answers()
   await stage.until(() => run.done)
-  expect(run.told).toBe('committed')
+  expect(run.result).toBe('committed')
   const { epoch } = stage.group.status()
   await stage.until(() => stage.group.record(id) === undefined)
   expect(stage.group.status().horizon).toBeGreaterThanOrEqual(epoch - 1)
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R1, R11: whatever was said of a forgotten transaction changes nothing when it is heard again', async () => {
+test('R1, R11: replaying the messages of a deleted transaction changes nothing', async () => {
   for (const begin of ['transfer', 'submit'] as const) {
     const stage = await short()
     const run = stage.client[begin]('alpha', 'beta')
     await stage.until(() => run.done)
     await forgotten(stage, run.id, 'alpha', 'beta')
-    const said = stage.wire.sent.filter(({ message }) => message.type !== 'hello' && message.type !== 'welcome')
+    const sentMessages = stage.wire.sent.filter(({ message }) => message.type !== 'hello' && message.type !== 'welcome')
     const decided = stage.wire.all('decided').length
     for (let times = 0; times < 3; times += 1) {
-      for (const message of times === 1 ? said.toReversed() : said) {
+      for (const message of times === 1 ? sentMessages.toReversed() : sentMessages) {
         stage.wire.again(message)
         await stage.pass(1)
       }
@@ -191,7 +191,7 @@ test('R1, R11: whatever was said of a forgotten transaction changes nothing when
   }
 })
 
-test('R6, R11: a leader that still waits for a list when the horizon is about to pass aborts before that, and tells it', async () => {
+test('R6, R11: a leader that still waits for a list aborts before the horizon passes the id, and sends the abort', async () => {
   const settings = { inquireAfterMs: 200, sweepMs: 100 }
   const stage = await short({ services: { alpha: { settings }, beta: { settings } } })
   const votes = stage.wire.hold('vote')
@@ -206,12 +206,12 @@ test('R6, R11: a leader that still waits for a list when the horizon is about to
   votes.drop()
   await isBehind(stage, id)
   await stage.rest()
-  expect(stage.told(id)).toBe('aborted')
+  expect(stage.sentOutcome(id)).toBe('aborted')
   expect(transfer.done).toBe(false)
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R11: a leader whose clock races makes ids expire early, and nothing run or be told twice; then all goes on', async () => {
+test('R11: a leader whose clock races makes ids expire early, but no transaction runs twice or gets two outcomes, and work continues', async () => {
   const stage = await short()
   const next = async () => {
     const run = stage.client.transfer('alpha', 'beta', { amount: 1 })
@@ -225,34 +225,34 @@ test('R11: a leader whose clock races makes ids expire early, and nothing run or
   racing.setClockRate(1)
   const { horizon } = stage.group.status()
   await stage.newLeader(stage.group.crashLeader())
-  // The first one may still have an epoch that was old too early: it is told so, and the next one has another.
+  // The first run may still have an epoch that expired early. It is refused, and the next run has a new epoch.
   runs.push(await next(), await next())
-  expect(runs.map(({ told }) => told)).toContain('given up')
-  expect(runs.at(-1)?.told).toBe('committed')
+  expect(runs.map(({ result }) => result)).toContain('given up')
+  expect(runs.at(-1)?.result).toBe('committed')
   // Nothing is lost by it for ever: the horizon goes on from where it is, and no faster than before.
   await stage.pass(longMs)
   expect(stage.group.status().horizon).toBeLessThan(horizon + (2 * longMs) / retention.epochMs)
   await stage.rest()
-  const committed = runs.filter(({ told }) => told === 'committed').length
+  const committed = runs.filter(({ result }) => result === 'committed').length
   expect(stage.balances()).toEqual({ alpha: 100 - committed, beta: 100 + committed })
 })
 
-test('R11: a client whose clock stands still uses an old epoch once, is told so, and goes on with the new one', async () => {
+test('R11: a client whose clock stands still uses an old epoch once, gets expired, and continues with the new epoch', async () => {
   const stage = await short()
   stage.client.process.setClockRate(0.001)
   await stage.anotherClient('other')
   await stage.until(() => stage.group.status().horizon > 5)
   const first = stage.client.submit('alpha', 'beta')
   await stage.until(() => first.done)
-  expect(first).toMatchObject({ told: 'in doubt', error: { expired: true, retryable: false } })
+  expect(first).toMatchObject({ result: 'in doubt', error: { expired: true, retryable: false } })
   const second = stage.client.submit('alpha', 'beta')
   await stage.until(() => second.done)
-  expect(second.told).toBe('committed')
+  expect(second.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R11, R17: an id that was kept for too long is in doubt for good, whether it had been committed or never run', async () => {
+test('R11, R17: an idempotency key that was stored for too long is permanently in doubt, whether it was committed or never run', async () => {
   const stage = await short()
   const [unused, paid] = [stage.client.verdict.newId(), stage.client.verdict.newId()]
   const first = stage.client.transfer('alpha', 'beta', { id: paid })
@@ -261,13 +261,13 @@ test('R11, R17: an id that was kept for too long is in doubt for good, whether i
   for (const id of [paid, unused]) {
     const again = stage.client.transfer('alpha', 'beta', { id })
     await stage.until(() => again.done)
-    expect(again).toMatchObject({ told: 'in doubt', error: { expired: true, retryable: false } })
+    expect(again).toMatchObject({ result: 'in doubt', error: { expired: true, retryable: false } })
   }
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R12: a sweep is an acknowledgement: what all others were lost of settles, and is forgotten', async () => {
+test('R12: a sweep counts as an acknowledgement, so a transaction whose acknowledgements were all lost is settled and deleted', async () => {
   const stage = await short()
   stage.wire.lose('ack from beta')
   const transfer = stage.client.transfer('alpha', 'beta')
@@ -277,7 +277,7 @@ test('R12: a sweep is an acknowledgement: what all others were lost of settles, 
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R12: a deposed leader tells nobody that a row may go', async () => {
+test('R12: a deposed leader allows no participant to delete a row', async () => {
   const stage = await short()
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => transfer.done)
@@ -291,8 +291,8 @@ test('R12: a deposed leader tells nobody that a row may go', async () => {
   const before = stage.wire.all(`sweepAnswer from ${deposed.name}`).length
   const { id, digest } = record
   const sweep: Message = { type: 'sweep', instance: stage.beta.instanceId(), rows: [{ id, digest, token }] }
-  stage.wire.say(under.vote(stage.group.id, beta), sweep)
-  await stage.until(() => told(stage, 'sweepAnswer to beta').includes('forgotten'))
+  stage.wire.publish(under.vote(stage.group.id, beta), sweep)
+  await stage.until(() => sentAnswers(stage, 'sweepAnswer to beta').includes('forgotten'))
   await stage.pass(1_000)
   expect(stage.wire.all(`sweepAnswer from ${deposed.name}`)).toHaveLength(before)
 })
@@ -318,7 +318,7 @@ test('R12: many rows are swept in few messages, and sweeping writes nothing to t
   expect(status.lastIndex - from).toBeLessThanOrEqual(status.epoch - epoch + 1)
 })
 
-test('R11: a group that nobody uses any more forgets all, and then rests', async () => {
+test('R11: an unused group deletes all records, and then becomes idle', async () => {
   const stage = await short()
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => transfer.done)
@@ -330,25 +330,25 @@ test('R11: a group that nobody uses any more forgets all, and then rests', async
   expect(stage.group.status()).toMatchObject({ lastIndex, epoch })
 })
 
-/** What was answered so far. */
-function told(stage: Stage, phrase: 'inquiryAnswer to alpha' | 'sweepAnswer to beta'): string[] {
+/** The answers that were sent so far. */
+function sentAnswers(stage: Stage, phrase: 'inquiryAnswer to alpha' | 'sweepAnswer to beta'): string[] {
   return stage.wire
     .all(phrase)
     .flatMap(({ message }) => ('answers' in message ? message.answers.map(({ answer }) => answer) : []))
 }
 
-test('R11, R13: who was away for longer than anything is kept, with a branch that it never voted for, rolls it back by itself', async () => {
+test('R11, R13: a participant that was down for longer than the retention rolls back by itself a branch for which it never voted', async () => {
   const stage = await Stage.set({ retention: { keptEpochs: 4, epochMs: 1_000 } })
   const before = stage.client.submit('alpha', 'beta')
   await stage.until(() => before.done)
   await stage.rest()
-  const hear = stage.wire.lose('vote from beta')
+  const endLoss = stage.wire.lose('vote from beta')
   const run = stage.client.submit('alpha', 'beta', { budgetMs: 1_000 })
   await stage.until(() => stage.beta.database.prepared().length === 1)
   stage.beta.crash()
-  hear()
+  endLoss()
   await stage.until(() => run.done)
-  expect(run.told).toBe('aborted')
+  expect(run.result).toBe('aborted')
   await stage.until(() => stage.group.status().horizon > parseId(run.id).epoch + 2)
   await stage.until(() => stage.group.record(before.id) === undefined)
   await stage.pass(5_000)
@@ -360,7 +360,7 @@ test('R11, R13: who was away for longer than anything is kept, with a branch tha
   await stage.until(() => stage.group.record(run.id) === undefined)
 })
 
-test('R11, R17: what is under way with a kept id is aborted before that expires, and nobody is left in doubt', async () => {
+test('R11, R17: a running transaction is aborted before its idempotency key expires, so its client is not left in doubt', async () => {
   const stage = await Stage.set({ retention: { keptEpochs: 30, epochMs: 1_000 } })
   const id = stage.client.verdict.newId() as TransactionId
   const before = stage.client.submit('alpha', 'beta', { key: 'b' })
@@ -371,7 +371,7 @@ test('R11, R17: what is under way with a kept id is aborted before that expires,
   const run = stage.client.transfer('alpha', 'beta', { id, budgetMs: 9_000 })
   await stage.until(() => run.done)
   vote.release()
-  expect(run.told).toBe('aborted')
+  expect(run.result).toBe('aborted')
   await stage.rest()
   expect(stage.group.status()).toMatchObject({ troubles: [], hazardous: 0 })
   expect(stage.group.record(id)).toMatchObject({ outcome: 'aborted' })
@@ -394,7 +394,7 @@ async function runUntilExpired(stage: Stage, then: 'call' | 'commit') {
     ),
   )
   await isBehind(stage, id)
-  // Participants hear of it when the horizon is announced.
+  // Participants learn of the expiry when the horizon is announced.
   await stage.pass(100)
   open()
   await stage.until(() => run.done)
@@ -404,20 +404,20 @@ async function runUntilExpired(stage: Stage, then: 'call' | 'commit') {
 }
 
 test.each(['call', 'commit'] as const)(
-  'R11, R17: a run whose kept id expires before its %s is told aborted: nothing was recorded when it began, nor since',
+  'R11, R17: a run whose idempotency key expires before its %s gets aborted, because nothing was recorded before or since it began',
   async (then) => {
     const stage = await Stage.set({ retention: { keptEpochs: 30, epochMs: 1_000 } })
     const run = await runUntilExpired(stage, then)
-    expect(run).toMatchObject({ told: 'aborted', reason: 'expired', error: { retryable: true } })
+    expect(run).toMatchObject({ result: 'aborted', reason: 'expired', error: { retryable: true } })
   },
 )
 
 test('R11, R17: a group of the first format keeps no record for its decision: a run whose id expires is in doubt for good', async () => {
   const stage = await Stage.set({ format: 1, retention: { keptEpochs: 30, epochMs: 1_000 } })
-  expect(await runUntilExpired(stage, 'commit')).toMatchObject({ told: 'in doubt', error: { expired: true } })
+  expect(await runUntilExpired(stage, 'commit')).toMatchObject({ result: 'in doubt', error: { expired: true } })
 })
 
-test('R11, R17: a run that is committed, and forgotten by a racing clock before it hears so, is never told aborted', async () => {
+test('R11, R17: a committed run whose record a racing clock deletes before the reply arrives never gets aborted', async () => {
   const stage = await Stage.set({ retention: { keptEpochs: 30, epochMs: 1_000 } })
   const id = stage.client.verdict.newId() as TransactionId
   await stage.until(() => stage.group.status().epoch === parseId(id).epoch + 10)
@@ -429,7 +429,7 @@ test('R11, R17: a run that is committed, and forgotten by a racing clock before 
   stage.group.leader.setClockRate(1)
   answers()
   await stage.until(() => run.done)
-  expect(run).toMatchObject({ told: 'in doubt', error: { expired: true } })
+  expect(run).toMatchObject({ result: 'in doubt', error: { expired: true } })
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })

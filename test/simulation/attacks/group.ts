@@ -16,20 +16,20 @@ import { newReplicaId } from '../../../packages/cli/src/replica/replica-id.ts'
 /** So slow a clock does not notice within a script that a majority has fallen silent. */
 const slowClock = 0.01
 
-/** How long a group keeps what is settled: as long as groups do, unless said. */
+/** How long a group retains settled records. */
 export interface Retention {
   readonly keptEpochs: number
   readonly epochMs: number
 }
 
 export interface GroupOptions {
-  /** How long it keeps what is settled. */
+  /** How long the group retains settled records. The default is that of a real group. */
   readonly retention?: Retention | undefined
-  /** The format that it was made with: the newest one unless said. */
+  /** The format with which the group was created. The default is the newest format. */
   readonly format?: number | undefined
 }
 
-/** Three replicas that a script may kill, part from one another, and look into. */
+/** Three replicas that a script may kill, partition and inspect. */
 export class Group {
   readonly manifest: Manifest
   replicas: readonly SimulatedProcess[]
@@ -37,12 +37,12 @@ export class Group {
   readonly releases = new Map<string, StateMachineVersion>()
   /** Why a replica of this name has stopped by itself, or has not started. */
   readonly failures = new Map<string, Error>()
-  /** From the next start of each on. */
+  /** The Raft settings of each replica, from its next start on. */
   raft: Partial<RaftSettings> = {}
   readonly #simulation: Simulation
   readonly #retention: Retention | undefined
   readonly #coordinators = new Map<string, Coordinator>()
-  /** Those that lead, as each believes, with their terms. */
+  /** The replicas that consider themselves leader, with their terms. */
   readonly #leading = new Map<string, number>()
 
   /** `prefix` begins the names of the replicas' processes. */

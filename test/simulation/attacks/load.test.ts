@@ -23,7 +23,7 @@ test('R10: many transactions are settled by few entries, and a look at them writ
   await stage.until(() => runs.every(({ done }) => done))
   await stage.rest()
   const { lastIndex } = stage.group.status()
-  expect(runs.every(({ told }) => told === 'committed')).toBe(true)
+  expect(runs.every(({ result }) => result === 'committed')).toBe(true)
   expect(lastIndex - before).toBeLessThanOrEqual(many + 3)
 
   const looks = runs.map(({ id }) => stage.client.begin((verdict) => verdict.look(id)))
@@ -32,7 +32,7 @@ test('R10: many transactions are settled by few entries, and a look at them writ
   expect(stage.group.status().lastIndex).toBe(lastIndex)
 })
 
-test('R6: participants ask a new leader about many branches in few messages', async () => {
+test('R6: participants inquire at a new leader about many branches in few messages', async () => {
   const stage = await Stage.set()
   const votes = stage.wire.hold('vote')
   beginMany(stage)
@@ -41,15 +41,15 @@ test('R6: participants ask a new leader about many branches in few messages', as
   for (const replica of stage.group.replicas) replica.crash()
   votes.drop()
   await stage.pass(20_000)
-  const asked = () => stage.wire.all('inquiry').length
-  const before = asked()
+  const inquiryCount = () => stage.wire.all('inquiry').length
+  const before = inquiryCount()
   for (const replica of stage.group.replicas) replica.start()
   await stage.rest()
-  expect(asked() - before).toBeLessThanOrEqual(6)
+  expect(inquiryCount() - before).toBeLessThanOrEqual(6)
   expect(stage.beta.balance('k0')).toBe(1)
 })
 
-test('R10, R11: a transaction that cannot be settled is in the way of nobody else', async () => {
+test('R10, R11: a transaction that cannot be settled blocks no other transaction', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {} } })
   const outcome = stage.wire.hold('outcome to beta')
   const stuck = stage.client.transfer('alpha', 'beta')
@@ -63,7 +63,7 @@ test('R10, R11: a transaction that cannot be settled is in the way of nobody els
   await stage.pass(1_000)
 
   const others = [...before, ...after]
-  expect(others.map(({ told }) => told)).toEqual(others.map(() => 'committed'))
+  expect(others.map(({ result }) => result)).toEqual(others.map(() => 'committed'))
   expect(others.map(({ id }) => stage.group.record(id)?.settled)).toEqual(others.map(() => true))
   expect(stage.group.status()).toMatchObject({
     unsettled: 1,

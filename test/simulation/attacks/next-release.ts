@@ -13,13 +13,13 @@ import type { TransactionId } from '@verdict/protocol'
 
 export const nextFormat: number = newestFormat + 1
 
-/** In the next format each decision has one more field, and what is settled is counted, by a kind of command of its own. */
+/** In the next format each decision has one more field, and a new kind of command counts the settled transactions. */
 type NextCommand = Command | { readonly kind: 'settledAndCounted'; readonly ids: readonly TransactionId[] }
 
 const codec = commandCodec<NextCommand>({ ...commandFormats, settledAndCounted: nextFormat }, nextFormat)
 const countKey = 'next/settled'
 
-/** The release after this one, as far as a log can tell. */
+/** The release after this one, as far as it affects the log. */
 export const nextRelease: StateMachineVersion = {
   newestFormat: nextFormat,
   encode: (command, format) => codec.encode(format < nextFormat ? command : inNextForm(command), format),
@@ -40,7 +40,7 @@ export const nextRelease: StateMachineVersion = {
   },
 }
 
-/** A release that keeps no rule: it writes its newest forms whatever the group's format is. */
+/** A faulty release, which writes its newest commands whatever the group's format is. */
 export const hastyRelease: StateMachineVersion = {
   ...nextRelease,
   encode: (command) => codec.encode(command.kind === 'upgrade' ? command : inNextForm(command), nextFormat),

@@ -5,7 +5,7 @@ import type { ServiceContract } from './service.ts'
 import { gate, Stage } from './stage.ts'
 import type { Sent } from './wire.ts'
 
-/** What the group and its participants say when the log decides. */
+/** The messages that the group and its participants exchange when the log decides. */
 const ofTheLog = ['commit', 'prepare', 'vote', 'outcome'] as const
 
 /** Reads at alpha and takes 10 from beta. */
@@ -18,7 +18,7 @@ function logged(stage: Stage): readonly string[] {
   return ofTheLog.filter((kind) => stage.wire.has(kind))
 }
 
-function aboutFinishing(stage: Stage): readonly string[] {
+function endReadOnlyReplies(stage: Stage): readonly string[] {
   return stage.wire.all('finished').map(({ message }: Sent) => (message.type === 'finished' ? message.answer.kind : ''))
 }
 
@@ -26,19 +26,19 @@ test('R9: a reader ends first, and the one writer decides: four hops, one flush,
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) => verdict.transaction(readThenWrite))
   await stage.until(() => run.done)
-  expect(run.told).toBe('committed')
+  expect(run.result).toBe('committed')
   expect(run.value?.receipt).toMatchObject({
     path: 'lone',
     participants: ['beta', 'alpha'],
     readOnly: ['alpha'],
     cost: { messages: 8, hops: 4, flushes: 1, logEntries: 0 },
   })
-  expect([logged(stage), aboutFinishing(stage)]).toEqual([[], ['read-only']])
+  expect([logged(stage), endReadOnlyReplies(stage)]).toEqual([[], ['read-only']])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
 })
 
-test('R10: if all have only read, none is asked to commit', async () => {
+test('R10: if all branches have only read, none receives a commit request', async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>
     verdict.transaction(async (tx) => {
@@ -51,9 +51,9 @@ test('R10: if all have only read, none is asked to commit', async () => {
   await stage.rest()
 })
 
-// A reply says what its instance has seen. A trigger, or a function that notifies, writes unseen. So `finish` looks in the store itself, and a branch that
-// has something to commit stays open. Otherwise the transaction would be told committed, and this would be gone.
-test('R9: what a branch did unseen by its replies is committed with the rest', async () => {
+// A reply reports what its instance has seen, but a trigger or a notifying function writes unseen. So the request `finish` checks the store, and a branch
+// that has something to commit stays open. Otherwise the client would get `committed`, and these writes would be lost.
+test("R9: writes that a branch's replies did not report are committed with the rest", async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>
     verdict.transaction(async (tx) => {
@@ -62,13 +62,13 @@ test('R9: what a branch did unseen by its replies is committed with the rest', a
     }),
   )
   await stage.until(() => run.done)
-  expect(run.told).toBe('committed')
-  expect(aboutFinishing(stage).toSorted()).toEqual(['read-only', 'written'])
+  expect(run.result).toBe('committed')
+  expect(endReadOnlyReplies(stage).toSorted()).toEqual(['read-only', 'written'])
   await stage.rest()
   expect(stage.alpha.database.effects().flatMap(({ notices }) => notices)).toEqual(['sold'])
 })
 
-// While the function runs, the reader's time ends, and another transaction changes what was read. The writer must not commit on that. It is asked only
+// While the callback runs, the reader times out, and another transaction changes what was read. The writer must not commit on that. It gets its request only
 // once each reader has replied, and a branch that is gone does not reply that it has only read.
 test('R7, R9: nothing is committed on what was read in a branch whose locks were free meanwhile', async () => {
   const stage = await Stage.set({ services: { alpha: { settings: { idleMs: 500 } }, beta: {} } })
@@ -85,12 +85,12 @@ test('R7, R9: nothing is committed on what was read in a branch whose locks were
   await stage.until(() => other.done)
   open()
   await stage.until(() => run.done)
-  expect([other.told, run.told, run.reason]).toEqual(['committed', 'given up', 'budget-spent'])
+  expect([other.result, run.result, run.reason]).toEqual(['committed', 'given up', 'budget-spent'])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 0, beta: 100 })
 })
 
-// Another instance of the reader would find no branch. "Nothing is here" is not "it had only read": so only the instance that holds the branch is asked.
+// Another instance of the reader would find no branch. That does not prove that the branch had only read, so only the instance that holds it gets the request.
 test('R5, R9: no other instance replies for a reader whose instance is gone', async () => {
   const stage = await Stage.set({ services: { alpha: { instances: 2 }, beta: {} } })
   const { passed, open } = gate()
@@ -105,15 +105,15 @@ test('R5, R9: no other instance replies for a reader whose instance is gone', as
   stage.alpha.crash(stage.alpha.instances.findIndex(({ name }) => stage.alpha.executed[0]?.startsWith(name)) + 1)
   open()
   await stage.until(() => run.done)
-  expect([run.told, run.reason]).toEqual(['given up', 'instance-gone'])
+  expect([run.result, run.reason]).toEqual(['given up', 'instance-gone'])
   expect([stage.wire.has('alone'), stage.wire.has('finished')]).toEqual([false, false])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
 // The client dies after the commit, and another process runs the stored id again. It looks for a record first. If the writer had decided by itself, there
-// would be none, and the payment would be made twice. So the log decides under a kept id.
-test('R9, R17: under an id that the caller keeps the log decides, and a second run pays no second time', async () => {
+// would be none, and the payment would be made twice. So the log decides under an idempotency key.
+test('R9, R17: under an idempotency key the log decides, and a second run does not pay again', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   const first = stage.client.begin((verdict) => verdict.transaction(readThenWrite, { id }))
@@ -128,9 +128,9 @@ test('R9, R17: under an id that the caller keeps the log decides, and a second r
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
 })
 
-// The function notes the id with its order, as programs of earlier releases may, and its process dies. Whoever finds the order can only look the id up. If
-// one participant had decided, nothing would be recorded, as after a payment that was never asked for: so it would be made again.
-test('R9: of a transaction whose function has read the id there is a record', async () => {
+// The callback stores the id with its order, as programs of earlier releases may, and its process dies. Another process can only look the id up. If one
+// participant had decided, nothing would be recorded, as after a payment that was never requested, so the payment would be made again.
+test('R9: a transaction whose callback has read the id gets a record', async () => {
   const stage = await Stage.set()
   let noted: TransactionId | undefined
   stage.client.begin((verdict) =>
@@ -162,15 +162,15 @@ test('R9: look and outcome find a one-phase commit in the journal of its writer'
   const { id, digest } = await commitInOnePhase(stage)
   const auditor = await stage.anotherClient('auditor')
   const looked = auditor.begin((verdict) => verdict.look(id))
-  const asked = stage.client.begin((verdict) => verdict.outcome({ id }))
-  await stage.until(() => looked.done && asked.done)
+  const lookup = stage.client.begin((verdict) => verdict.outcome({ id }))
+  await stage.until(() => looked.done && lookup.done)
   const found = { kind: 'recorded', outcome: 'committed', settled: true, onePhase: true, digest }
   expect(looked.value).toMatchObject({ ...found, branches: [{ participant: 'beta' }] })
-  expect(asked.value).toMatchObject({ outcome: 'committed', receipt: { path: 'lone', digest } })
+  expect(lookup.value).toMatchObject({ outcome: 'committed', receipt: { path: 'lone', digest } })
   expect(logged(stage)).toEqual([])
 })
 
-test('R9: a look reports no outcome while the writer is silent, and asks again after a lost reply', async () => {
+test('R9: a lookup reports no outcome while the writer is silent, and retries after a lost reply', async () => {
   const stage = await Stage.set()
   const { id } = await commitInOnePhase(stage)
   const end = stage.wire.lose('commitFound from beta')
@@ -220,27 +220,27 @@ test('R9: a look does not report an aborted one-phase transaction as committed',
   end()
   const { error } = run
   if (!(error instanceof InDoubt)) throw new Error('expected a doubt')
-  const settled = stage.client.begin(async (verdict) => [
+  const lookups = stage.client.begin(async (verdict) => [
     await verdict.outcome(error.doubt),
     await verdict.look(error.id),
   ])
-  await stage.until(() => settled.done)
-  expect(settled.value).toMatchObject([{ outcome: 'aborted' }, { kind: 'none' }])
+  await stage.until(() => lookups.done)
+  expect(lookups.value).toMatchObject([{ outcome: 'aborted' }, { kind: 'none' }])
 })
 
-// The writer has committed, and its reply is lost. Only its row can say that: silence is a doubt, and never an abort.
-test('R9: a writer that does not reply leaves the transaction in doubt, and its row tells the outcome', async () => {
+// The writer has committed, and its reply is lost. Only its row shows the commit, so silence means a doubt and never an abort.
+test('R9: a writer that does not reply leaves the transaction in doubt, and its row determines the outcome', async () => {
   const stage = await Stage.set()
   const end = stage.wire.lose('loneDecided from beta')
   const run = stage.client.begin((verdict) => verdict.transaction(readThenWrite, { budgetMs: 2_000 }))
   await stage.until(() => run.done)
   end()
-  expect(run.told).toBe('in doubt')
+  expect(run.result).toBe('in doubt')
   const { error } = run
   if (!(error instanceof InDoubt)) throw new Error('expected a doubt')
-  const asked = stage.client.begin((verdict) => verdict.outcome(error.doubt))
-  await stage.until(() => asked.done)
-  expect(asked.value).toMatchObject({ outcome: 'committed' })
+  const lookup = stage.client.begin((verdict) => verdict.outcome(error.doubt))
+  await stage.until(() => lookup.done)
+  expect(lookup.value).toMatchObject({ outcome: 'committed' })
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
 })
@@ -264,13 +264,13 @@ test('R9: a commit that something has waited for leaves a row, though its branch
   if (!(error instanceof InDoubt)) throw new Error('expected a doubt')
   stage.beta.restart()
   end()
-  const asked = stage.client.begin((verdict) => verdict.outcome(error.doubt))
-  await stage.until(() => asked.done)
-  expect([asked.value?.outcome, stage.beta.executed]).toEqual(['committed', ['beta-1 charge', 'beta-1 charged']])
+  const lookup = stage.client.begin((verdict) => verdict.outcome(error.doubt))
+  await stage.until(() => lookup.done)
+  expect([lookup.value?.outcome, stage.beta.executed]).toEqual(['committed', ['beta-1 charge', 'beta-1 charged']])
   await stage.rest()
 })
 
-// Two have written, of which one says so only when it is asked to end. The list has both, so that both have to vote. One of them has lost its branch.
+// Two branches have written, but one reports that only when it gets the request to end. The list has both, so both must vote. One has lost its branch.
 test('R1, R9: all that have not ended vote: if one of two writers is gone, the other one does not commit', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {} } })
   const held = stage.wire.hold('commit from client')
@@ -281,18 +281,18 @@ test('R1, R9: all that have not ended vote: if one of two writers is gone, the o
     }),
   )
   await stage.until(() => held.messages.length > 0)
-  const [asked] = held.messages
-  expect(asked?.message).toMatchObject({ list: [{ participant: 'beta' }, { participant: 'gamma' }] })
-  expect(aboutFinishing(stage).toSorted()).toEqual(['read-only', 'written'])
+  const [commitRequest] = held.messages
+  expect(commitRequest?.message).toMatchObject({ list: [{ participant: 'beta' }, { participant: 'gamma' }] })
+  expect(endReadOnlyReplies(stage).toSorted()).toEqual(['read-only', 'written'])
   stage.service('gamma').restart()
   held.release()
   await stage.until(() => run.done)
-  expect(run.told).toBe('aborted')
+  expect(run.result).toBe('aborted')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100, gamma: 100 })
 })
 
-// Once the group was asked, only the log says `aborted`: its commit may have no reply.
+// Once the commit was requested at the group, only the log can abort it, because the commit may have succeeded without a reply.
 test('R3, R9: after a reader has ended, a commit of the log without a reply is in doubt, too', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {} } })
   const end = stage.wire.lose('decided')
@@ -307,7 +307,7 @@ test('R3, R9: after a reader has ended, a commit of the log without a reply is i
   )
   await stage.until(() => run.done)
   end()
-  expect(run.told).toBe('in doubt')
+  expect(run.result).toBe('in doubt')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90, gamma: 100 })
 })
@@ -322,7 +322,7 @@ test('R7, R9: the branches of a one-shot are never ended before the others', asy
     ]),
   )
   await stage.until(() => run.done)
-  expect([run.told, stage.wire.has('finish'), stage.wire.has('alone')]).toEqual(['committed', false, false])
+  expect([run.result, stage.wire.has('finish'), stage.wire.has('alone')]).toEqual(['committed', false, false])
   expect(stage.group.record(run.id)).toMatchObject({ outcome: 'committed' })
   await stage.rest()
 })
@@ -338,7 +338,7 @@ test('R7, R9: a branch that has locked a key to change it does not end first', a
     }),
   )
   await stage.until(() => held.messages.length > 0)
-  expect(aboutFinishing(stage)).toEqual(['written'])
+  expect(endReadOnlyReplies(stage)).toEqual(['written'])
   expect(stage.alpha.database.locks()).toHaveLength(1)
   held.release()
   await stage.until(() => run.done)
@@ -347,8 +347,8 @@ test('R7, R9: a branch that has locked a key to change it does not end first', a
 })
 
 // A participant of an earlier release knows neither `finish` nor a new field of `alone`: it would drop the field, and commit. So it is sent nothing new. It
-// does not say whether it has written, and counts as one that has.
-test('R9: a participant of an earlier release is asked nothing that it does not know', async () => {
+// does not report whether it has written, and counts as a writer.
+test('R9: a participant of an earlier release receives no request that it does not know', async () => {
   const stage = await Stage.set({ services: { alpha: { endsReadOnly: false }, beta: {} } })
   const writing = stage.client.begin((verdict) => verdict.transaction(readThenWrite))
   await stage.until(() => writing.done)
@@ -377,7 +377,7 @@ test.each(['finish', 'finished'] as const)('R9: a lost %s is repeated, and chang
   expect(stage.wire.has('alone')).toBe(false)
   end()
   await stage.until(() => run.done)
-  expect(run.told).toBe('committed')
+  expect(run.result).toBe('committed')
   stage.wire.again(stage.wire.first('finish'))
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
@@ -388,24 +388,27 @@ test('R9: a reader that never replies ends the transaction without effect, and f
   stage.wire.lose('finished')
   const run = stage.client.begin((verdict) => verdict.transaction(readThenWrite, { budgetMs: 1_000 }))
   await stage.until(() => run.done)
-  expect([run.told, run.reason]).toEqual(['given up', 'budget-spent'])
+  expect([run.result, run.reason]).toEqual(['given up', 'budget-spent'])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-// Each empties its own account only if it finds the other one full. If a reader's lock were free before the other transaction had all of its own, both
+// Each transaction empties its account only if the other account is full. If a reader's lock were free before its transaction had all its locks, both
 // would see a full account.
-test.each([1, 2, 3, 4])('R7, R9: of two that read where the other one writes, not both commit (%i)', async (seed) => {
-  const stage = await Stage.set({ seed })
-  const emptyUnless = (mine: string, other: string) =>
-    stage.client.begin((verdict) =>
-      verdict.transaction(async (tx) => {
-        const left = await tx.on<ServiceContract>(other).read({ key: 'a' })
-        if (left === 100) await tx.on<ServiceContract>(mine).add({ key: 'a', amount: -100 })
-      }),
-    )
-  const runs = [emptyUnless('alpha', 'beta'), emptyUnless('beta', 'alpha')]
-  await stage.until(() => runs.every(({ done }) => done))
-  await stage.rest()
-  expect(Object.values(stage.balances())).not.toEqual([0, 0])
-})
+test.each([1, 2, 3, 4])(
+  'R7, R9: if two transactions each read what the other writes, at most one commits (%i)',
+  async (seed) => {
+    const stage = await Stage.set({ seed })
+    const emptyUnless = (mine: string, other: string) =>
+      stage.client.begin((verdict) =>
+        verdict.transaction(async (tx) => {
+          const left = await tx.on<ServiceContract>(other).read({ key: 'a' })
+          if (left === 100) await tx.on<ServiceContract>(mine).add({ key: 'a', amount: -100 })
+        }),
+      )
+    const runs = [emptyUnless('alpha', 'beta'), emptyUnless('beta', 'alpha')]
+    await stage.until(() => runs.every(({ done }) => done))
+    await stage.rest()
+    expect(Object.values(stage.balances())).not.toEqual([0, 0])
+  },
+)

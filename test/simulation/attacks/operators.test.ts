@@ -13,9 +13,9 @@ const resolveAt = (participant: ParticipantName): Order => ({
   because: 'written again by hand',
 })
 
-/** An operator orders something, and goes on asking until it is answered, as the tool does. */
+/** Sends an operator's command, and returns the list in which the replies are collected. */
 function order(stage: Stage, id: TransactionId, what: Order): Answer[] {
-  return stage.wire.ask('ops', under.operate(stage.group.id, 'ops' as never), { type: 'operate', id, order: what })
+  return stage.wire.request('ops', under.operate(stage.group.id, 'ops' as never), { type: 'operate', id, order: what })
 }
 
 async function answered(stage: Stage, id: TransactionId, what: Order): Promise<Answer> {
@@ -26,7 +26,7 @@ async function answered(stage: Stage, id: TransactionId, what: Order): Promise<A
   return answer
 }
 
-test('R16: an operator aborts what waits for a participant that is silent, and its owner is told who did and why', async () => {
+test("R16: an operator aborts a transaction that waits for a silent participant, and its client gets the operator's name and reason", async () => {
   const stage = await Stage.set()
   stage.wire.lose('vote from beta')
   const transfer = stage.client.transfer('alpha', 'beta', { budgetMs: 600_000 })
@@ -35,7 +35,7 @@ test('R16: an operator aborts what waits for a participant that is silent, and i
   const id = stage.wire.idOf('commit from client')
   const answer = await answered(stage, id, abort)
   await stage.until(() => transfer.done)
-  expect([transfer.told, transfer.reason]).toEqual(['aborted', 'operator-aborted'])
+  expect([transfer.result, transfer.reason]).toEqual(['aborted', 'operator-aborted'])
   const actor = { kind: 'operator', by: 'alice', as: 'ops' }
   expect(answer).toMatchObject({ done: 'recorded', found: { outcome: 'aborted', actor } })
   await stage.rest()
@@ -43,7 +43,7 @@ test('R16: an operator aborts what waits for a participant that is silent, and i
   expect(stage.group.record(id)).toMatchObject({ outcome: 'aborted', actor })
 })
 
-test("R1, R16: an operator's abort races the commit: both are told the same, and either may win", async () => {
+test("R1, R16: if an operator's abort races the commit, either may win and both get the same outcome", async () => {
   const outcomes = new Set<string>()
   for (let delayMs = 0; delayMs < 12; delayMs += 0.5) {
     const stage = await Stage.set({ seed: 1 + delayMs * 2 })
@@ -55,17 +55,17 @@ test("R1, R16: an operator's abort races the commit: both are told the same, and
     await stage.until(() => transfer.done && answers.length > 0)
     const [answer] = answers
     if (answer?.type === 'operated' && answer.done === 'recorded') {
-      expect(answer).toMatchObject({ found: { outcome: transfer.told } })
+      expect(answer).toMatchObject({ found: { outcome: transfer.result } })
     }
-    outcomes.add(transfer.told)
+    outcomes.add(transfer.result)
     await stage.rest()
-    const moved = transfer.told === 'committed' ? 10 : 0
+    const moved = transfer.result === 'committed' ? 10 : 0
     expect(stage.balances()).toEqual({ alpha: 100 - moved, beta: 100 + moved })
   }
   expect(outcomes).toEqual(new Set(['committed', 'aborted']))
 })
 
-test('R1, R16: an operator who aborts what is decided changes nothing, and is told what stands', async () => {
+test("R1, R16: an operator's abort of a decided transaction changes nothing, and returns the recorded outcome", async () => {
   const stage = await Stage.set()
   const outcome = stage.wire.hold('outcome')
   const transfer = stage.client.transfer('alpha', 'beta')
@@ -78,7 +78,7 @@ test('R1, R16: an operator who aborts what is decided changes nothing, and is to
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test("R1, R16: a deposed leader tells nobody of an operator's abort: its successor commits", async () => {
+test("R1, R16: a deposed leader does not send an operator's abort, and its successor commits", async () => {
   const stage = await Stage.set()
   const votes = stage.wire.hold('vote from beta')
   const transfer = stage.client.transfer('alpha', 'beta', { budgetMs: 60_000 })
@@ -89,13 +89,13 @@ test("R1, R16: a deposed leader tells nobody of an operator's abort: its success
   await stage.newLeader(deposed)
   votes.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
   expect(answers).toEqual([])
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R16: an operator who aborts a kept id beforehand keeps it from taking effect, whoever runs it, and whoever holds it', async () => {
+test("R16: an operator's abort of an unused idempotency key prevents it from taking effect at any client or participant", async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId() as TransactionId
   const commit = stage.wire.hold('commit from client')
@@ -107,15 +107,15 @@ test('R16: an operator who aborts a kept id beforehand keeps it from taking effe
   })
   commit.release()
   await stage.until(() => transfer.done)
-  expect([transfer.told, transfer.reason]).toEqual(['aborted', 'operator-aborted'])
+  expect([transfer.result, transfer.reason]).toEqual(['aborted', 'operator-aborted'])
   const again = stage.client.transfer('alpha', 'beta', { id })
   await stage.until(() => again.done)
-  expect(again.told).toBe('aborted')
+  expect(again.result).toBe('aborted')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R16: and ends what a dead leader had prepared under it, in another history too', async () => {
+test("R16: an operator's abort of an idempotency key ends the branches that a dead leader had prepared, even on another timeline", async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId() as TransactionId
   stage.wire.lose('vote')
@@ -131,7 +131,7 @@ test('R16: and ends what a dead leader had prepared under it, in another history
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R3, R16: of any other id that nobody has asked to commit nothing is recorded, and it commits all the same', async () => {
+test("R3, R16: an operator's abort of any other id without a commit request is not recorded, and the transaction still commits", async () => {
   const stage = await Stage.set()
   const commit = stage.wire.hold('commit from client')
   const transfer = stage.client.transfer('alpha', 'beta')
@@ -142,11 +142,11 @@ test('R3, R16: of any other id that nobody has asked to commit nothing is record
   expect(stage.group.status().lastIndex).toBe(before)
   commit.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
 })
 
-test('R8, R16: a lost prepare that an operator has dealt with alarms no more, and settles; the outcome stays, and is shown with it', async () => {
+test('R8, R16: a lost prepare that an operator has resolved stops alarming and is settled, and the outcome is shown with the resolution', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId() as TransactionId
   const outcome = stage.wire.hold('outcome to beta')
@@ -155,10 +155,10 @@ test('R8, R16: a lost prepare that an operator has dealt with alarms no more, an
   stage.beta.database.failover({ kind: 'from-last', record: 'prepare' })
   outcome.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed with hazards')
+  expect(transfer.result).toBe('committed with hazards')
   const before = stage.client.transfer('alpha', 'beta', { id })
   await stage.until(() => before.done)
-  expect(before.told).toBe('committed with hazards')
+  expect(before.result).toBe('committed with hazards')
 
   await stage.newLeader(stage.group.crashLeader())
   await answered(stage, id, resolveAt(beta))
@@ -169,7 +169,7 @@ test('R8, R16: a lost prepare that an operator has dealt with alarms no more, an
   expect(stage.group.status()).toMatchObject({ hazardous: 0, withHazards: [] })
   const after = stage.client.transfer('alpha', 'beta', { id })
   await stage.until(() => after.done)
-  expect(after.told).toBe('committed')
+  expect(after.result).toBe('committed')
   expect(after.value).toMatchObject({ replayed: true, receipt: { hazards } })
   expect(stage.wire.has('ack from beta')).toBe(false)
 })
@@ -184,7 +184,7 @@ test('R8, R16: a resolution races the outcome and its acknowledgement: whatever 
     await stage.pass(delayMs)
     const answers = order(stage, id, resolveAt(beta))
     await stage.until(() => transfer.done && answers.length > 0)
-    expect(transfer.told).toBe('committed')
+    expect(transfer.result).toBe('committed')
     await stage.rest()
     recorded.add(JSON.stringify(stage.group.record(id)?.hazards.map(({ kind }) => kind)))
     expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
@@ -207,7 +207,7 @@ test('R16: a participant that is gone for good is waited for no longer, and appl
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R8, R16: what a database loses after all was settled is a hazard', async () => {
+test('R8, R16: data that a database loses after the transaction was settled are a hazard', async () => {
   const stage = await Stage.set()
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => transfer.done)
@@ -218,7 +218,7 @@ test('R8, R16: what a database loses after all was settled is a hazard', async (
   expect(stage.group.record(transfer.id)).toMatchObject({ hazards: [{ participant: 'beta', kind: 'effects-lost' }] })
 })
 
-test('R8, R16: a late copy of a one-shot runs again whose lost effects an operator has mended, and is rolled back', async () => {
+test('R8, R16: a late copy of a one-shot whose lost effects an operator has repaired runs again, and is rolled back', async () => {
   const stage = await Stage.set()
   const outcome = stage.wire.hold('outcome to beta')
   const run = stage.client.submit('alpha', 'beta')
@@ -236,7 +236,7 @@ test('R8, R16: a late copy of a one-shot runs again whose lost effects an operat
   expect(stage.balances()).toEqual({ alpha: 90, beta: 100 })
 })
 
-test('R8, R16: that a late copy is let go of says nothing of the branch that it is a copy of, and that is back by then', async () => {
+test('R8, R16: discarding a late copy does not discard the original branch, which has returned by then', async () => {
   const stage = await Stage.set()
   const outcome = stage.wire.hold('outcome to beta')
   const run = stage.client.submit('alpha', 'beta')
@@ -256,10 +256,10 @@ test('R8, R16: that a late copy is let go of says nothing of the branch that it 
 })
 
 test.each([
-  ['an operator, before anybody had asked for its commit', true],
+  ['an operator, before its commit was requested', true],
   ['the group, for another holder, when its list was lost', false],
 ])(
-  'R16: who has committed by hand what was aborted by %s has a hazard, though the record does not name it',
+  'R16: a participant that has committed by hand what was aborted by %s has a hazard, although the record does not name it',
   async (_, byOperator) => {
     const stage = await Stage.set()
     const id = byOperator ? (stage.client.verdict.newId() as TransactionId) : undefined
@@ -276,7 +276,7 @@ test.each([
     await stage.until(() => stage.group.record(aborted) !== undefined)
     const byHand = stage.client.begin(() => stage.beta.database.endByHand(beta, aborted, 'commit'))
     await stage.until(() => byHand.done)
-    for (const hear of mute) hear()
+    for (const endLoss of mute) endLoss()
     await stage.until(() => stage.group.status().hazardous === 1)
     const hazards = [{ participant: 'beta', kind: 'aborted-met-committed' }]
     expect(stage.group.record(aborted)).toMatchObject({ outcome: 'aborted', hazards })
@@ -284,7 +284,7 @@ test.each([
 )
 
 /** alpha is prepared under a list that lost: its group has no outcome for it, only `discard`. */
-test('R13, R16: a quarantined branch is shown by status, and rolled back once an operator says so', async () => {
+test('R13, R16: a quarantined branch is shown by status, and is rolled back once an operator resolves it', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {}, delta: {} } })
   const other = await stage.anotherClient('other')
   const id = stage.client.verdict.newId() as TransactionId
@@ -313,7 +313,7 @@ test('R13, R16: a quarantined branch is shown by status, and rolled back once an
   expect(stage.group.status().troubles).toEqual([])
 })
 
-test('R15: nobody orders in the name of an operator on the subjects that clients may use', async () => {
+test("R15: an operator's command is not accepted on the subjects that clients may use", async () => {
   const stage = await Stage.set()
   stage.wire.lose('vote from beta')
   stage.client.transfer('alpha', 'beta', { budgetMs: 60_000 })
@@ -323,7 +323,7 @@ test('R15: nobody orders in the name of an operator on the subjects that clients
     under.group(stage.group.id, 'teller' as never),
     under.look(stage.group.id, 'teller' as never),
   ]) {
-    const answers = stage.wire.ask('teller', subject, { type: 'operate', id, order: abort })
+    const answers = stage.wire.request('teller', subject, { type: 'operate', id, order: abort })
     await stage.until(() => answers.length > 0)
     expect(answers).toMatchObject([{ type: 'failure' }])
   }
@@ -346,7 +346,7 @@ test('R16: a transaction that its participant can never end is shown, and keeps 
     }),
   )
   await stage.until(() => other.done, 1_000)
-  expect([stuck.told, other.told]).toEqual(['committed', 'committed'])
+  expect([stuck.result, other.result]).toEqual(['committed', 'committed'])
   const byHand = stage.client.begin(() => stage.beta.database.endByHand(beta, stuck.id, 'commit'))
   await stage.until(() => byHand.done)
   await stage.rest()

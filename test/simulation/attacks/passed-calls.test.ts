@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { ServiceContract } from './service.ts'
 import { Stage } from './stage.ts'
 
-/** Longer than a participant waits until it asks a silent one again, and looks for calls that others have left. */
+/** Longer than a participant waits until it retries a silent service, and polls for calls that other instances have left. */
 const longestPauseMs = 60_000
 
 /** Takes 10 from alpha for each of these, by an operation that defers the calls which give them. */
@@ -11,7 +11,7 @@ async function give(stage: Stage, ...to: string[]): Promise<void> {
     verdict.transaction((tx) => tx.on<ServiceContract>('alpha').give({ key: 'a', amount: 10, to })),
   )
   await stage.until(() => run.done)
-  expect(run.told).toBe('committed')
+  expect(run.result).toBe('committed')
 }
 
 const called = (stage: Stage): number => stage.beta.executed.filter((what) => what.endsWith(' add')).length
@@ -53,11 +53,11 @@ test('R31: a service that is gone costs one message every 30 s, however many cal
   await give(stage, 'beta', 'gamma')
   await stage.until(() => stage.balances()['gamma'] === 110)
   for (let more = 0; more < 5; more += 1) await give(stage, 'beta')
-  const before = { asked: stage.wire.all('call to beta').length, commits: stage.wire.all('commit').length }
+  const before = { calls: stage.wire.all('call to beta').length, commits: stage.wire.all('commit').length }
   await stage.pass(10 * 30_000)
-  const asked = stage.wire.all('call to beta').length - before.asked
-  expect(asked).toBeGreaterThanOrEqual(9)
-  expect(asked).toBeLessThanOrEqual(11)
+  const calls = stage.wire.all('call to beta').length - before.calls
+  expect(calls).toBeGreaterThanOrEqual(9)
+  expect(calls).toBeLessThanOrEqual(11)
   expect(stage.wire.all('commit').length).toBe(before.commits)
   stage.beta.restart()
   await stage.until(() => stage.balances()['beta'] === 160)
@@ -67,7 +67,7 @@ test('R31: a service that is gone costs one message every 30 s, however many cal
 
 const unpreparedBeta = { alpha: {}, beta: { prepares: false } }
 
-test('R31: a service that cannot prepare makes a call once, though its keeper dies and passes it on again', async () => {
+test('R31: a service that cannot prepare runs a call once, although the storing participant dies and relays the call again', async () => {
   const stage = await Stage.set({ services: unpreparedBeta })
   const replies = stage.wire.hold('finished from beta')
   await give(stage, 'beta')

@@ -19,7 +19,7 @@ async function leaderDiesBeforeTheVotes(budgetMs: number) {
   return { stage, transfer, old, commit: message as Commit }
 }
 
-test('R6: a new leader takes up what prepared participants ask about, and commits it though the client is dead', async () => {
+test('R6: a new leader resumes a transaction about which prepared participants inquire, and commits it although the client is dead', async () => {
   const { stage, old, commit } = await leaderDiesBeforeTheVotes(10_000)
   stage.client.process.crash()
   await stage.newLeader(old)
@@ -29,7 +29,7 @@ test('R6: a new leader takes up what prepared participants ask about, and commit
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R6: a new leader that is asked without a list waits for the owner, and does not abort', async () => {
+test('R6: a new leader that gets an inquiry without a list waits for the owner, and does not abort', async () => {
   const { stage, old, transfer, commit } = await leaderDiesBeforeTheVotes(20_000)
   const retries = stage.wire.hold('commit from client')
   stage.alpha.restart()
@@ -41,12 +41,12 @@ test('R6: a new leader that is asked without a list waits for the owner, and doe
 
   retries.release()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R6: what nobody knows the list of is aborted in the end, so that nothing stays locked', async () => {
+test('R6: a transaction whose list no process knows is eventually aborted, so that nothing stays locked', async () => {
   const { stage, old, commit } = await leaderDiesBeforeTheVotes(10_000)
   stage.client.process.crash()
   stage.alpha.restart()
@@ -57,7 +57,7 @@ test('R6: what nobody knows the list of is aborted in the end, so that nothing s
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R6: a new leader brings the outcomes that the one before it left behind, before anybody asks', async () => {
+test('R6: a new leader delivers the outcomes that its predecessor left behind, before any participant inquires', async () => {
   const stage = await Stage.set()
   stage.wire.lose(`outcome from ${stage.group.leader.name}`)
   const transfer = stage.client.transfer('alpha', 'beta')
@@ -78,7 +78,7 @@ test('R6: no transaction is aborted because leaders change', async () => {
     await stage.pass(change * 3)
     await stage.newLeader(stage.group.crashLeader())
     await stage.until(() => runs.every(({ done }) => done))
-    expect(runs.map(({ told }) => told)).toEqual(runs.map(() => 'committed'))
+    expect(runs.map(({ result }) => result)).toEqual(runs.map(() => 'committed'))
     await stage.rest()
   }
 })
@@ -91,7 +91,7 @@ test('R14: an instance that was restarted after it prepared votes by the name of
   stage.beta.restart()
   votes.drop()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
@@ -109,7 +109,7 @@ test('R14: a PREPARE whose answer is lost is neither refused nor rolled back: it
     seen.add(stage.beta.database.prepared().length === 0 ? 'later' : 'at once')
 
     await stage.until(() => transfer.done)
-    expect(transfer.told).toBe('committed')
+    expect(transfer.result).toBe('committed')
     await stage.rest()
     expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
   }
@@ -118,11 +118,11 @@ test('R14: a PREPARE whose answer is lost is neither refused nor rolled back: it
 
 test('R15: a group that was set up anew under its old name decides nothing of the one before it', async () => {
   const stage = await Stage.set()
-  const keptId = stage.client.verdict.newId()
+  const idempotencyKey = stage.client.verdict.newId()
   const outcome = stage.wire.hold('outcome to beta')
   const transfer = stage.client.transfer('alpha', 'beta')
   await stage.until(() => transfer.done && stage.leftovers().some((left) => left.startsWith('beta holds')))
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   const { id, digest } = stage.group.record(transfer.id) ?? {}
   const [branch] = stage.beta.database.prepared()
   if (id === undefined || digest === undefined || branch === undefined) throw new Error('expected it to be in doubt')
@@ -137,12 +137,12 @@ test('R15: a group that was set up anew under its old name decides nothing of th
   const before = entries()
   const horizon = 0 as never
   const toBeta = under.control(anew.id, beta)
-  stage.wire.say(toBeta, { type: 'outcome', id, digest, outcome: 'aborted', token: branch.name.token, horizon })
+  stage.wire.publish(toBeta, { type: 'outcome', id, digest, outcome: 'aborted', token: branch.name.token, horizon })
   for (const answer of ['aborted', 'discard', 'expired'] as const) {
-    stage.wire.say(toBeta, { type: 'inquiryAnswer', answers: [{ id, digest, answer }], horizon })
+    stage.wire.publish(toBeta, { type: 'inquiryAnswer', answers: [{ id, digest, answer }], horizon })
   }
   const token = 'a'.repeat(20) as Token
-  stage.wire.say(under.vote(anew.id, beta), {
+  stage.wire.publish(under.vote(anew.id, beta), {
     type: 'inquiry',
     instance: stage.beta.instanceId(),
     branches: [{ id, digest, token }],
@@ -154,7 +154,7 @@ test('R15: a group that was set up anew under its old name decides nothing of th
   expect(entries()).toBe(before)
   const newcomer = await stage.anotherClient('newcomer')
   const foreign = newcomer.begin((verdict) =>
-    verdict.transaction(() => undefined, { id: keptId }).catch((error: unknown) => error),
+    verdict.transaction(() => undefined, { id: idempotencyKey }).catch((error: unknown) => error),
   )
   await stage.until(() => foreign.done, 1_000)
   expect(foreign.value).toMatchObject({ code: 'foreign-id' })

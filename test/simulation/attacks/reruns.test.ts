@@ -4,12 +4,12 @@ import type { Client, Run } from './client.ts'
 import type { ServiceContract } from './service.ts'
 import { gate, Stage } from './stage.ts'
 
-/** Runs an id again and again, as a caller does that keeps it, until there is a definite answer. */
+/** Runs an idempotency key again and again, as a caller does, until there is a definite outcome. */
 async function insist(stage: Stage, client: Client, id: TransactionId): Promise<Run<unknown>> {
   for (let tries = 1; tries <= 20; tries += 1) {
     const run = client.transfer('alpha', 'beta', { id })
     await stage.until(() => run.done)
-    if (run.told === 'committed' || run.told === 'aborted') return run
+    if (run.result === 'committed' || run.result === 'aborted') return run
     await stage.pass(500)
   }
   throw new Error(`${id} does not come to an answer.`)
@@ -23,17 +23,17 @@ async function forget(stage: Stage): Promise<void> {
   await stage.until(() => stage.alpha.serving.size + stage.beta.serving.size === 2)
 }
 
-async function expectPaidAsTold(stage: Stage, runs: readonly Run<unknown>[]): Promise<void> {
+async function expectBalancesToMatch(stage: Stage, runs: readonly Run<unknown>[]): Promise<void> {
   await stage.rest()
   const moved = stage.balances()['alpha'] === 90
   expect(stage.balances()).toEqual(moved ? { alpha: 90, beta: 110 } : { alpha: 100, beta: 100 })
-  for (const { told } of runs) {
-    if (told === 'committed') expect(moved).toBe(true)
-    if (told === 'aborted') expect(moved).toBe(false)
+  for (const { result } of runs) {
+    if (result === 'committed') expect(moved).toBe(true)
+    if (result === 'aborted') expect(moved).toBe(false)
   }
 }
 
-test('R17: runs under one kept id that overlap pay once, whenever the second one begins', async () => {
+test('R17: overlapping runs under one idempotency key pay once, whenever the second one begins', async () => {
   for (let delayMs = 0; delayMs <= 24; delayMs += 1) {
     const stage = await Stage.set({ seed: 100 + delayMs })
     const other = await stage.anotherClient('other')
@@ -43,12 +43,12 @@ test('R17: runs under one kept id that overlap pay once, whenever the second one
     runs.push(other.transfer('alpha', 'beta', { id }))
     await stage.until(() => runs.every(({ done }) => done))
     const last = await insist(stage, other, id)
-    expect(last.told).toBe('committed')
-    await expectPaidAsTold(stage, [...runs, last])
+    expect(last.result).toBe('committed')
+    await expectBalancesToMatch(stage, [...runs, last])
   }
 })
 
-test('R17: a run that called nobody is told committed, and so is every later one: none of them pays', async () => {
+test('R17: a run without calls gets committed, and so does every later run, but none of them pays', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   const idle = stage.client.begin((verdict) => verdict.transaction(() => 'nothing to pay', { id }))
@@ -61,7 +61,7 @@ test('R17: a run that called nobody is told committed, and so is every later one
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test('R4, R17: the commit of a run that called nobody is not that of another run, which has called and prepared', async () => {
+test('R4, R17: the commit of a run without calls does not commit another run that has made calls and prepared', async () => {
   const stage = await Stage.set()
   const other = await stage.anotherClient('other')
   const id = stage.client.verdict.newId()
@@ -95,12 +95,12 @@ test('R17: three runs that overlap pay once, though the first client, its leader
       const third = others[1].transfer('alpha', 'beta', { id })
       await stage.until(() => second.done && third.done && (first.done || !stage.client.process.running))
       const last = await insist(stage, others[1], id)
-      await expectPaidAsTold(stage, [first, second, third, last])
+      await expectBalancesToMatch(stage, [first, second, third, last])
     }
   }
 })
 
-test('R17: one-shots under one kept id that overlap pay once', async () => {
+test('R17: overlapping one-shots under one idempotency key pay once', async () => {
   for (let delayMs = 0; delayMs <= 12; delayMs += 1) {
     const stage = await Stage.set({ seed: 300 + delayMs })
     const other = await stage.anotherClient('other')
@@ -109,8 +109,8 @@ test('R17: one-shots under one kept id that overlap pay once', async () => {
     await stage.pass(delayMs)
     runs.push(other.submit('alpha', 'beta', { id }))
     await stage.until(() => runs.every(({ done }) => done))
-    expect(runs.map(({ told }) => told)).toEqual(['committed', 'committed'])
-    await expectPaidAsTold(stage, runs)
+    expect(runs.map(({ result }) => result)).toEqual(['committed', 'committed'])
+    await expectBalancesToMatch(stage, runs)
   }
 })
 
@@ -143,12 +143,12 @@ test('R17: runs that overlap share no branch: the second one sees no result of t
   open()
   await stage.until(() => first.done && second.done)
   expect(seen).toEqual([])
-  expect([first.told, second.told]).toEqual(['committed', 'committed'])
+  expect([first.result, second.result]).toEqual(['committed', 'committed'])
   expect(second.value).toMatchObject({ replayed: true })
-  await expectPaidAsTold(stage, [first, second])
+  await expectBalancesToMatch(stage, [first, second])
 })
 
-test('R17: a run of what is committed already does not run again, and is told so', async () => {
+test('R17: a rerun of a committed id does not execute, and gets committed', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   const first = stage.client.transfer('alpha', 'beta', { id, wait: 'decided' })
@@ -163,10 +163,10 @@ test('R17: a run of what is committed already does not run again, and is told so
     { replayed: true },
   ])
   expect([stage.wire.all('call').length, stage.wire.all('commit').length]).toEqual([2, 1])
-  await expectPaidAsTold(stage, [first, again, once])
+  await expectBalancesToMatch(stage, [first, again, once])
 })
 
-test('R17: a run of what is aborted already does not run again, and is told so', async () => {
+test('R17: a rerun of an aborted id does not execute, and gets aborted', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   const silence = stage.wire.lose('vote from beta')
@@ -176,12 +176,12 @@ test('R17: a run of what is aborted already does not run again, and is told so',
   await forget(stage)
   const again = stage.client.transfer('alpha', 'beta', { id })
   await stage.until(() => again.done)
-  expect([first.told, again.told]).toEqual(['aborted', 'aborted'])
+  expect([first.result, again.result]).toEqual(['aborted', 'aborted'])
   expect(stage.wire.all('call')).toHaveLength(2)
-  await expectPaidAsTold(stage, [first, again])
+  await expectBalancesToMatch(stage, [first, again])
 })
 
-test('R4, R17: a run whose list lost against that of another run is told what that one came to', async () => {
+test('R4, R17: a run whose list lost against that of another run gets the outcome of the other run', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {}, delta: {} } })
   const other = await stage.anotherClient('other')
   const id = stage.client.verdict.newId()
@@ -194,7 +194,7 @@ test('R4, R17: a run whose list lost against that of another run is told what th
   )
   commits.release()
   await stage.until(() => first.done && second.done)
-  expect([first.told, second.told]).toEqual(['committed', 'committed'])
+  expect([first.result, second.result]).toEqual(['committed', 'committed'])
   const replayed = [first, second].map(({ value }) => (value as { readonly replayed: boolean }).replayed)
   expect(new Set(replayed)).toEqual(new Set([false, true]))
   await stage.rest()
@@ -205,7 +205,7 @@ test('R4, R17: a run whose list lost against that of another run is told what th
   ]).toContainEqual([alpha, beta, gamma, delta])
 })
 
-test('R10, R17: reads under a kept id are logged, so that a run of it after them is not executed', async () => {
+test('R10, R17: reads under an idempotency key are logged, so that a later run of the key is not executed', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   const read = () =>

@@ -30,7 +30,7 @@ async function restoreWithLosingRun(...holders: string[]): Promise<{ stage: Stag
   for (const endFault of faults) endFault()
   const winner = other.submit('alpha', 'beta', { id })
   await stage.until(() => winner.done && stage.group.record(id)?.settled === true)
-  expect(winner.told).toBe('committed')
+  expect(winner.result).toBe('committed')
   await stage.pass(1_000)
   await stage.group.loseAndRestore(retention.epochMs)
   expect(stage.group.record(id)?.outcome).toBe('committed')
@@ -103,6 +103,6 @@ test.each([
     await stage.until(() => preparedCount(stage) === 0)
     const rerun = (await stage.anotherClient('third')).submit('alpha', 'beta', { id })
     await stage.until(() => rerun.done)
-    expect([rerun.told, stage.balances()]).toEqual([result, balances])
+    expect([rerun.result, stage.balances()]).toEqual([result, balances])
   },
 )

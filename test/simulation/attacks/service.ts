@@ -26,14 +26,14 @@ const openingBalance = 100
 const keys = ['a', 'b', 'c', 'd']
 
 export interface ServiceOptions {
-  /** Processes that serve it: one unless said. */
+  /** The number of processes that serve it. The default is 1. */
   readonly instances?: number
   /** Name of a service before it in the cast, whose database it shares. */
   readonly shares?: string
   /** Branches that one instance may have open or prepared at a time. */
   readonly capacity?: number
   readonly settings?: Partial<ParticipantSettings>
-  /** Whether it knows `finish`, as earlier releases do not: yes unless said. */
+  /** Whether it knows the message `finish`, which earlier releases do not. The default is true. */
   readonly endsReadOnly?: boolean
   /** False if its database cannot prepare branches. */
   readonly prepares?: boolean
@@ -60,8 +60,8 @@ export class Service {
     this.name = name
     this.#options = options
     this.database = database ?? newDatabase(simulation, name)
-    this.instances = Array.from({ length: options.instances ?? 1 }, (_, place) =>
-      simulation.process(`${name}-${place + 1}`, (world) => this.#serve(world)),
+    this.instances = Array.from({ length: options.instances ?? 1 }, (_, index) =>
+      simulation.process(`${name}-${index + 1}`, (world) => this.#serve(world)),
     )
   }
 
@@ -187,7 +187,7 @@ function defineService(
         return balance
       },
     }),
-    /** Comes to no end at one instance. */
+    /** Hangs at one instance. */
     addUnlessAt: operation({
       input: z.object({ key: z.string(), amount: z.number(), sick: z.string() }),
       async run({ key, amount, sick }, { table }: SimulatedSession) {
@@ -278,7 +278,7 @@ function defineService(
 export type ServiceContract = ReturnType<typeof defineService>
 
 function newDatabase(simulation: Simulation, service: string): SimulatedDatabase {
-  // A database has a clock and chance of its own, and outlives every instance.
+  // A database has its own clock and random numbers, and outlives every instance.
   const machine = simulation.process(`database-${service}`)
   machine.start()
   const { clock, random } = machine.world

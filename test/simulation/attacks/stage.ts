@@ -10,7 +10,7 @@ import { Wire } from './wire.ts'
 /** Longer than any pause between retries, any budget and any lock. */
 const longestMs = 120_000
 
-/** A point at which something of the script's own waits until the script goes on. */
+/** A point at which a callback of the script waits until the script opens the gate. */
 export interface Gate {
   readonly passed: Promise<void>
   readonly open: () => void
@@ -29,8 +29,8 @@ export interface Cast extends GroupOptions {
 }
 
 /**
- * A group of three replicas, services and a client, in a simulation where nothing goes wrong unless a script says so. Whatever
- * is told during the script must be one outcome for each transaction, and effects only follow a commit.
+ * A group of three replicas, services and a client, in a simulation where nothing goes wrong unless a script causes it. The stage checks
+ * that only one outcome is sent for each transaction, and that effects only follow a commit.
  */
 export class Stage {
   readonly simulation: Simulation
@@ -38,8 +38,8 @@ export class Stage {
   readonly group: Group
   readonly client: Client
   readonly #services = new Map<string, Service>()
-  readonly #told = new Map<TransactionId, Outcome>()
-  /** What was found while a role was at work: thrown there, the role would take it for trouble of its own, and go on. */
+  readonly #sentOutcomes = new Map<TransactionId, Outcome>()
+  /** The first failure that a check found inside a role's callback. If it were thrown there, the role would catch it and continue. */
   #failure: unknown
   readonly #lone = new Set<TransactionId>()
 
@@ -109,7 +109,7 @@ export class Stage {
     await this.simulation.run({ untilMs: this.simulation.nowMs + ms })
   }
 
-  /** A new leader leads, that is not this one. */
+  /** Waits until a replica other than `old` leads. */
   async newLeader(old: SimulatedProcess): Promise<SimulatedProcess> {
     await this.until(() => this.group.findLeader() !== undefined && this.group.leader !== old)
     return this.group.leader
@@ -148,13 +148,13 @@ export class Stage {
   }
 
   /** The outcome of a transaction that was sent, by any process. */
-  told(id: TransactionId): Outcome | undefined {
-    return this.#told.get(id)
+  sentOutcome(id: TransactionId): Outcome | undefined {
+    return this.#sentOutcomes.get(id)
   }
 
   /** Allows one more outcome of an id. Only an operator of a restored group can cause that (rule R13). */
   allowSecondOutcome(id: TransactionId): void {
-    this.#told.delete(id)
+    this.#sentOutcomes.delete(id)
   }
 
   #all(): Service[] {
@@ -165,22 +165,22 @@ export class Stage {
     if (message.from === 'hand') return
     for (const { id, outcome, by } of outcomesIn(message)) {
       if (by !== 'group') this.#checkAcknowledged(message.from, id, outcome)
-      const before = this.#told.get(id) ?? outcome
-      if (before !== outcome) throw new Error(`${message.from} tells ${outcome} of ${id}; ${before} was told before.`)
-      this.#told.set(id, outcome)
+      const before = this.#sentOutcomes.get(id) ?? outcome
+      if (before !== outcome) throw new Error(`${message.from} sent ${outcome} of ${id}; ${before} was sent before.`)
+      this.#sentOutcomes.set(id, outcome)
     }
   }
 
-  /** What is acknowledged, or told of a lone transaction, stands in a row (rules R9, R13). */
+  /** An acknowledged outcome, and the outcome of a one-phase commit, must be in a row (rules R9, R13). */
   #checkAcknowledged(from: string, id: TransactionId, outcome: Outcome): void {
     const service = this.#all().find(({ instances }) => instances.some(({ name }) => name === from))
     const row = service?.database.rows().find((found) => found.id === id && found.participant === service.name)
     // The floor is as good as a tombstone.
     if (row === undefined && outcome === 'aborted' && service?.isBelowFloor(id) === true) return
-    if (row?.state !== outcome) throw new Error(`${from} says ${outcome} of ${id}; its row says ${row?.state}.`)
+    if (row?.state !== outcome) throw new Error(`${from} sent ${outcome} of ${id}; its row has ${row?.state}.`)
   }
 
-  /** Whether a participant has decided it by a row of its own, which may be forgotten since. */
+  /** Whether a participant has decided the transaction in one phase. Its row may be deleted since. */
   #isLone(id: TransactionId): boolean {
     return this.#lone.has(id)
   }
@@ -190,7 +190,7 @@ export class Stage {
       for (const { id, mode } of database.rows()) if (mode === 'lone') this.#lone.add(id)
   }
 
-  /** At rest each branch has its effects once when committed was told, and none otherwise; money is neither made nor lost. */
+  /** When the system is idle, each branch has its effects once if `committed` was sent, and none otherwise. */
   #checkEffects(): void {
     for (const { name, database } of this.#all()) {
       const seen = new Set<TransactionId>()
@@ -198,16 +198,16 @@ export class Stage {
         if (branch.participant !== name) continue
         if (seen.has(branch.id)) throw new Error(`${name} applied ${branch.id} twice.`)
         // A one-phase commit is final as soon as its row exists, even if no reply was sent.
-        const told = this.#told.get(branch.id) ?? (this.#isLone(branch.id) ? 'committed' : undefined)
-        if (told !== 'committed') throw new Error(`${name} applied ${branch.id}, which is not committed.`)
+        const outcome = this.#sentOutcomes.get(branch.id) ?? (this.#isLone(branch.id) ? 'committed' : undefined)
+        if (outcome !== 'committed') throw new Error(`${name} applied ${branch.id}, which is not committed.`)
         seen.add(branch.id)
       }
     }
-    for (const [id, outcome] of this.#told) {
+    for (const [id, outcome] of this.#sentOutcomes) {
       const record = this.group.record(id)
       if (record !== undefined && this.#isLone(id)) throw new Error(`${id} is lone, and recorded by the group.`)
       if (record !== undefined && record.outcome !== outcome)
-        throw new Error(`${outcome} was told of ${id}, ${record.outcome} is recorded.`)
+        throw new Error(`${outcome} was sent for ${id}, ${record.outcome} is recorded.`)
       for (const { participant, vote } of record?.branches ?? []) {
         if (participant === logParticipant) continue
         const { database } = this.service(participant)

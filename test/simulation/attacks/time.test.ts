@@ -13,34 +13,34 @@ test('R2, R7: a prepared branch keeps its locks while there is no group, for lon
   for (const replica of stage.group.replicas) replica.crash()
   votes.drop()
   await stage.until(() => run.done)
-  expect(run.told).toBe('in doubt')
+  expect(run.result).toBe('in doubt')
   await stage.pass(hourMs)
   expect(stage.alpha.database.prepared()).toHaveLength(1)
   expect(stage.alpha.database.locks().map(({ key }) => key)).toContain('data a')
   await stage.rest()
-  expect(stage.told(run.id)).toBe('committed')
+  expect(stage.sentOutcome(run.id)).toBe('committed')
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
 test('wall clocks that are hours apart, and jump, change nothing: only what is left of a budget travels', async () => {
   const stage = await Stage.set()
-  const everybody = [...stage.simulation.processes.values()].filter(({ running }) => running)
-  for (const [place, process] of everybody.entries()) process.setWallOffset((place % 2 === 0 ? 5 : -3) * hourMs)
+  const processes = [...stage.simulation.processes.values()].filter(({ running }) => running)
+  for (const [index, process] of processes.entries()) process.setWallOffset((index % 2 === 0 ? 5 : -3) * hourMs)
   const votes = stage.wire.hold('vote')
   const runs = [stage.client.transfer('alpha', 'beta'), stage.client.submit('beta', 'alpha', { key: 'b' })]
   await stage.until(() => votes.messages.length >= 4)
-  for (const [place, process] of everybody.entries()) process.setWallOffset((place % 2 === 0 ? -20 : 20) * hourMs)
+  for (const [index, process] of processes.entries()) process.setWallOffset((index % 2 === 0 ? -20 : 20) * hourMs)
   await stage.pass(1_000)
   votes.release()
   await stage.until(() => runs.every(({ done }) => done))
-  expect(runs.map(({ told }) => told)).toEqual(['committed', 'committed'])
+  expect(runs.map(({ result }) => result)).toEqual(['committed', 'committed'])
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R7: of two that wait for each other the younger one gives up, and is told whom it waited for', async () => {
+test('R7: if two transactions wait for each other, the younger one gives up, and its error names the other one', async () => {
   const stage = await Stage.set()
-  const [held, met] = [gate(), gate()]
+  const [held, bothLocked] = [gate(), gate()]
   const cross = (first: string, second: string, before: () => Promise<void>, after: () => Promise<void>) =>
     stage.client.begin((verdict) =>
       verdict.transaction(
@@ -57,7 +57,7 @@ test('R7: of two that wait for each other the younger one gives up, and is told 
     'alpha',
     'beta',
     async () => {},
-    () => met.passed,
+    () => bothLocked.passed,
   )
   // The time limit for a lock: after that no request waits any more.
   await stage.pass(3_000)
@@ -65,14 +65,14 @@ test('R7: of two that wait for each other the younger one gives up, and is told 
     'beta',
     'alpha',
     () => held.passed,
-    () => met.passed,
+    () => bothLocked.passed,
   )
   held.open()
   await stage.until(() => stage.beta.executed.length === 1)
   await stage.pass(100)
-  met.open()
+  bothLocked.open()
   await stage.until(() => older.done && younger.done)
-  expect([older.told, younger.told]).toEqual(['committed', 'given up'])
+  expect([older.result, younger.result]).toEqual(['committed', 'given up'])
   const { error } = younger
   if (!(error instanceof TransactionAborted)) throw error
   expect(error.reason).toMatchObject({ code: 'lock-timeout', participant: 'alpha' })
@@ -102,16 +102,16 @@ async function deathOfAHolder(seed: number, dies: 'before the commit' | 'between
 }
 
 test.each(['before the commit', 'between two calls'] as const)(
-  'R5, R7: who waits for a lock of a transaction whose instance dies %s has it before he gives up',
+  'R5, R7: a transaction that waits for a lock of one whose instance dies %s gets the lock before it times out',
   async (dies) => {
     for (const seed of [1, 2, 3, 4, 5]) {
       const { transfer, waiting } = await deathOfAHolder(seed, dies)
-      expect([transfer.reason, waiting.told]).toEqual(['instance-gone', 'committed'])
+      expect([transfer.reason, waiting.result]).toEqual(['instance-gone', 'committed'])
     }
   },
 )
 
-test('R7: many that lock the same rows in all orders come through one after another, with a policy', async () => {
+test('R7: many transactions that lock the same rows in any order commit one after another, with a retry policy', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {} } })
   const names = ['alpha', 'beta', 'gamma']
   const runs = Array.from({ length: 9 }, (_, number) =>
@@ -128,7 +128,7 @@ test('R7: many that lock the same rows in all orders come through one after anot
     ),
   )
   await stage.until(() => runs.every(({ done }) => done), 200_000)
-  expect(runs.map(({ told }) => told)).toEqual(runs.map(() => 'committed'))
+  expect(runs.map(({ result }) => result)).toEqual(runs.map(() => 'committed'))
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 109, beta: 109, gamma: 109 })
 })
@@ -146,7 +146,7 @@ test('R7: one-shots that lock the same rows never wait in a circle when they are
     submit(number % 2 === 0 ? ['alpha', 'beta', 'gamma'] : ['gamma', 'alpha']),
   )
   await stage.until(() => runs.every(({ done }) => done))
-  expect(runs.map(({ told }) => told)).toEqual(runs.map(() => 'committed'))
+  expect(runs.map(({ result }) => result)).toEqual(runs.map(() => 'committed'))
   await stage.rest()
 })
 
@@ -168,7 +168,7 @@ test('R7: in a one-shot a branch that only reads keeps its locks until the end, 
     const locked = stage.alpha.database.locks().flatMap(({ key, mode }) => (key === 'data a' ? [mode] : []))
     votes.release()
     await stage.until(() => run.done)
-    expect(run.told).toBe('committed')
+    expect(run.result).toBe('committed')
     await stage.rest()
     return locked
   }
@@ -193,7 +193,7 @@ test.each([
   for (const end of lost) end()
   stage.client.process.resume()
   await stage.until(() => run.done, 5_000)
-  expect(run.told).toBe('committed')
+  expect(run.result).toBe('committed')
   await stage.rest()
 })
 
@@ -208,10 +208,10 @@ test('a client that stands still again and again gives up all the same', async (
     stage.client.process.resume()
     await stage.pass(100)
   }
-  expect(run.told).toBe('in doubt')
+  expect(run.result).toBe('in doubt')
 })
 
-test('R22: a lock that went to somebody else while its holder slept is told as lost at once, though no group can be reached', async () => {
+test('R22: a lock that went to another client while its holder slept is reported as lost at once, although no group can be reached', async () => {
   const stage = await Stage.set()
   const other = await stage.anotherClient('other')
   let signal: AbortSignal | undefined
@@ -228,7 +228,7 @@ test('R22: a lock that went to somebody else while its holder slept is told as l
   await stage.until(() => signal?.aborted === true, 100)
 })
 
-test('what is known to be committed is told at once after the client slept, though not all have applied it', async () => {
+test('a known commit is returned at once after the client slept, although not all branches have applied it', async () => {
   const stage = await Stage.set()
   stage.wire.lose('outcome to beta')
   const run = stage.client.transfer('alpha', 'beta')
@@ -238,5 +238,5 @@ test('what is known to be committed is told at once after the client slept, thou
   await stage.pass(2_000)
   stage.client.process.resume()
   await stage.until(() => run.done, 100)
-  expect(run.told).toBe('committed')
+  expect(run.result).toBe('committed')
 })

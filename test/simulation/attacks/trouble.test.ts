@@ -35,8 +35,8 @@ class Traffic {
       const beganMs = simulation.nowMs
       const run = this.#run(`${this.#pair[1]} ${key}`, operation, turn % 2 === 0)
       this.runs.push(run)
-      await run.settled
-      if (run.told === 'committed') this.timesMs.push(simulation.nowMs - beganMs)
+      await run.ended
+      if (run.result === 'committed') this.timesMs.push(simulation.nowMs - beganMs)
       await new Promise<void>((resolve) => simulation.plan(pauseMs, resolve))
     }
   }
@@ -91,11 +91,11 @@ function talkNonsense(stage: Stage, name: ParticipantName): void {
       if (message.type !== 'vote') continue
       const { id, vote: cast } = message
       const { instance } = cast
-      stage.wire.say(vote, { ...message, vote: { kind: 'prepared', instance, token, durability: 'full' } })
-      stage.wire.say(vote, { ...message, digest })
-      stage.wire.say(vote, { type: 'ack', id, digest: message.digest, instance, applied: 'committed' })
-      stage.wire.say(vote, { type: 'hazard', id, digest, kind: 'effects-lost', note: 'everything is lost' })
-      stage.wire.say(vote, { type: 'inquiry', instance, branches: [{ id: strange(id), digest, token }] })
+      stage.wire.publish(vote, { ...message, vote: { kind: 'prepared', instance, token, durability: 'full' } })
+      stage.wire.publish(vote, { ...message, digest })
+      stage.wire.publish(vote, { type: 'ack', id, digest: message.digest, instance, applied: 'committed' })
+      stage.wire.publish(vote, { type: 'hazard', id, digest, kind: 'effects-lost', note: 'everything is lost' })
+      stage.wire.publish(vote, { type: 'inquiry', instance, branches: [{ id: strange(id), digest, token }] })
     }
   }
   chat()
@@ -115,11 +115,11 @@ async function measure(kind: keyof typeof sicknesses) {
   sick.begin(sickWorkers, untilMs, operation)
   await stage.pass(forMs + 500)
   const times = healthy.timesMs.toSorted((a, b) => a - b)
-  const told = new Set(healthy.runs.map((run) => run.told))
+  const results = new Set(healthy.runs.map((run) => run.result))
   return {
     committed: times.length,
     p99Ms: times[Math.floor(0.99 * times.length)] ?? 0,
-    told,
+    results,
     sick: sick.timesMs.length,
   }
 }
@@ -133,7 +133,7 @@ describe('a participant hurts only the transactions that it is in, when it is', 
       undisturbed ??= measure('none')
       const [well, sick] = [await undisturbed, await measure(kind)]
       expect(sick.sick).toBeLessThan(well.sick / 2)
-      expect([...sick.told]).toEqual(['committed'])
+      expect([...sick.results]).toEqual(['committed'])
       expect(sick.committed).toBeGreaterThan(0.95 * well.committed)
       expect(sick.p99Ms).toBeLessThan(1.2 * well.p99Ms + 1)
     },

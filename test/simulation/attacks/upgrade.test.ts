@@ -69,7 +69,7 @@ function appliedBy(stage: Stage, replica: SimulatedProcess): number {
 
 /** An operator raises the group's format, as `verdict group upgrade` does once it has seen that all read it. */
 async function raise(stage: Stage, to = nextFormat): Promise<Answer> {
-  const answers = stage.wire.ask('cli', under.operate(stage.group.id, 'cli' as never), { type: 'upgrade', to })
+  const answers = stage.wire.request('cli', under.operate(stage.group.id, 'cli' as never), { type: 'upgrade', to })
   await stage.until(() => answers.length > 0)
   return answers[0] as Answer
 }
@@ -82,7 +82,7 @@ async function failureOf(stage: Stage, replica: SimulatedProcess): Promise<Error
 const decidedBy = (stage: Stage, id: TransactionId): unknown =>
   (stage.group.record(id) as { readonly decidedBy?: string } | undefined)?.decidedBy
 
-test('a group is rolled one by one under load, back and forth: all is committed, nobody stops, and the new forms come last', async () => {
+test('a rolling upgrade and downgrade under load commits everything, stops no replica, and uses the new format last', async () => {
   const stage = await Stage.set()
   const load = new Load(stage)
   const { replicas, failures } = stage.group
@@ -114,7 +114,7 @@ test('a group is rolled one by one under load, back and forth: all is committed,
   expect(failures).toEqual(new Map())
 })
 
-test('a replica that meets a new form before its time stops there, and says why; the others go on', async () => {
+test('a replica that finds a command of a newer format stops there and reports why, and the others continue', async () => {
   const stage = await Stage.set()
   const { leader } = stage.group
   const [old, hasty] = stage.group.replicas.filter((replica) => replica !== leader) as [
@@ -145,7 +145,7 @@ test('a replica that meets a new form before its time stops there, and says why;
   expect(stage.group.failures).toEqual(new Map())
 })
 
-test('a format that is raised too early stops the replica that does not read it, and nobody else', async () => {
+test('a format that is raised too early stops only the replica that cannot read it', async () => {
   const stage = await Stage.set()
   const [n1, n2, n3] = stage.group.replicas as [SimulatedProcess, SimulatedProcess, SimulatedProcess]
   for (const replica of [n1, n2]) await roll(stage, replica)
@@ -192,8 +192,8 @@ test('a group of the first format goes on when an abort waits for a participant 
   const outcome = stage.wire.lose('outcome to beta')
   const aborted = stage.client.submit('alpha', 'beta', { budgetMs: 1_000 })
   await stage.until(() => aborted.done)
-  expect(aborted.told).toBe('aborted')
-  // Long enough for its outcome to be told again.
+  expect(aborted.result).toBe('aborted')
+  // Long enough for its outcome to be resent.
   await stage.pass(10_000)
   expect(stage.group.status()).toMatchObject({ format: 1, unsettled: 1, troubles: [] })
   outcome()
@@ -219,7 +219,7 @@ test('a group of 0.1.0 is raised while votes, outcomes and acknowledgements are 
   await stage.newLeader(stage.group.crashLeader())
   outcome.release()
   await stage.rest()
-  expect([aborted.told, committed.told, underway.told]).toEqual(['aborted', 'committed', 'committed'])
+  expect([aborted.result, committed.result, underway.result]).toEqual(['aborted', 'committed', 'committed'])
   for (const key of ['b', 'c']) expect(stage.balances(key)).toEqual({ alpha: 90, beta: 110 })
   await stage.until(() => [aborted, committed, underway].every(({ id }) => stage.group.record(id) === undefined))
   expect(stage.group.status()).toMatchObject({ hazardous: 0, troubles: [] })

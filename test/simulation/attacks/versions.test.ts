@@ -11,12 +11,12 @@ function inNextVersion<M extends { readonly payload: Uint8Array }>(sent: M): M {
   return { ...sent, payload }
 }
 
-/** What all subjects have in common: the word for what is said there. */
+/** The part of a subject that names its kind of message. */
 function wordOf({ subject }: { readonly subject: string }): string {
   return subject.split('.')[2] ?? ''
 }
 
-/** A stage on which something was said on each subject. */
+/** A stage on which a message was sent on each subject. */
 async function talkative(): Promise<Stage> {
   const stage = await Stage.set()
   const transfer = stage.client.transfer('alpha', 'beta')
@@ -34,17 +34,17 @@ test('a packet of a later version is answered as such where an answer is due, an
   const stage = await talkative()
   const { id, leader } = stage.group
   const { lastIndex } = stage.group.status()
-  const said = [...stage.wire.sent]
+  const sentMessages = [...stage.wire.sent]
   const words = ['hello', 'call', 'group', 'look', 'ctl', 'vote', 'news', 'ans']
-  expect(new Set(said.map(wordOf))).toEqual(new Set(words))
+  expect(new Set(sentMessages.map(wordOf))).toEqual(new Set(words))
 
-  const requests = said.filter((sent) => ['hello', 'call', 'group', 'look'].includes(wordOf(sent)))
+  const requests = sentMessages.filter((sent) => ['hello', 'call', 'group', 'look'].includes(wordOf(sent)))
   const tools = [under.status(id, leader.name, 'teller' as never), under.operate(id, 'teller' as never)]
-  for (const sent of said) stage.wire.again(inNextVersion(sent))
+  for (const sent of sentMessages) stage.wire.again(inNextVersion(sent))
   for (const subject of tools) stage.wire.again(inNextVersion(stage.wire.first('look')), subject)
   await stage.pass(1_000)
 
-  const answers = stage.wire.sent.slice(said.length).filter((sent: Sent) => wordOf(sent) === 'ans')
+  const answers = stage.wire.sent.slice(sentMessages.length).filter((sent: Sent) => wordOf(sent) === 'ans')
   expect(answers).toHaveLength(requests.length + tools.length)
   for (const { message } of answers) {
     expect(message).toMatchObject({ type: 'failure', code: 'unsupported-version' })
@@ -54,12 +54,12 @@ test('a packet of a later version is answered as such where an answer is due, an
 
   const after = stage.client.transfer('alpha', 'beta')
   await stage.until(() => after.done)
-  expect(after.told).toBe('committed')
+  expect(after.result).toBe('committed')
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 80, beta: 120 })
 })
 
-test("a later version of the replicas' own messages is dropped: whoever speaks it is as good as silent", async () => {
+test("a later version of the replicas' own messages is dropped, so its sender counts as silent", async () => {
   const stage = await Stage.set()
   const [speaker, other] = stage.group.replicas.filter((replica) => replica !== stage.group.leader)
   const hand = stage.simulation.process('later release')
@@ -76,7 +76,7 @@ test("a later version of the replicas' own messages is dropped: whoever speaks i
   expect(transfer.done).toBe(false)
   end()
   await stage.until(() => transfer.done)
-  expect(transfer.told).toBe('committed')
+  expect(transfer.result).toBe('committed')
   expect(stage.group.failures).toEqual(new Map())
   await stage.rest()
 })

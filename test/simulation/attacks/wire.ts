@@ -19,7 +19,7 @@ export const under: Subjects = subjects(namespace())
 
 type Kind = Message['type']
 
-/** Messages by kind and by who sends them or is meant: `vote`, `vote from beta`, `outcome to beta`, `prepare from n1 to beta`. */
+/** Selects messages by kind, sender and recipient: `vote`, `vote from beta`, `outcome to beta`, `prepare from n1 to beta`. */
 export type Phrase = Kind | `${Kind} ${'from' | 'to'} ${string}`
 
 /** A message as it left. */
@@ -112,29 +112,29 @@ export class Wire {
   }
 
   /** Publishes a message, whether or not a role would send it. */
-  say(subject: string, message: Message): void {
+  publish(subject: string, message: Message): void {
     this.#hand.world.bus.publish(subject, encodePacket({ request: 0, message }))
   }
 
   /** Replies to a request, whether or not it was sent. */
-  tell(subject: string, message: Message, request: number): void {
+  reply(subject: string, message: Message, request: number): void {
     this.#hand.world.bus.publish(subject, encodePacket({ request, message }))
   }
 
   /** Sends a request in the name of an owner. Collects the replies in the returned list. */
-  ask(owner: string, subject: string, message: Message): Answer[] {
+  request(owner: string, subject: string, message: Message): Answer[] {
     const { bus, random } = this.#hand.world
     const token = makeToken<InboxToken>(random.bytes(12))
     const answers: Answer[] = []
     bus.subscribe(under.answers(owner as OwnerName, token), ({ payload }) => {
       answers.push(decodePacket(payload).message as Answer)
     })
-    this.askFrom(under.inbox(owner as OwnerName, token), subject, message)
+    this.requestWithInbox(under.inbox(owner as OwnerName, token), subject, message)
     return answers
   }
 
   /** Sends a request whose reply goes to this inbox, even to that of another client. */
-  askFrom(inbox: string, subject: string, message: Message, request = 1): void {
+  requestWithInbox(inbox: string, subject: string, message: Message, request = 1): void {
     this.#hand.world.bus.publish(subject, encodePacket({ request, message }), { replyTo: inbox })
   }
 
