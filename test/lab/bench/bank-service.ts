@@ -2,7 +2,7 @@
 import { connect } from '@nats-io/transport-node'
 import { createLog, startTelemetry } from '@verdict/telemetry'
 import { type BankName, banks, defineBank } from './bank.ts'
-import { serveBaseline } from './floor.ts'
+import { serveBaseline } from './baseline.ts'
 import { serveSagaSteps } from './saga-service.ts'
 
 const { BANK, DATABASE_URL, NATS_URL, SYSTEM } = process.env

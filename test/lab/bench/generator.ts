@@ -6,7 +6,7 @@ import { connect as connectNats, createInbox } from '@nats-io/transport-node'
 import { connect, type Transaction } from '@verdict/client'
 import { createLog, startTelemetry } from '@verdict/telemetry'
 import { accounts, type Bank, type BankName } from './bank.ts'
-import { BaselineClient } from './floor.ts'
+import { BaselineClient } from './baseline.ts'
 import type { Measured, Round, Work } from './generator-process.ts'
 
 /** Resolves to whether it was committed, or to what is measured instead of its milliseconds. */

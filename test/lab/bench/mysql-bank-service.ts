@@ -1,7 +1,7 @@
 /** One bank of the benchmark on MySQL or MariaDB as a process: a participant of Verdict, or driven by hand for the baseline. */
 import { type BankName, banks } from './bank.ts'
 import { defineMysqlBank } from './mysql-bank.ts'
-import { serveMysqlBaseline } from './mysql-floor.ts'
+import { serveMysqlBaseline } from './mysql-baseline.ts'
 
 const { BANK, DATABASE_URL, NATS_URL, SYSTEM } = process.env
 const name = banks.find((bank) => bank === BANK)

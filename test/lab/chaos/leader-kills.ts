@@ -1,8 +1,8 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { auditIndependently, waitUntilIdle } from './final-checks.ts'
 import { oneMachine } from './hosts.ts'
-import { auditIndependently, waitUntilIdle } from './settling.ts'
 import { System } from './system.ts'
 import { TransferTotals } from './transfer-totals.ts'
 

@@ -1,7 +1,7 @@
 import { connect } from '@nats-io/transport-node'
 import { createPool, type PoolConnection } from 'mysql2/promise'
 import type { BankName } from './bank.ts'
-import type { Prepare } from './floor.ts'
+import type { Prepare } from './baseline.ts'
 
 /** As many as the client has branches in flight and lagging second phases, so that none waits for another's session. */
 const sessions = 200
