@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { LogIndex, Term } from '../src/core/log/entry.ts'
-import { nextCompaction } from '../src/replica/compaction.ts'
+import { nextCompaction } from '../src/replica/disk.ts'
 import { LogSizes } from '../src/store/log-sizes.ts'
 import { maxCompactedPerWrite } from '../src/store/store.ts'
 

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { expect, vi } from 'vitest'
-import { DiskLatency } from '../src/store/lmdb/disk-latency.ts'
+import { DiskLatency } from '../src/store/lmdb/engine.ts'
 
 /** Gives a test its own folder. The name has a dot and a space, as users' folders may. */
 export async function inFolder(body: (path: string) => Promise<void>): Promise<void> {

@@ -15,7 +15,7 @@ import {
   StoreError,
   startReplica,
 } from '../src/index.ts'
-import { farewell } from '../src/replica/farewell.ts'
+import { farewell } from '../src/replica/replica.ts'
 import { greeting } from '../src/replica/store-ages.ts'
 import { initSimulatedStore, openSimulatedStore } from '../src/store/simulated-store.ts'
 import { Group, outcomes } from './group.ts'

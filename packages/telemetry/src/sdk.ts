@@ -1,4 +1,4 @@
-import { context, createContextKey, DiagLogLevel, diag, ROOT_CONTEXT } from '@opentelemetry/api'
+import { context, createContextKey, type DiagLogger, DiagLogLevel, diag, ROOT_CONTEXT } from '@opentelemetry/api'
 import { RuntimeNodeInstrumentation } from '@opentelemetry/instrumentation-runtime-node'
 import {
   defaultResource,
@@ -7,8 +7,8 @@ import {
   serviceNameEnvDetector,
 } from '@opentelemetry/resources'
 import { startNodeSdk } from '@opentelemetry/sdk-node'
-import { diagnosticsTo } from './diagnostics.ts'
 import { type Environment, envValue, isExported, type TelemetryOptions } from './environment.ts'
+import type { Log } from './log.ts'
 
 // All imports that cost start time are here. This file is only imported when telemetry is on.
 
@@ -55,4 +55,36 @@ function diagnosticLevel(environment: Environment): DiagLogLevel {
 function keepsContext(): boolean {
   const probe = ROOT_CONTEXT.setValue(createContextKey('probe'), true)
   return context.with(probe, () => context.active() === probe)
+}
+
+/** Most messages that are counted separately. All others are counted together. */
+const maxMessages = 100
+
+/**
+ * Writes the SDK's messages to the service's log. A repeated one is written the 1st, 2nd, 4th, 8th … time, so that a collector which is
+ * down for a day does not fill the disk.
+ */
+export function diagnosticsTo(log: Log): DiagLogger {
+  const counts = new Map<string, number>()
+  const warn = (said: unknown, ...details: unknown[]): void => {
+    const what = [said, ...details].map(textOf).join(' ')
+    const key = counts.has(what) || counts.size < maxMessages ? what : ''
+    const count = (counts.get(key) ?? 0) + 1
+    counts.set(key, count)
+    if (Number.isInteger(Math.log2(count))) log.warn({ count }, `OpenTelemetry: ${what}`)
+  }
+  const debug = (...said: unknown[]): void => log.debug(`OpenTelemetry: ${said.map(textOf).join(' ')}`)
+  return { error: warn, warn, info: debug, debug, verbose: debug }
+}
+
+/** The SDK passes an error as it is, or as a JSON object of its texts. */
+function textOf(said: unknown): string {
+  if (said instanceof Error) return said.message
+  if (typeof said !== 'string') return JSON.stringify(said) ?? String(said)
+  try {
+    const { message } = JSON.parse(said) as { readonly message?: unknown }
+    return typeof message === 'string' && message !== '' ? message : said
+  } catch {
+    return said
+  }
 }

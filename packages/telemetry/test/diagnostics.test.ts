@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { diagnosticsTo } from '../src/diagnostics.ts'
 import { createLog } from '../src/index.ts'
+import { diagnosticsTo } from '../src/sdk.ts'
 
 interface Line {
   readonly msg: string

@@ -5,7 +5,7 @@ import type { Effect, OverloadLimit, WhyRefused } from '../core/leader/effect.ts
 import type { Event } from '../core/leader/event.ts'
 import { isSilent } from '../core/leader/failure-detector.ts'
 import { lastIndexOf } from '../core/leader/log.ts'
-import type { Message } from '../core/leader/message.ts'
+import type { HeartbeatReply, Message } from '../core/leader/message.ts'
 import type { RaftEvent } from '../core/leader/observer-event.ts'
 import { restLeftMs } from '../core/leader/quiescence.ts'
 import { catchingUpTo } from '../core/leader/replication-lag.ts'
@@ -27,12 +27,10 @@ import { raft } from '../core/raft/step.ts'
 import type { LogStore } from '../store/store.ts'
 import { Instrumentation } from '../telemetry/instrumentation.ts'
 import { Administration } from './administration.ts'
-import { CopyingSpace, copyBytes } from './copying-space.ts'
 import { ReplicaDisk } from './disk.ts'
 import { DuplicateDetector } from './duplicate-detector.ts'
 import { CommandTooLargeError, NotLeaderError, OverloadedError, ProposalUncertainError } from './errors.ts'
 import { EventQueue } from './event-queue.ts'
-import { farewell, readFarewell, type StopReason } from './farewell.ts'
 import { Proposals } from './proposals.ts'
 import { greeting, greetingsPerRound, StoreAges } from './store-ages.ts'
 
@@ -717,3 +715,66 @@ const roleNames = {
   preparing: 'candidate',
   stopped: 'follower',
 } as const satisfies Record<RaftState['role']['kind'], RaftStatus['role']>
+
+/** Copies bytes to memory of their own. The copy of a Buffer is a Buffer. */
+function copyBytes(bytes: Uint8Array): Uint8Array {
+  return Uint8Array.prototype.slice.call(bytes)
+}
+
+/**
+ * A space that shares no memory with the state machine, which may change values that it has read, or reuse the memory of values that it has
+ * written. Without copies replicas could differ, since some have a value on disk by then and others still in memory.
+ */
+class CopyingSpace implements StateSpace {
+  readonly #space: StateSpace
+
+  constructor(space: StateSpace) {
+    this.#space = space
+  }
+
+  get(key: string): Uint8Array | undefined {
+    const value = this.#space.get(key)
+    return value && copyBytes(value)
+  }
+
+  put(key: string, value: Uint8Array): void {
+    this.#space.put(key, copyBytes(value))
+  }
+
+  delete(key: string): void {
+    this.#space.delete(key)
+  }
+
+  list(prefix: string, limit: number, after?: string): readonly (readonly [key: string, value: Uint8Array])[] {
+    return this.#space.list(prefix, limit, after).map(([key, value]) => [key, copyBytes(value)])
+  }
+}
+
+/** Why a replica has stopped by itself: the code of the error of its store, or `other`, as after a fault of the state machine. */
+type StopReason = StoreErrorCode | 'other'
+
+/** The number of a reason on the wire is its place here, from 1. New reasons are appended. */
+const reasons = [
+  'other',
+  'failed',
+  'full',
+  'damaged',
+  'outdated',
+  'in-use',
+  'foreign',
+  'future-version',
+  'uninitialised',
+  'initialised',
+] as const satisfies readonly StopReason[]
+
+/** Makes the last message of a replica that fails. It is a greeting, whose round no version reads, so that earlier ones take it for one. */
+export function farewell(error: Error): HeartbeatReply {
+  const reason = error instanceof StoreError ? error.code : 'other'
+  return { ...greeting, round: reasons.indexOf(reason) + 1 }
+}
+
+/** Reads why the sender has stopped. Undefined for any other message. */
+function readFarewell(message: Message): StopReason | undefined {
+  if (message.kind !== 'heartbeatReply' || message.term !== greeting.term || message.round === 0) return undefined
+  return reasons[message.round - 1] ?? 'other'
+}

@@ -1,13 +1,13 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { checkRoomForWrite, freeBytes, reasonOfCommit, systemClock, systemRandom, timers } from '@verdict/runtime'
 import type { Transaction } from 'lmdb'
 import type { LogIndex } from '../../core/log/entry.ts'
 import { StoreError } from '../../core/log/errors.ts'
 import { damaged, decodeIdentity, encodeIdentity } from '../record.ts'
 import type { EngineCopy, EngineView, EngineWriter, PinnedView, RecordName, StorageEngine } from '../storage-engine.ts'
-import { addChecksum, verifyChecksum } from './checksum.ts'
 import {
   bytesInUse,
   cannotOpen,
@@ -18,7 +18,6 @@ import {
   onDisk,
   openOwned,
 } from './database.ts'
-import { DiskLatency } from './disk-latency.ts'
 import {
   endOf,
   generationOf,
@@ -439,5 +438,51 @@ class PinnedLmdbView extends LmdbView implements PinnedView {
     this.#transaction?.done()
     this.#transaction = undefined
     this.#onRelease()
+  }
+}
+
+/** Puts a checksum before a value. It includes the key where values could be swapped. */
+export function addChecksum(value: Uint8Array, key?: Buffer): Buffer {
+  const sealed = Buffer.allocUnsafe(4 + value.length)
+  sealed.set(value, 4)
+  sealed.writeUInt32BE(checksumOf(value, key))
+  return sealed
+}
+
+/** Returns the value without its checksum; undefined when the checksum is wrong. */
+export function verifyChecksum(sealed: Buffer, key?: Buffer): Buffer | undefined {
+  if (sealed.length < 4) return undefined
+  const value = sealed.subarray(4)
+  return sealed.readUInt32BE() === checksumOf(value, key) ? value : undefined
+}
+
+function checksumOf(value: Uint8Array, key: Buffer | undefined): number {
+  return crc32(value, key === undefined ? 0 : crc32(key))
+}
+
+/** After a commit that took less than this, the next may block the thread, because two thread switches would take longer. */
+const quickMs = 2
+
+/** A commit that blocked the thread for so long delayed heartbeats by a tenth of the shortest election time-out. */
+const stallMs = 50
+
+/** After a stall, commits do not block the thread for this time. So a disk that stalls repeatedly delays heartbeats once a minute. */
+const distrustMs = 60_000
+
+/** Measures commits, to decide whether the next may block the thread. Times are monotonic milliseconds. */
+export class DiskLatency {
+  #isQuick = false
+  #distrustedUntilMs = Number.NEGATIVE_INFINITY
+
+  /** Whether a commit that begins now may block the thread. */
+  mayWait(nowMs: number): boolean {
+    return this.#isQuick && nowMs >= this.#distrustedUntilMs
+  }
+
+  /** Records a commit. Only a synchronous one proves a stall: another may have ended long before the thread learned of it. */
+  committed(beganMs: number, endedMs: number, isSynchronous: boolean): void {
+    const tookMs = endedMs - beganMs
+    this.#isQuick = tookMs < quickMs
+    if (isSynchronous && tookMs >= stallMs) this.#distrustedUntilMs = endedMs + distrustMs
   }
 }
