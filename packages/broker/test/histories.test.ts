@@ -80,10 +80,10 @@ class Expected {
     for (const queue of new Set(matching.map((listener) => listener.queue))) {
       if (queue !== '') this.deliveries.push(`${message} ${queue}`)
     }
-    const canHear = [...this.#listeners].some(
+    const canReceiveReply = [...this.#listeners].some(
       (listener) => listener.client === client && listener.queue === '' && listener.pattern.test(replyTo),
     )
-    if (matching.length === 0 && replyTo !== '' && canHear) this.deliveries.push(`unheard ${client}`)
+    if (matching.length === 0 && replyTo !== '' && canReceiveReply) this.deliveries.push(`no-responders ${client}`)
   }
 }
 
@@ -91,31 +91,31 @@ class Expected {
 async function play(server: NatsServer, steps: readonly Step[]): Promise<{ expected: string[]; delivered: string[] }> {
   const expected = new Expected()
   const wires = await Promise.all(Array.from({ length: clients }, () => Wire.open(server.url)))
-  const ask = (client: number, text: string): Promise<unknown> | undefined => wires[client]?.ask(text)
-  for (const client of wires.keys()) await ask(client, connect)
+  const exchange = (client: number, text: string): Promise<unknown> | undefined => wires[client]?.exchange(text)
+  for (const client of wires.keys()) await exchange(client, connect)
   for (const [index, each] of steps.entries()) {
     if (each.kind === 'subscribe') {
       const sid = `${each.queue}${index}`
       expected.subscribe(each.client, sid, each.filter, each.queue)
-      await ask(each.client, `SUB ${each.filter} ${each.queue} ${sid}\r\n`)
+      await exchange(each.client, `SUB ${each.filter} ${each.queue} ${sid}\r\n`)
     } else if (each.kind === 'unsubscribe') {
       const listener = expected.choose(each.which)
       if (listener === undefined) continue
       expected.unsubscribe(listener, each.most)
-      await ask(listener.client, `UNSUB ${listener.sid} ${each.most}\r\n`)
+      await exchange(listener.client, `UNSUB ${listener.sid} ${each.most}\r\n`)
     } else {
       expected.publish(index, each.client, each.subject, each.replyTo)
       const text = String(index)
-      await ask(each.client, `PUB ${each.subject} ${each.replyTo} ${text.length}\r\n${text}\r\n`)
+      await exchange(each.client, `PUB ${each.subject} ${each.replyTo} ${text.length}\r\n${text}\r\n`)
     }
   }
-  for (const client of wires.keys()) await ask(client, '')
-  const delivered = wires.flatMap(({ heard }, client) => {
-    const messages = heard.matchAll(/^MSG \S+ ([pq]?)(\d+) .*\r\n(\d+)\r$/gm)
-    const unheard = heard.matchAll(/^NATS\/1.0 503/gm)
+  for (const client of wires.keys()) await exchange(client, '')
+  const delivered = wires.flatMap(({ received }, client) => {
+    const messages = received.matchAll(/^MSG \S+ ([pq]?)(\d+) .*\r\n(\d+)\r$/gm)
+    const noResponders = received.matchAll(/^NATS\/1.0 503/gm)
     return [
       ...Array.from(messages, ([, queue, sid, message]) => `${message} ${queue || `${client} ${sid}`}`),
-      ...Array.from(unheard, () => `unheard ${client}`),
+      ...Array.from(noResponders, () => `no-responders ${client}`),
     ]
   })
   for (const wire of wires) wire.close()
@@ -129,7 +129,7 @@ describeBrokers('any history of subjects and queue groups', (start) => {
   })
   afterAll(() => server.stop())
 
-  test('gives the deliveries that the protocol promises', async () => {
+  test('the broker delivers the messages that the protocol promises', async () => {
     const histories = fc.array(step as fc.Arbitrary<Step>, { minLength: 10, maxLength: 60 })
     await fc.assert(
       fc.asyncProperty(histories, async (steps) => {

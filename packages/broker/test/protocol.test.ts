@@ -29,7 +29,7 @@ describeBrokers('the protocol', (start) => {
     return wire
   }
 
-  test('sends a greeting with everything that a client needs', async () => {
+  test('the broker sends a greeting with everything that a client needs', async () => {
     const [first, second] = [await open(), await open()]
     const read = ({ greeting }: Wire): Record<string, unknown> => JSON.parse(greeting.replace(/^INFO /, ''))
     const known = { headers: true, max_payload: 1024 * 1024, proto: 1, port: Number(new URL(server.url).port) }
@@ -39,7 +39,7 @@ describeBrokers('the protocol', (start) => {
 
   test.each([
     [
-      'each operation is confirmed unless asked not to',
+      'each operation is confirmed unless the client turns that off',
       'SUB a 1\r\nPUB a 1\r\nx\r\nUNSUB 1\r\nUNSUB 9\r\n',
       '+OK\r\n+OK\r\nMSG a 1 1\r\nx\r\n+OK\r\n+OK\r\n',
     ],
@@ -58,7 +58,11 @@ describeBrokers('the protocol', (start) => {
       `${plain}SUB * 1\r\nPUB * 0\r\n\r\nPUB > 0\r\n\r\n`,
       'MSG * 1 0\r\n\r\nMSG > 1 0\r\n\r\n',
     ],
-    ['however many there are', `${plain}SUB ${stars} 1\r\nPUB ${stars} 0\r\n\r\n`, `MSG ${stars} 1 0\r\n\r\n`],
+    [
+      'a filter may have any number of wildcards',
+      `${plain}SUB ${stars} 1\r\nPUB ${stars} 0\r\n\r\n`,
+      `MSG ${stars} 1 0\r\n\r\n`,
+    ],
     [
       'no subscription matches a subject with an empty token',
       `${plain}SUB > 1\r\nSUB a.*.b 2\r\nPUB a..b 1\r\nx\r\nPUB a. 1\r\nx\r\n`,
@@ -85,22 +89,22 @@ describeBrokers('the protocol', (start) => {
       'MSG a 1 1\r\n1\r\nMSG a 1 1\r\n2\r\n',
     ],
     [
-      'or at once if it has already had them',
+      'a subscription ends at once if it has already received that number of messages',
       `${plain}SUB a 1\r\nPUB a 1\r\n1\r\nUNSUB 1 1\r\nPUB a 1\r\n2\r\n`,
       'MSG a 1 1\r\n1\r\n',
     ],
     [
-      'a sender that wants it learns that a subject had no subscriber',
+      'a sender that enabled no_responders learns that a subject had no subscriber',
       `${modern}SUB r.* 7\r\nPUB none r.1 1\r\nx\r\n`,
       'HMSG r.1 7 16 16\r\nNATS/1.0 503\r\n\r\n\r\n',
     ],
     [
-      'but not if it does not want it, or cannot receive it',
+      'a sender gets no such status if it did not enable it, or cannot receive it',
       `${plain}SUB r.* 7\r\nPUB none r.1 0\r\n\r\n${modern}SUB s q 8\r\nPUB none s 0\r\n\r\nPUB none 0\r\n\r\n`,
       '',
     ],
     [
-      'headers travel',
+      'headers are delivered',
       `${modern}SUB a 1\r\n${withHeaders}HPUB a r 0 2\r\nhi\r\n`,
       'HMSG a 1 12 14\r\nNATS/1.0\r\n\r\nhi\r\nMSG a 1 r 2\r\nhi\r\n',
     ],
@@ -114,10 +118,10 @@ describeBrokers('the protocol', (start) => {
       `${plain}SUB a\xe9 1\r\nPUB a\xe9 4\r\n\xff\x00\r\n\r\n`,
       'MSG a\xe9 1 4\r\n\xff\x00\r\n\r\n',
     ],
-  ])('%s', async (_, said, heard) => {
+  ])('%s', async (_, input, expected) => {
     const wire = await open()
-    const all = await wire.ask(said)
-    expect(all.replace(/^(\+OK\r\n)(?=.)/s, said.startsWith('CONNECT') ? '' : '$1')).toBe(heard)
+    const all = await wire.exchange(input)
+    expect(all.replace(/^(\+OK\r\n)(?=.)/s, input.startsWith('CONNECT') ? '' : '$1')).toBe(expected)
     expect(wire.isOpen).toBe(true)
   })
 
@@ -125,7 +129,7 @@ describeBrokers('the protocol', (start) => {
     ['an unknown operation', 'FOO\r\n', unknown],
     ['what is no text at all', '\x16\x03\x01', unknown],
     ['a browser', 'POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSUB > 1\r\n', unknown],
-    ['more payload than was said', 'PUB a 2\r\nabc\r\n', unknown],
+    ['more payload than was announced', 'PUB a 2\r\nabc\r\n', unknown],
     ['a payload too large', 'PUB a 1048577\r\n', "-ERR 'Maximum Payload Violation'\r\n"],
     ['a line too long', `SUB ${word(4095)} 1\r\n`, "-ERR 'maximum control line exceeded'\r\n"],
     ['a line without an end', `SUB ${word(5000)}`, "-ERR 'maximum control line exceeded'\r\n"],
@@ -141,39 +145,39 @@ describeBrokers('the protocol', (start) => {
     ['too many words', 'SUB a b c d\r\n', ''],
     ['no id', 'SUB a\r\n', ''],
     ['options that are none', 'CONNECT x\r\n', ''],
-  ])('%s ends the connection, and no other', async (_, said, heard) => {
+  ])('%s ends the connection, and no other', async (_, input, expected) => {
     const [wire, other] = [await open(), await open()]
-    await other.ask(`${plain}SUB a 1\r\n`)
-    wire.say(said)
+    await other.exchange(`${plain}SUB a 1\r\n`)
+    wire.send(input)
     await wire.ended()
-    expect(wire.heard).toBe(heard)
-    expect(await other.ask('PUB a 0\r\n\r\n')).toBe('MSG a 1 0\r\n\r\n')
+    expect(wire.received).toBe(expected)
+    expect(await other.exchange('PUB a 0\r\n\r\n')).toBe('MSG a 1 0\r\n\r\n')
   })
 
   test('an operation may arrive in any pieces', async () => {
     const wire = await open()
-    await wire.ask(plain)
+    await wire.exchange(plain)
     for (const piece of 'SUB a 1\r\nPUB a 5\r\nab\r\nc\r\n') {
-      wire.say(piece)
+      wire.send(piece)
       await new Promise((resolve) => setImmediate(resolve)) // so that each is sent alone
     }
-    expect(await wire.ask('')).toBe('MSG a 1 5\r\nab\r\nc\r\n')
+    expect(await wire.exchange('')).toBe('MSG a 1 5\r\nab\r\nc\r\n')
   })
 
   test('a client without headers gets the payload alone', async () => {
     const [old, sender] = [await open(), await open()]
-    await old.ask(`${plain}SUB a 1\r\n`)
-    await sender.ask(`${modern}${withHeaders}`)
-    await old.ask('')
-    expect(old.heard).toContain('MSG a 1 2\r\nhi\r\n')
+    await old.exchange(`${plain}SUB a 1\r\n`)
+    await sender.exchange(`${modern}${withHeaders}`)
+    await old.exchange('')
+    expect(old.received).toContain('MSG a 1 2\r\nhi\r\n')
   })
 
   test('a closed connection receives nothing more', async () => {
-    const [gone, asking] = [await open(), await open()]
-    await gone.ask(`${plain}SUB a q 1\r\n`)
+    const [gone, requester] = [await open(), await open()]
+    await gone.exchange(`${plain}SUB a q 1\r\n`)
     gone.close()
-    await asking.ask(`${modern}SUB r 1\r\n`)
-    while ((await asking.ask('PUB a r 0\r\n\r\n')) === '');
-    expect(asking.heard).toContain('503')
+    await requester.exchange(`${modern}SUB r 1\r\n`)
+    while ((await requester.exchange('PUB a r 0\r\n\r\n')) === '');
+    expect(requester.received).toContain('503')
   })
 })

@@ -10,21 +10,21 @@ test('a client that does not read is disconnected at the limit, and does not del
   await using broker = await startBroker({ port: 0, maxPendingBytes: 1024 * 1024 })
   const url = `nats://127.0.0.1:${broker.port}`
   const [slow, quick, sender] = [await Wire.open(url), await Wire.open(url), await Wire.open(url)]
-  for (const wire of [slow, quick]) await wire.ask(`${quiet}SUB a 1\r\n`)
-  await slow.ask('SUB slow r 2\r\n')
+  for (const wire of [slow, quick]) await wire.exchange(`${quiet}SUB a 1\r\n`)
+  await slow.exchange('SUB slow r 2\r\n')
   slow.pause()
   const reply = 'CONNECT {"verbose":false,"headers":true,"no_responders":true}\r\nSUB r 1\r\n'
-  await sender.ask(reply)
+  await sender.exchange(reply)
   const payload = 'x'.repeat(100_000)
   let sent = 0
-  // The system has buffers of its own, of some megabytes.
-  while (!sender.heard.includes('503') && sent < 1000) {
-    await sender.ask(`PUB a 100000\r\n${payload}\r\nPUB slow r 0\r\n\r\n`)
+  // The operating system also buffers some megabytes.
+  while (!sender.received.includes('503') && sent < 1000) {
+    await sender.exchange(`PUB a 100000\r\n${payload}\r\nPUB slow r 0\r\n\r\n`)
     sent += 1
   }
   expect(sent).toBeLessThan(1000)
-  await quick.ask('')
-  expect(quick.heard.split('MSG a 1 100000').length - 1).toBe(sent)
+  await quick.exchange('')
+  expect(quick.received.split('MSG a 1 100000').length - 1).toBe(sent)
   for (const wire of [slow, quick, sender]) wire.close()
 })
 
@@ -43,9 +43,11 @@ test('the same history chooses the same members of a group, and each of them', a
   const play = async (): Promise<string[]> => {
     await using broker = await startBroker({ port: 0 })
     const wire = await Wire.open(`nats://127.0.0.1:${broker.port}`)
-    const heard = await wire.ask(`${quiet}SUB a q 1\r\nSUB a q 2\r\nSUB a q 3\r\n${'PUB a 0\r\n\r\n'.repeat(60)}`)
+    const received = await wire.exchange(
+      `${quiet}SUB a q 1\r\nSUB a q 2\r\nSUB a q 3\r\n${'PUB a 0\r\n\r\n'.repeat(60)}`,
+    )
     wire.close()
-    return Array.from(heard.matchAll(/MSG a (\d)/g), ([, sid]) => sid ?? '')
+    return Array.from(received.matchAll(/MSG a (\d)/g), ([, sid]) => sid ?? '')
   }
   const [once, again] = [await play(), await play()]
   expect(again).toEqual(once)
@@ -53,7 +55,7 @@ test('the same history chooses the same members of a group, and each of them', a
   for (const sid of ['1', '2', '3']) expect(once.filter((each) => each === sid).length).toBeGreaterThan(10)
 })
 
-test.skipIf(process.platform !== 'linux')('it uses its port of 127.0.0.1 only', async () => {
+test.skipIf(process.platform !== 'linux')('the broker listens on 127.0.0.1 only', async () => {
   await using broker = await startBroker({ port: 0 })
   const neighbour = createServer().listen(broker.port, '127.0.0.2') // in use, if the broker listened everywhere
   await once(neighbour, 'listening')

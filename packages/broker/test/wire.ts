@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 /** A connection to a broker for raw protocol text. */
 export class Wire {
   /** Everything received since the greeting. */
-  heard = ''
+  received = ''
   greeting = ''
   readonly #socket: Socket
   readonly #ended: Promise<unknown>
@@ -13,11 +13,11 @@ export class Wire {
     this.#ended = new Promise((resolve) => socket.once('close', resolve))
     socket.on('error', () => {}) // the broker may disconnect at any time
     socket.setEncoding('latin1').on('data', (text: string) => {
-      this.heard += text
-      if (this.greeting !== '' || !this.heard.includes('\n')) return
-      const end = this.heard.indexOf('\n') + 1
-      this.greeting = this.heard.slice(0, end)
-      this.heard = this.heard.slice(end)
+      this.received += text
+      if (this.greeting !== '' || !this.received.includes('\n')) return
+      const end = this.received.indexOf('\n') + 1
+      this.greeting = this.received.slice(0, end)
+      this.received = this.received.slice(end)
     })
   }
 
@@ -28,16 +28,16 @@ export class Wire {
     return wire
   }
 
-  say(text: string): void {
+  send(text: string): void {
     this.#socket.write(text, 'latin1')
   }
 
   /** Sends a text and a `PING`. Returns everything received before the reply, or the end of the connection. */
-  async ask(text: string): Promise<string> {
-    const before = this.heard.length
-    this.say(`${text}PING\r\n`)
-    await this.until(() => /(^|\n)PONG\r\n$/.test(this.heard.slice(before)))
-    return this.heard.slice(before).replace(/PONG\r\n$/, '')
+  async exchange(text: string): Promise<string> {
+    const before = this.received.length
+    this.send(`${text}PING\r\n`)
+    await this.until(() => /(^|\n)PONG\r\n$/.test(this.received.slice(before)))
+    return this.received.slice(before).replace(/PONG\r\n$/, '')
   }
 
   /** Waits for a condition of the received text, or for the end of the connection. */

@@ -125,14 +125,14 @@ test('a removed replica learns of it, and causes no elections afterwards', async
 })
 
 /** Waits until the leader has received messages of all others: before that it removes no member. */
-async function hearAll(scene: Scene, replica: Replica<string>): Promise<void> {
+async function waitForAllFollowers(scene: Scene, replica: Replica<string>): Promise<void> {
   await scene.until(() => replica.status().followers?.every(({ matchIndex }) => matchIndex > 0) === true)
 }
 
 test('a leader that removes itself is succeeded by another at once', async () => {
   const scene = new Scene(3)
   const { id: first, replica } = await scene.leader()
-  await hearAll(scene, replica)
+  await waitForAllFollowers(scene, replica)
   const removedMs = scene.simulation.nowMs
   const [membership] = await scene.outcomes([replica.removeReplica(id(first))])
   expect(membership).toEqual({ voters: scene.members.filter((member) => member !== first), learners: [] })
@@ -142,10 +142,10 @@ test('a leader that removes itself is succeeded by another at once', async () =>
   expect(await scene.outcomes([next.replica.propose(command('a'))])).toEqual(['a'])
 })
 
-test('a refused change has a reason, and says whether a retry can help', async () => {
+test('a refused change has a reason, and reports whether a retry can help', async () => {
   const scene = new Scene(3)
   const { id: leader, replica } = await scene.leader()
-  await hearAll(scene, replica)
+  await waitForAllFollowers(scene, replica)
   const follower = scene.replicas.get(scene.members.find((member) => member !== leader) ?? '') as Replica<string>
   const both = [replica.removeReplica(id('n2')), replica.removeReplica(id('n3'))]
   const [, second, unknown, elsewhere] = await scene.outcomes([
@@ -178,7 +178,7 @@ test('a transfer ends with the chosen leader, and fails no proposal', async () =
   expect(await scene.outcomes([next.replica.propose(command('d'))])).toEqual(['d'])
 })
 
-test('a transfer to a dead replica fails, and the leader leads on', async () => {
+test('a transfer to a dead replica fails, and the leader continues to lead', async () => {
   const scene = new Scene(3)
   const { id: first, replica } = await scene.leader()
   const target = scene.members.find((member) => member !== first) ?? id('')

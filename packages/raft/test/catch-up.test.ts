@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { lastIndexOf } from '../src/core/leader/log.ts'
 import { defaultSettings } from '../src/core/leader/settings.ts'
 import type { Progress } from '../src/core/leader/state.ts'
-import { type Leader, settledMembershipOf } from '../src/core/leader/state.ts'
+import { appliedMembershipOf, type Leader } from '../src/core/leader/state.ts'
 import type { LogIndex, ReplicaId } from '../src/core/log/entry.ts'
 import type { SnapshotHeader } from '../src/core/log/snapshot.ts'
 import { maxKeyLength } from '../src/core/log/space.ts'
@@ -14,16 +14,16 @@ const { heartbeatMs, catchUpPatienceMs } = defaultSettings
 
 /** A leader whose follower `n3` has just installed a snapshot up to `index`, and lacks `behind` entries that were written meanwhile. */
 function afterSnapshot(index: number, behind: number): DrivenCore {
-  const core = new DrivenCore({ voters: ['n1', 'n2', late] }).stand('n2')
+  const core = new DrivenCore({ voters: ['n1', 'n2', late] }).campaign('n2')
   write(core, index - lastIndexOf(core.state.log))
-  core.happen({ kind: 'compacted', to: late, prevIndex: 0 as LogIndex })
-  core.happen({ kind: 'snapshotRead', to: late, header: headerAt(core, index), after: '', values: [], done: true })
+  core.dispatch({ kind: 'compacted', to: late, prevIndex: 0 as LogIndex })
+  core.dispatch({ kind: 'snapshotRead', to: late, header: headerAt(core, index), after: '', values: [], done: true })
   write(core, behind)
   return holds(core, index)
 }
 
 function headerAt({ state, term }: DrivenCore, index: number): SnapshotHeader {
-  return { index: index as LogIndex, term, membership: settledMembershipOf(state) }
+  return { index: index as LogIndex, term, membership: appliedMembershipOf(state) }
 }
 
 function write(core: DrivenCore, entries: number): void {
@@ -33,7 +33,7 @@ function write(core: DrivenCore, entries: number): void {
 /** The late follower acknowledges the log up to there. */
 function holds(core: DrivenCore, index: number): DrivenCore {
   const matchIndex = index as LogIndex
-  return core.hear(late, { kind: 'appendReply', term: core.term, receivedIndex: matchIndex, matchIndex })
+  return core.receive(late, { kind: 'appendReply', term: core.term, receivedIndex: matchIndex, matchIndex })
 }
 
 /** Time passes, while the other follower replies. */
@@ -49,20 +49,20 @@ function neededIndex(core: DrivenCore): LogIndex | undefined {
   return written.neededIndex
 }
 
-test('the log is kept for a follower with a snapshot, from its acknowledged index on', () => {
+test('the log is retained for a follower with a snapshot, from its acknowledged index on', () => {
   const core = afterSnapshot(10, 200)
   expect(neededIndex(core)).toBe(10)
   holds(core, 90)
   expect(neededIndex(core)).toBe(90)
 })
 
-test('no log is kept for followers without a snapshot, however far they are behind', () => {
-  const core = new DrivenCore({ voters: ['n1', 'n2', late] }).stand('n2')
+test('no log is retained for followers without a snapshot, however far they are behind', () => {
+  const core = new DrivenCore({ voters: ['n1', 'n2', late] }).campaign('n2')
   write(core, 200)
   expect(neededIndex(core)).toBeUndefined()
 })
 
-test('the log is kept while the follower makes up a sixteenth in time, and for a while after the last time', () => {
+test('the log is retained while the follower closes a sixteenth of its gap in time, and for a while afterwards', () => {
   const core = afterSnapshot(10, 160)
   pass(core, catchUpPatienceMs - heartbeatMs)
   holds(core, 10 + 10 + 1)
@@ -72,7 +72,7 @@ test('the log is kept while the follower makes up a sixteenth in time, and for a
   expect(neededIndex(core)).toBeUndefined()
 })
 
-test('a follower that makes up only a sixteenth in that time is given up', () => {
+test('the leader gives up on a follower that closes only a sixteenth of its gap in that time', () => {
   const core = afterSnapshot(10, 160)
   pass(core, catchUpPatienceMs - heartbeatMs)
   holds(core, 10 + 10)
@@ -80,7 +80,7 @@ test('a follower that makes up only a sixteenth in that time is given up', () =>
   expect(neededIndex(core)).toBeUndefined()
 })
 
-test('no log is kept for a follower that has caught up', () => {
+test('no log is retained for a follower that has caught up', () => {
   const core = afterSnapshot(10, 160)
   holds(core, lastIndexOf(core.state.log))
   pass(core, catchUpPatienceMs)
@@ -106,33 +106,35 @@ test('a follower that needs another snapshot needs nothing of the log', () => {
   const core = afterSnapshot(10, 200)
   expect(neededIndex(core)).toBe(10)
   const { nextIndex } = (core.state.role as Leader).followers.get(late) as Progress
-  core.happen({ kind: 'compacted', to: late, prevIndex: (nextIndex - 1) as LogIndex })
+  core.dispatch({ kind: 'compacted', to: late, prevIndex: (nextIndex - 1) as LogIndex })
   expect(neededIndex(core)).toBeUndefined()
 })
 
 test('a replica that lost the leadership keeps no log for others', () => {
   const core = afterSnapshot(10, 200)
   core.follow('n2', core.term + 1)
-  core.happen({ kind: 'received', from: 'n2' as ReplicaId, message: appendTo(core) })
+  core.dispatch({ kind: 'received', from: 'n2' as ReplicaId, message: appendTo(core) })
   const written = core.effects.find((effect) => effect.kind === 'persist')
   expect(written).toMatchObject({ neededIndex: undefined })
 })
 
-function appendTo({ state, term }: DrivenCore): Parameters<DrivenCore['hear']>[1] {
+function appendTo({ state, term }: DrivenCore): Parameters<DrivenCore['receive']>[1] {
   const prevIndex = lastIndexOf(state.log)
   const entry = { kind: 'command', index: (prevIndex + 1) as LogIndex, term, command: command('theirs') } as const
   const prevTerm = state.log.entries.at(-1)?.term as typeof term
   return { kind: 'append', term, prevIndex, prevTerm, entries: [entry], commitIndex: state.commitIndex }
 }
 
-test('with two that catch up, the one that is further behind counts', () => {
+test('if two followers catch up, the log is retained for the one that is further behind', () => {
   const core = afterSnapshot(10, 200)
   const early = 'n4' as ReplicaId
-  core.happen({ kind: 'changeProposed', proposal: 0, change: { kind: 'addLearner', replica: early } }).acknowledge('n2')
+  core
+    .dispatch({ kind: 'changeProposed', proposal: 0, change: { kind: 'addLearner', replica: early } })
+    .acknowledge('n2')
   const at = lastIndexOf(core.state.log)
-  core.happen({ kind: 'compacted', to: early, prevIndex: at })
-  core.happen({ kind: 'snapshotRead', to: early, header: headerAt(core, at), after: '', values: [], done: true })
-  core.hear(early, { kind: 'appendReply', term: core.term, receivedIndex: at, matchIndex: at })
+  core.dispatch({ kind: 'compacted', to: early, prevIndex: at })
+  core.dispatch({ kind: 'snapshotRead', to: early, header: headerAt(core, at), after: '', values: [], done: true })
+  core.receive(early, { kind: 'appendReply', term: core.term, receivedIndex: at, matchIndex: at })
   expect(neededIndex(core)).toBe(10)
   holds(core, at + 1)
   expect(neededIndex(core)).toBe(at)
@@ -149,11 +151,11 @@ test('a follower under load needs one snapshot, though more is written meanwhile
   }
   for (let round = 0; round < 100; round++) await load(round)
   process?.start()
-  const isIn = (): boolean => {
+  const hasCaughtUp = (): boolean => {
     const follower = scene.replicas.get(absent)?.status()
     return follower !== undefined && replica.status().lastIndex - follower.lastIndex <= 8
   }
-  for (let round = 100; !isIn(); round++) {
+  for (let round = 100; !hasCaughtUp(); round++) {
     expect(round).toBeLessThan(1000)
     await load(round)
   }

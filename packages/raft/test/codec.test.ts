@@ -122,7 +122,7 @@ test('a message that is truncated, or followed by more bytes, is refused', () =>
   )
 })
 
-test('any bytes are a message or are refused, without another error, and quickly', () => {
+test('arbitrary bytes are quickly decoded or refused, and cause no other error', () => {
   const mutated = fc.tuple(message, fc.nat(), fc.nat(255)).map(([sent, position, value]) => {
     const bytes = encodeMessage(sent).slice()
     bytes[position % bytes.length] = value

@@ -14,7 +14,7 @@ import { machine } from './scene.ts'
 
 const three = ['n1', 'n2', 'n3']
 
-function disbelieved({ effects }: DrivenCore): readonly string[] {
+function contradictingSenders({ effects }: DrivenCore): readonly string[] {
   return effects.flatMap((effect) =>
     effect.kind === 'notice' && effect.event.kind === 'disbelieved' ? [effect.event.replica] : [],
   )
@@ -46,10 +46,10 @@ function chunk(term: number, index: number, snapshotTerm = term): Message {
 describe('a message that contradicts certain knowledge is dropped and reported', () => {
   test('a second leader of a term, at a follower and at the first leader', () => {
     const follower = new DrivenCore({ voters: three }).follow('n2', 1).follow('n3', 1)
-    expect(disbelieved(follower)).toEqual(['n3'])
+    expect(contradictingSenders(follower)).toEqual(['n3'])
     expect(follower.sent).toEqual([])
-    const leader = new DrivenCore({ voters: three }).stand('n2').follow('n3', 1)
-    expect(disbelieved(leader)).toEqual(['n3'])
+    const leader = new DrivenCore({ voters: three }).campaign('n2').follow('n3', 1)
+    expect(contradictingSenders(leader)).toEqual(['n3'])
     expect(leader.state.role.kind).toBe('leader')
   })
 
@@ -58,59 +58,61 @@ describe('a message that contradicts certain knowledge is dropped and reported',
     ['at the position', append(2, 2, 2, [2], 0)],
     ['at the end of an old append', append(2, 0, 0, [1, 2], 0)],
   ])('a later leader with another entry where one is committed, %s', (_, forged) => {
-    const core = new DrivenCore({ voters: three }).hear('n2', append(1, 0, 0, [1, 1], 2))
+    const core = new DrivenCore({ voters: three }).receive('n2', append(1, 0, 0, [1, 1], 2))
     expect(core.state.commitIndex).toBe(2)
-    core.hear('n3', forged)
-    expect(disbelieved(core)).toEqual(['n3'])
+    core.receive('n3', forged)
+    expect(contradictingSenders(core)).toEqual(['n3'])
     expect(core.state.log.entries.map(({ term }) => term)).toEqual([1, 1])
   })
 
   test('a leader that takes back an entry of its own term', () => {
-    const core = new DrivenCore({ voters: three, term: 1 }).hear('n2', append(2, 0, 0, [1, 1], 0))
-    core.hear('n2', append(2, 1, 1, [2], 0))
-    expect(disbelieved(core)).toEqual(['n2'])
+    const core = new DrivenCore({ voters: three, term: 1 }).receive('n2', append(2, 0, 0, [1, 1], 0))
+    core.receive('n2', append(2, 1, 1, [2], 0))
+    expect(contradictingSenders(core)).toEqual(['n2'])
   })
 
   test('a follower with more entries than its leader', () => {
-    const core = new DrivenCore({ voters: three }).stand('n2')
+    const core = new DrivenCore({ voters: three }).campaign('n2')
     const more = { receivedIndex: 2 as LogIndex, matchIndex: 2 as LogIndex }
-    core.hear('n2', { kind: 'appendReply', term: core.term, ...more })
-    expect(disbelieved(core)).toEqual(['n2'])
-    core.hear('n2', { kind: 'heartbeatReply', term: core.term, round: 1, sentIndex: 2 as LogIndex, ...more })
-    expect(disbelieved(core)).toEqual(['n2'])
+    core.receive('n2', { kind: 'appendReply', term: core.term, ...more })
+    expect(contradictingSenders(core)).toEqual(['n2'])
+    core.receive('n2', { kind: 'heartbeatReply', term: core.term, round: 1, sentIndex: 2 as LogIndex, ...more })
+    expect(contradictingSenders(core)).toEqual(['n2'])
     expect(core.state.commitIndex).toBe(0)
   })
 
   test("a snapshot that contradicts its leader's log", () => {
     const core = new DrivenCore({ voters: three, term: 1 })
-      .hear('n2', append(2, 0, 0, [1, 1], 0))
-      .hear('n2', chunk(2, 2))
-    expect(disbelieved(core)).toEqual(['n2'])
+      .receive('n2', append(2, 0, 0, [1, 1], 0))
+      .receive('n2', chunk(2, 2))
+    expect(contradictingSenders(core)).toEqual(['n2'])
     expect(core.state.incoming).toBeUndefined()
   })
 })
 
-describe('a replica that installs a snapshot lacks committed entries until that is done', () => {
-  const installing = (): DrivenCore => new DrivenCore({ voters: three, term: 1 }).hear('n2', chunk(1, 5))
+describe('a replica that is installing a snapshot, and so lacks committed entries,', () => {
+  const installing = (): DrivenCore => new DrivenCore({ voters: three, term: 1 }).receive('n2', chunk(1, 5))
 
-  test('and starts no election, even at the request of a leader', () => {
+  test('starts no election, even at the request of a leader', () => {
     const core = installing()
     expect(core.state.incoming?.phase).toBe('installing')
-    expect(core.hear('n2', { kind: 'timeoutNow', term: 1 as Term }).sent).toEqual([])
+    expect(core.receive('n2', { kind: 'timeoutNow', term: 1 as Term }).sent).toEqual([])
     expect(core.tick(5000).sent).not.toContainEqual(expect.objectContaining({ kind: 'requestPreVote' }))
     expect(core.state.role.kind).toBe('follower')
   })
 
-  test('and accepts no other snapshot, not even one that its old log has', () => {
+  test('accepts no other snapshot, not even one that its old log has', () => {
     const { entries } = append(1, 0, 0, [1, 1, 1], 0)
-    const core = new DrivenCore({ voters: three, term: 1, entries }).hear('n2', chunk(2, 2)).hear('n2', chunk(2, 3, 1))
+    const core = new DrivenCore({ voters: three, term: 1, entries })
+      .receive('n2', chunk(2, 2))
+      .receive('n2', chunk(2, 3, 1))
     expect(core.sent).toEqual([])
     expect(core.state.commitIndex).toBe(0)
   })
 })
 
 type Act =
-  | { readonly kind: 'hear'; readonly from: string; readonly forge: (replica: RunningReplica<string>) => Message }
+  | { readonly kind: 'receive'; readonly from: string; readonly forge: (replica: RunningReplica<string>) => Message }
   | { readonly kind: 'wait'; readonly ms: number }
   | { readonly kind: 'call'; readonly call: (replica: RunningReplica<string>) => Promise<unknown> }
 
@@ -118,7 +120,7 @@ const act: fc.Arbitrary<Act> = fc.oneof(
   {
     weight: 8,
     arbitrary: fc.record({
-      kind: fc.constant('hear' as const),
+      kind: fc.constant('receive' as const),
       from: fc.constantFrom('n2', 'n2', 'n3', 'n9'),
       forge: forgery,
     }),
@@ -141,7 +143,7 @@ const act: fc.Arbitrary<Act> = fc.oneof(
 )
 
 /** Sends a replica forged messages in the name of the others, which do not run. */
-async function besiege(
+async function sendForgeries(
   acts: readonly Act[],
   members: readonly ReplicaId[],
   consensus: ConsensusName,
@@ -188,7 +190,7 @@ test.each([
 ] as const)('no message of others, true or forged, makes a %s fail', async (_, members, consensus) => {
   await fc.assert(
     fc.asyncProperty(fc.array(act, { minLength: 1, maxLength: 40 }), async (acts) => {
-      const failed = (await besiege(acts, members as readonly string[] as readonly ReplicaId[], consensus)).find(
+      const failed = (await sendForgeries(acts, members as readonly string[] as readonly ReplicaId[], consensus)).find(
         ({ kind }) => kind === 'failed',
       )
       if (failed?.kind === 'failed') throw failed.error

@@ -27,69 +27,72 @@ test('terms in a log never decrease', () => {
     return { term: term as Term, index: (position + 1) as LogIndex, kind: 'command', command: new Uint8Array() }
   })
   const before = { prevIndex: 0 as LogIndex, prevTerm: 0 as Term, commitIndex: 0 as LogIndex }
-  expect(() => core.hear('n2', { kind: 'append', term: 3 as Term, ...before, entries })).toThrow(InvariantError)
+  expect(() => core.receive('n2', { kind: 'append', term: 3 as Term, ...before, entries })).toThrow(InvariantError)
 })
 
 describe('a replica with a live leader does not help to depose it', () => {
   test('a follower ignores the term of a vote request, and sends no reply', () => {
-    const core = new DrivenCore({ voters: three }).follow('n2', 1).askedForVote('n3', 9, false)
+    const core = new DrivenCore({ voters: three }).follow('n2', 1).receiveVoteRequest('n3', 9, false)
     expect(core.sent).toEqual([])
     expect(core.term).toBe(1)
   })
 
-  test('nor does the leader itself', () => {
-    const core = new DrivenCore({ voters: three }).stand('n2').askedForVote('n3', 9, false)
+  test('the leader ignores a vote request, too', () => {
+    const core = new DrivenCore({ voters: three }).campaign('n2').receiveVoteRequest('n3', 9, false)
     expect(core.state.role.kind).toBe('leader')
     expect(core.term).toBe(1)
   })
 
-  test('nor does a follower grant a pre-vote', () => {
+  test('a follower grants no pre-vote', () => {
     const core = new DrivenCore({ voters: three }).follow('n2', 1)
     const { log } = core.state
-    core.hear('n3', { kind: 'requestPreVote', term: 2 as Term, lastIndex: log.baseIndex, lastTerm: log.baseTerm })
+    core.receive('n3', { kind: 'requestPreVote', term: 2 as Term, lastIndex: log.baseIndex, lastTerm: log.baseTerm })
     expect(core.sent).toMatchObject([{ kind: 'preVoteReply', to: 'n3', granted: false }])
   })
 
-  test('unless the leader itself requested the election', () => {
-    const follower = new DrivenCore({ voters: three }).follow('n2', 1).askedForVote('n3', 2, true)
+  test('a replica does vote if the leader itself requested the election', () => {
+    const follower = new DrivenCore({ voters: three }).follow('n2', 1).receiveVoteRequest('n3', 2, true)
     expect(follower.sent).toMatchObject([{ kind: 'voteReply', to: 'n3', term: 2, granted: true }])
-    const leader = new DrivenCore({ voters: three }).stand('n2').acknowledge('n2').askedForVote('n2', 2, true)
+    const leader = new DrivenCore({ voters: three }).campaign('n2').acknowledge('n2').receiveVoteRequest('n2', 2, true)
     expect(leader.sent).toMatchObject([{ kind: 'voteReply', to: 'n2', term: 2, granted: true }])
     expect(leader.state.role.kind).toBe('follower')
   })
 
-  test('it does after an election time-out without the leader', () => {
+  test('a follower votes again after an election time-out without the leader', () => {
     const core = new DrivenCore({ voters: three }).follow('n2', 1)
-    core.tick(499).askedForVote('n3', 2, false)
+    core.tick(499).receiveVoteRequest('n3', 2, false)
     expect(core.sent).toEqual([])
     core.state.electionElapsedMs = 0
-    core.tick(1).askedForVote('n3', 2, false)
+    core.tick(1).receiveVoteRequest('n3', 2, false)
     expect(core.sent).toMatchObject([{ kind: 'voteReply', term: 2, granted: true }])
   })
 })
 
 describe('only voters count', () => {
-  test('a learner and a stranger elect no leader', () => {
+  test('the votes of a learner and a non-member elect no leader', () => {
     const core = new DrivenCore(withLearner).tick(500)
-    for (const other of ['n4', 'n9']) core.hear(other, { kind: 'preVoteReply', term: 1 as Term, granted: true })
+    for (const other of ['n4', 'n9']) core.receive(other, { kind: 'preVoteReply', term: 1 as Term, granted: true })
     expect(core.state.role.kind).toBe('preCandidate')
-    core.hear('n2', { kind: 'preVoteReply', term: 1 as Term, granted: true })
+    core.receive('n2', { kind: 'preVoteReply', term: 1 as Term, granted: true })
     expect(kinds(core)).toEqual(['requestVote n2', 'requestVote n3'])
-    for (const other of ['n4', 'n9']) core.hear(other, { kind: 'voteReply', term: 1 as Term, granted: true })
+    for (const other of ['n4', 'n9']) core.receive(other, { kind: 'voteReply', term: 1 as Term, granted: true })
     expect(core.state.role.kind).toBe('candidate')
-    core.hear('n3', { kind: 'voteReply', term: 1 as Term, granted: true })
+    core.receive('n3', { kind: 'voteReply', term: 1 as Term, granted: true })
     expect(core.state.role.kind).toBe('leader')
   })
 
-  test('an entry on the disk of a learner is not committed by that', () => {
-    const core = new DrivenCore(withLearner).stand('n2').acknowledge('n4', 'n9')
+  test('an entry on the disk of a learner does not count toward a commit', () => {
+    const core = new DrivenCore(withLearner).campaign('n2').acknowledge('n4', 'n9')
     expect(core.state.commitIndex).toBe(0)
     core.acknowledge('n3')
     expect(core.state.commitIndex).toBe(1)
   })
 
   test('a learner confirms no read', () => {
-    const core = new DrivenCore(withLearner).stand('n2').acknowledge('n2').happen({ kind: 'asked', read: 7 })
+    const core = new DrivenCore(withLearner)
+      .campaign('n2')
+      .acknowledge('n2')
+      .dispatch({ kind: 'readRequested', read: 7 })
     core.answer('n4', 'n9')
     expect(core.effects).toEqual([])
     core.answer('n3')
@@ -97,7 +100,7 @@ describe('only voters count', () => {
   })
 
   test('a leader with replies of learners only steps down', () => {
-    const core = new DrivenCore(withLearner).stand('n2').acknowledge('n2')
+    const core = new DrivenCore(withLearner).campaign('n2').acknowledge('n2')
     core.tick(400).answer('n4').tick(99)
     expect(core.state.role.kind).toBe('leader')
     core.tick(1)
@@ -105,8 +108,8 @@ describe('only voters count', () => {
     expect(notices(core)).toEqual(['lostQuorum', 'lostLeadership', 'leaderChanged'])
   })
 
-  test('a reply of a voter keeps it in office', () => {
-    const core = new DrivenCore(withLearner).stand('n2').acknowledge('n2')
+  test('a leader with replies of a voter keeps its leadership', () => {
+    const core = new DrivenCore(withLearner).campaign('n2').acknowledge('n2')
     core.tick(400).answer('n3').tick(400)
     expect(core.state.role.kind).toBe('leader')
   })
@@ -114,8 +117,12 @@ describe('only voters count', () => {
 
 describe('a leader that removed itself', () => {
   const leaving = (): DrivenCore => {
-    const core = new DrivenCore({ voters: three }).stand('n2').acknowledge('n2', 'n3')
-    return core.happen({ kind: 'changeProposed', proposal: 1, change: { kind: 'remove', replica: 'n1' as ReplicaId } })
+    const core = new DrivenCore({ voters: three }).campaign('n2').acknowledge('n2', 'n3')
+    return core.dispatch({
+      kind: 'changeProposed',
+      proposal: 1,
+      change: { kind: 'remove', replica: 'n1' as ReplicaId },
+    })
   }
 
   test('does not count its own disk', () => {
@@ -126,9 +133,9 @@ describe('a leader that removed itself', () => {
   })
 
   test('does not count its own reply in a leadership check', () => {
-    const core = leaving().happen({ kind: 'asked', read: 1 }).answer('n2')
+    const core = leaving().dispatch({ kind: 'readRequested', read: 1 }).answer('n2')
     expect(core.effects.some(({ kind }) => kind === 'readConfirmed')).toBe(false)
-    core.happen({ kind: 'asked', read: 2 }).answer('n2', 'n3')
+    core.dispatch({ kind: 'readRequested', read: 2 }).answer('n2', 'n3')
     expect(core.effects).toContainEqual({ kind: 'readConfirmed', read: 2 })
   })
 
@@ -159,10 +166,10 @@ test.each([
   ['a learner', { id: 'n4', ...withLearner }],
   ['a replica that joins', { id: 'n4', voters: [] }],
   ['a replica that does not know the candidate', { id: 'n2', voters: three }],
-])('%s votes all the same, because its own membership may be old', (_, options) => {
-  const core = new DrivenCore(options).askedForVote('n7', 3, false)
+])('%s still votes, because its own membership may be old', (_, options) => {
+  const core = new DrivenCore(options).receiveVoteRequest('n7', 3, false)
   expect(core.sent).toMatchObject([{ kind: 'voteReply', to: 'n7', term: 3, granted: true }])
-  core.askedForVote('n8', 3, false)
+  core.receiveVoteRequest('n8', 3, false)
   expect(core.sent).toMatchObject([{ kind: 'voteReply', to: 'n8', term: 3, granted: false }])
 })
 
@@ -178,12 +185,12 @@ test('a replica that an uncommitted change removes campaigns without its own vot
   const entry = { term: 1 as Term, index: 1 as LogIndex, kind: 'members', command } as const
   const core = new DrivenCore({ voters: three, term: 1, entries: [entry] }).tick(1000)
   expect(kinds(core)).toEqual(['requestPreVote n2', 'requestPreVote n3', 'requestPreVote n4'])
-  core.hear('n2', { kind: 'preVoteReply', term: 2 as Term, granted: true })
+  core.receive('n2', { kind: 'preVoteReply', term: 2 as Term, granted: true })
   expect(core.state.role.kind).toBe('preCandidate')
-  core.hear('n3', { kind: 'preVoteReply', term: 2 as Term, granted: true })
-  core.hear('n2', { kind: 'voteReply', term: 2 as Term, granted: true })
+  core.receive('n3', { kind: 'preVoteReply', term: 2 as Term, granted: true })
+  core.receive('n2', { kind: 'voteReply', term: 2 as Term, granted: true })
   expect(core.state.role.kind).toBe('candidate')
-  core.hear('n3', { kind: 'voteReply', term: 2 as Term, granted: true })
+  core.receive('n3', { kind: 'voteReply', term: 2 as Term, granted: true })
   expect(core.state.role.kind).toBe('leader')
 })
 
@@ -202,7 +209,7 @@ test('messages that wait for a flush that does not end are limited', () => {
 
 describe('applied changes', () => {
   const settings = { applyFlushEntries: 3, applyFlushMs: 200 }
-  const leader = (): DrivenCore => new DrivenCore({ voters: three, settings }).stand('n2').acknowledge('n2')
+  const leader = (): DrivenCore => new DrivenCore({ voters: three, settings }).campaign('n2').acknowledge('n2')
   /** For each write of the last event, whether it includes applied changes. */
   const writes = ({ effects }: DrivenCore): readonly boolean[] =>
     effects.flatMap((effect) => (effect.kind === 'persist' ? [effect.membership !== undefined] : []))
@@ -226,8 +233,8 @@ describe('applied changes', () => {
 
 test('the disk gets the membership as of the applied index, not one that may be rolled back', () => {
   const settings = { applyFlushEntries: 1 }
-  const core = new DrivenCore({ voters: three, settings }).stand('n2').acknowledge('n2')
-  core.happen({ kind: 'changeProposed', proposal: 1, change: { kind: 'addLearner', replica: 'n4' as ReplicaId } })
+  const core = new DrivenCore({ voters: three, settings }).campaign('n2').acknowledge('n2')
+  core.dispatch({ kind: 'changeProposed', proposal: 1, change: { kind: 'addLearner', replica: 'n4' as ReplicaId } })
   const written = core.effects.find((effect) => effect.kind === 'persist')
   expect(written).toMatchObject({ membership: { index: 0, voters: three, learners: [] } })
 })
@@ -236,7 +243,7 @@ describe("an election at the leader's request", () => {
   const timeoutNow = (term: number): { kind: 'timeoutNow'; term: Term } => ({ kind: 'timeoutNow', term: term as Term })
 
   test('needs no pre-vote, and is marked as requested by the leader', () => {
-    const core = new DrivenCore({ voters: three }).follow('n2', 1).hear('n2', timeoutNow(1))
+    const core = new DrivenCore({ voters: three }).follow('n2', 1).receive('n2', timeoutNow(1))
     expect(core.sent).toMatchObject([
       { kind: 'requestVote', to: 'n2', term: 2, isTransfer: true },
       { kind: 'requestVote', to: 'n3', term: 2, isTransfer: true },
@@ -245,22 +252,22 @@ describe("an election at the leader's request", () => {
 
   test('is started only for the present leader', () => {
     const core = new DrivenCore({ voters: three }).follow('n2', 5)
-    expect(core.hear('n3', timeoutNow(5)).sent).toEqual([])
-    expect(core.hear('n2', timeoutNow(4)).sent).toEqual([])
-    expect(core.hear('n3', timeoutNow(6)).sent).toEqual([])
+    expect(core.receive('n3', timeoutNow(5)).sent).toEqual([])
+    expect(core.receive('n2', timeoutNow(4)).sent).toEqual([])
+    expect(core.receive('n3', timeoutNow(6)).sent).toEqual([])
   })
 
-  test('is not for learners', () => {
+  test('is not started by a learner', () => {
     const core = new DrivenCore({ id: 'n4', ...withLearner }).follow('n1', 1)
-    expect(core.hear('n1', timeoutNow(1)).sent).toEqual([])
+    expect(core.receive('n1', timeoutNow(1)).sent).toEqual([])
   })
 
   test('is requested only when everything is committed and the target has it', () => {
     const core = new DrivenCore({ voters: [...three, 'n4', 'n5'] })
-      .stand('n2', 'n3')
+      .campaign('n2', 'n3')
       .acknowledge('n2', 'n3')
       .propose('a')
-    core.happen({ kind: 'transferAsked', transfer: 1, to: 'n2' as ReplicaId })
+    core.dispatch({ kind: 'transferRequested', transfer: 1, to: 'n2' as ReplicaId })
     expect(kinds(core)).toEqual([])
     core.acknowledge('n2')
     expect(kinds(core)).not.toContain('timeoutNow n2')
@@ -272,60 +279,60 @@ describe("an election at the leader's request", () => {
 describe('a follower is catching up', () => {
   const at = (index: number): LogIndex => index as LogIndex
   /** The leader sends this commit index, and the entries up to `last`. */
-  const hear = (core: DrivenCore, commitIndex: number, last = commitIndex): DrivenCore => {
+  const receiveAppend = (core: DrivenCore, commitIndex: number, last = commitIndex): DrivenCore => {
     const prevIndex = lastIndexOf(core.state.log)
     const entries = Array.from({ length: last - prevIndex }, (_, position): Entry => {
       return { term: core.term, index: at(prevIndex + position + 1), kind: 'command', command: new Uint8Array() }
     })
     const append = { prevIndex, prevTerm: lastTermOf(core.state.log), entries, commitIndex: at(commitIndex) }
-    return core.hear(core.term === 1 ? 'n2' : 'n3', { kind: 'append', term: core.term, ...append })
+    return core.receive(core.term === 1 ? 'n2' : 'n3', { kind: 'append', term: core.term, ...append })
   }
   const follower = (): DrivenCore => new DrivenCore({ voters: three, term: 1 })
 
   test('until it has what was committed when it began, however much follows meanwhile', () => {
-    const core = hear(follower(), 5000, 10)
+    const core = receiveAppend(follower(), 5000, 10)
     expect(catchingUpTo(core.state)).toBe(5000)
-    hear(core.tick(400), 9000, 4000)
+    receiveAppend(core.tick(400), 9000, 4000)
     expect(catchingUpTo(core.state)).toBe(9000)
-    hear(core.tick(400), 9000, 8000) // what it has now was committed 0.8 s ago
+    receiveAppend(core.tick(400), 9000, 8000) // what it has now was committed 0.8 s ago
     expect(catchingUpTo(core.state)).toBeUndefined()
   })
 
   test('while its entries are older than a second, though it reaches one goal after the other', () => {
-    const core = hear(follower(), 5000, 10)
+    const core = receiveAppend(follower(), 5000, 10)
     for (let round = 1; round <= 3; round++) {
-      hear(core.tick(400).tick(601), 5000 + 4000 * round, 1000 + 4000 * round)
+      receiveAppend(core.tick(400).tick(601), 5000 + 4000 * round, 1000 + 4000 * round)
       expect(catchingUpTo(core.state)).toBe(5000 + 4000 * round)
     }
   })
 
   test('until it has an entry of the term, because a new leader may not know the newest commit', () => {
-    const core = hear(follower(), 10)
+    const core = receiveAppend(follower(), 10)
     expect(catchingUpTo(core.state)).toBeUndefined()
     const prev = { prevIndex: at(10), prevTerm: core.term }
     const append = { kind: 'append', term: 2 as Term, ...prev, entries: [], commitIndex: at(10) } as const
-    core.hear('n3', append)
+    core.receive('n3', append)
     expect(catchingUpTo(core.state)).toBe(10)
-    hear(core, 5000, 11)
+    receiveAppend(core, 5000, 11)
     expect(catchingUpTo(core.state)).toBe(5000)
   })
 
-  test("not while it is always a little behind, nor during a leader's announced pause", () => {
-    const core = hear(follower(), 10)
+  test("unless it is only a little behind all the time, or waits during a leader's announced pause", () => {
+    const core = receiveAppend(follower(), 10)
     for (let last = 20; last < 2000; last += 10) {
-      hear(core.tick(50), last + 10, last)
+      receiveAppend(core.tick(50), last + 10, last)
       expect(catchingUpTo(core.state)).toBeUndefined()
     }
-    hear(core, 2000).state.restMs = 2000
+    receiveAppend(core, 2000).state.restMs = 2000
     expect(catchingUpTo(core.tick(1000).tick(900).state)).toBeUndefined()
   })
 })
 
 test('a replica that stops writes its applied changes, and reports it once they are on disk', () => {
-  const core = new DrivenCore({ voters: three }).stand('n2').propose('a').acknowledge('n2')
+  const core = new DrivenCore({ voters: three }).campaign('n2').propose('a').acknowledge('n2')
   const { appliedIndex, appliedHandedIndex } = core.state
   expect(appliedIndex).toBeGreaterThan(appliedHandedIndex)
-  core.happen({ kind: 'shutdownAsked', hasLed: true })
+  core.dispatch({ kind: 'shutdownRequested', hasLed: true })
   expect(core.effects.filter(({ kind }) => kind === 'persist' || kind === 'stopped')).toMatchObject([
     { kind: 'persist', membership: { voters: three } },
     { kind: 'stopped' },
@@ -335,26 +342,31 @@ test('a replica that stops writes its applied changes, and reports it once they 
 
 test('a disk that lost acknowledged entries stops the replica', () => {
   const core = new DrivenCore({ voters: three }).follow('n2', 1)
-  const told = { term: 1 as Term, round: 2, commitIndex: core.state.commitIndex, sentIndex: core.state.commitIndex }
-  core.hear('n2', { kind: 'heartbeat', ...told, matchIndex: core.state.log.durableIndex })
-  expect(() => core.hear('n2', { kind: 'heartbeat', ...told, matchIndex: 1 as typeof told.sentIndex })).toThrow(
-    expect.objectContaining({ name: 'StoreError', code: 'outdated' }),
-  )
+  const heartbeat = {
+    term: 1 as Term,
+    round: 2,
+    commitIndex: core.state.commitIndex,
+    sentIndex: core.state.commitIndex,
+  }
+  core.receive('n2', { kind: 'heartbeat', ...heartbeat, matchIndex: core.state.log.durableIndex })
+  expect(() =>
+    core.receive('n2', { kind: 'heartbeat', ...heartbeat, matchIndex: 1 as typeof heartbeat.sentIndex }),
+  ).toThrow(expect.objectContaining({ name: 'StoreError', code: 'outdated' }))
 })
 
 test('a follower that refuses entries which it acknowledged gets one append for each heartbeat', () => {
-  const core = new DrivenCore({ voters: three }).stand('n2').acknowledge('n2', 'n3')
+  const core = new DrivenCore({ voters: three }).campaign('n2').acknowledge('n2', 'n3')
   const lastIndex = core.state.commitIndex
   const refuse = (): DrivenCore => {
     const none = 0 as LogIndex
     const refusal = { prevIndex: lastIndex, hintIndex: none, hintTerm: core.term } as const
-    return core.hear('n2', { kind: 'appendRefusal', term: core.term, ...refusal })
+    return core.receive('n2', { kind: 'appendRefusal', term: core.term, ...refusal })
   }
   /** It has received nothing since a restart, and its disk has the whole log. */
   const answer = (): DrivenCore => {
     core.tick(50)
-    const heard = { round: 1, sentIndex: lastIndex, receivedIndex: 0 as LogIndex, matchIndex: 0 as LogIndex }
-    return core.hear('n2', { kind: 'heartbeatReply', term: core.term, ...heard })
+    const position = { round: 1, sentIndex: lastIndex, receivedIndex: 0 as LogIndex, matchIndex: 0 as LogIndex }
+    return core.receive('n2', { kind: 'heartbeatReply', term: core.term, ...position })
   }
   for (let round = 0; round < 3; round++) {
     expect(answer().sent).toMatchObject([{ kind: 'append', to: 'n2', prevIndex: lastIndex }])
@@ -367,7 +379,7 @@ test('bytes in flight to one follower are limited, however much waits', () => {
   const batches = fc.array(fc.array(fc.nat(3900), { maxLength: 10 }), { maxLength: 8 })
   fc.assert(
     fc.property(batches, (turns) => {
-      const core = new DrivenCore({ voters: three, settings }).stand('n2').acknowledge('n2', 'n3')
+      const core = new DrivenCore({ voters: three, settings }).campaign('n2').acknowledge('n2', 'n3')
       let inFlight = 0
       for (const sizes of turns) {
         core.propose(...sizes.map((size) => 'x'.repeat(size)))

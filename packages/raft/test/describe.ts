@@ -65,7 +65,7 @@ export function describeEvent(event: RaftEvent): string | undefined {
     case 'becameLeader':
       return `is ready to serve term ${event.term}`
     case 'lostQuorum':
-      return `hears no majority in term ${event.term}`
+      return `has no contact with a majority in term ${event.term}`
     case 'transferred':
       return `has handed over to ${event.leader}`
     case 'membershipChanged':

@@ -18,7 +18,7 @@ export interface DrivenCoreOptions {
   readonly consensus?: Consensus
 }
 
-/** A core that a test drives: its disk finishes each write at once, and the test sends the messages of the others. */
+/** A core that a test drives: its disk completes each write at once, and the test sends the messages of the others. */
 export class DrivenCore {
   readonly state: RaftState
   readonly #consensus: Consensus
@@ -57,8 +57,8 @@ export class DrivenCore {
     return this.effects.flatMap((effect) => (effect.kind === 'send' ? [{ ...effect.message, to: effect.to }] : []))
   }
 
-  /** Processes events, then finishes each write that they cause. */
-  happen(...events: readonly Event[]): this {
+  /** Processes events, then completes each write that they cause. */
+  dispatch(...events: readonly Event[]): this {
     const effects: Effect[] = []
     let next = events
     for (;;) {
@@ -73,25 +73,25 @@ export class DrivenCore {
   }
 
   tick(elapsedMs: number): this {
-    return this.happen({ kind: 'tick', elapsedMs, chance: 0 })
+    return this.dispatch({ kind: 'tick', elapsedMs, chance: 0 })
   }
 
-  hear(from: string, message: Message): this {
-    return this.happen({ kind: 'received', from: from as ReplicaId, message })
+  receive(from: string, message: Message): this {
+    return this.dispatch({ kind: 'received', from: from as ReplicaId, message })
   }
 
   propose(...commands: readonly string[]): this {
-    return this.happen(
+    return this.dispatch(
       ...commands.map((text, proposal): Event => ({ kind: 'proposed', proposal, command: Buffer.from(text) })),
     )
   }
 
   /** Starts an election with the votes of `voters`. */
-  stand(...voters: readonly string[]): this {
+  campaign(...voters: readonly string[]): this {
     this.tick(this.state.settings.electionTimeoutMinMs)
-    const asked = (this.term + 1) as Term
-    for (const voter of voters) this.hear(voter, { kind: 'preVoteReply', term: asked, granted: true })
-    for (const voter of voters) this.hear(voter, { kind: 'voteReply', term: asked, granted: true })
+    const nextTerm = (this.term + 1) as Term
+    for (const voter of voters) this.receive(voter, { kind: 'preVoteReply', term: nextTerm, granted: true })
+    for (const voter of voters) this.receive(voter, { kind: 'voteReply', term: nextTerm, granted: true })
     return this
   }
 
@@ -99,7 +99,7 @@ export class DrivenCore {
   acknowledge(...others: readonly string[]): this {
     const matchIndex = lastIndexOf(this.state.log)
     for (const other of others) {
-      this.hear(other, { kind: 'appendReply', term: this.term, receivedIndex: matchIndex, matchIndex })
+      this.receive(other, { kind: 'appendReply', term: this.term, receivedIndex: matchIndex, matchIndex })
     }
     return this
   }
@@ -111,20 +111,20 @@ export class DrivenCore {
     const index = lastIndexOf(log)
     const { term } = this
     const holding = { sentIndex: index, receivedIndex: index, matchIndex: index }
-    for (const other of others) this.hear(other, { kind: 'heartbeatReply', term, round, ...holding })
+    for (const other of others) this.receive(other, { kind: 'heartbeatReply', term, round, ...holding })
     return this
   }
 
   /** A leader of this term sends a heartbeat. */
   follow(leader: string, term: number): this {
     const log = { commitIndex: 0 as LogIndex, round: 1, sentIndex: 0 as LogIndex, matchIndex: 0 as LogIndex }
-    return this.hear(leader, { kind: 'heartbeat', term: term as Term, ...log })
+    return this.receive(leader, { kind: 'heartbeat', term: term as Term, ...log })
   }
 
   /** A candidate requests a vote with a log equal to this one. */
-  askedForVote(candidate: string, term: number, isTransfer: boolean): this {
+  receiveVoteRequest(candidate: string, term: number, isTransfer: boolean): this {
     const lastIndex = lastIndexOf(this.state.log)
     const lastTerm = lastTermOf(this.state.log)
-    return this.hear(candidate, { kind: 'requestVote', term: term as Term, lastIndex, lastTerm, isTransfer })
+    return this.receive(candidate, { kind: 'requestVote', term: term as Term, lastIndex, lastTerm, isTransfer })
   }
 }

@@ -8,7 +8,7 @@ import { machine, Scene } from './scene.ts'
 
 const id = 'n1' as ReplicaId
 
-test('of two processes on copies the later one stops, once the other replies', () => {
+test('of two processes on copies of one store, the later one stops, once the other replies', () => {
   const [earlier, later] = [new DuplicateDetector(id, 1, 500), new DuplicateDetector(id, 2, 500)]
   expect(earlier.receive(earlier.probe)).toBeUndefined()
   const answer = earlier.receive(later.probe) ?? later.probe
@@ -19,9 +19,9 @@ test('of two processes on copies the later one stops, once the other replies', (
 
 test('a replica sends itself probes all the time at first, and now and then later', () => {
   const twin = new DuplicateDetector(id, 1, 500)
-  const said = Array.from({ length: 1_000 }, (_, tick) => twin.isDue(25) && (tick + 1) * 25).filter(Boolean)
-  expect(said.slice(0, 20)).toEqual(Array.from({ length: 20 }, (_, at) => (at + 1) * 25))
-  expect(said.slice(20)).toEqual([5_500, 10_500, 15_500, 20_500])
+  const probeTimes = Array.from({ length: 1_000 }, (_, tick) => twin.isDue(25) && (tick + 1) * 25).filter(Boolean)
+  expect(probeTimes.slice(0, 20)).toEqual(Array.from({ length: 20 }, (_, at) => (at + 1) * 25))
+  expect(probeTimes.slice(20)).toEqual([5_500, 10_500, 15_500, 20_500])
 })
 
 test('a late message of an earlier process stops no later one', async () => {

@@ -9,18 +9,18 @@ test('a turn takes a limited number of messages, but all events of the replica i
   const inbox = new EventQueue({ maxMessagesPerTurn: 3, maxMessageBytesPerTurn: 1000 })
   for (let count = 0; count < 5; count++) {
     if (inbox.hasRoom()) inbox.addMessage(from, message, 10)
-    inbox.add({ kind: 'asked', read: count })
+    inbox.add({ kind: 'readRequested', read: count })
   }
   expect(inbox.hasRoom()).toBe(false)
   expect(inbox.take().map(({ kind }) => kind)).toEqual([
     'received',
-    'asked',
+    'readRequested',
     'received',
-    'asked',
+    'readRequested',
     'received',
-    'asked',
-    'asked',
-    'asked',
+    'readRequested',
+    'readRequested',
+    'readRequested',
   ])
   expect(inbox.hasRoom()).toBe(true)
   expect(inbox.take()).toEqual([])

@@ -8,17 +8,17 @@ import type { RunningReplica } from '../src/replica/replica.ts'
 type Victim = Pick<RunningReplica<string>, 'status' | 'state'>
 
 /** An index close to one of the replica's own. */
-interface Place {
+interface RelativeIndex {
   readonly of: 'start' | 'applied' | 'commit' | 'last'
   readonly off: number
 }
 
-const place: fc.Arbitrary<Place> = fc.record({
+const relativeIndex: fc.Arbitrary<RelativeIndex> = fc.record({
   of: fc.constantFrom('start', 'applied', 'commit', 'last'),
   off: fc.constantFrom(-2, -1, 0, 0, 1, 2, 9),
 })
 
-function indexAt({ of, off }: Place, replica: Victim): LogIndex {
+function indexAt({ of, off }: RelativeIndex, replica: Victim): LogIndex {
   const { appliedIndex, commitIndex, lastIndex } = replica.status()
   const from = { start: 0, applied: appliedIndex, commit: commitIndex, last: lastIndex }[of]
   return Math.max(0, from + off) as LogIndex
@@ -48,9 +48,9 @@ const entryShape = fc.record({
 const append = fc
   .record({
     offset: termOffset,
-    prev: place,
+    prev: relativeIndex,
     prevTermBelow: fc.nat(3),
-    commit: place,
+    commit: relativeIndex,
     shapes: fc.array(entryShape, { maxLength: 5 }),
   })
   .map(({ offset, prev, prevTermBelow, commit, shapes }) => (replica: Victim): Append => {
@@ -74,7 +74,7 @@ const missingEntries = append.map((forge) => (replica: Victim): Message => {
 const chunk = fc
   .record({
     offset: termOffset,
-    at: place,
+    at: relativeIndex,
     below: fc.nat(2),
     membership: fc.constantFrom(...memberships),
     after: fc.constantFrom('', '', 'a', 'b'),
@@ -113,13 +113,13 @@ const other = fc
       'prepare',
     ),
     offset: termOffset,
-    one: place,
-    two: place,
-    three: place,
+    one: relativeIndex,
+    two: relativeIndex,
+    three: relativeIndex,
     round: fc.nat(4),
-    isSo: fc.boolean(),
+    flag: fc.boolean(),
   })
-  .map(({ kind, offset, one, two, three, round, isSo }) => (replica: Victim): Message => {
+  .map(({ kind, offset, one, two, three, round, flag }) => (replica: Victim): Message => {
     const term = termAt(offset, replica)
     const [low, high] = [indexAt(one, replica), indexAt(two, replica)].toSorted((a, b) => a - b) as [LogIndex, LogIndex]
     const third = indexAt(three, replica)
@@ -127,10 +127,10 @@ const other = fc
       case 'requestPreVote':
         return { kind, term, lastIndex: high, lastTerm: term }
       case 'requestVote':
-        return { kind, term, lastIndex: high, lastTerm: term, isTransfer: isSo }
+        return { kind, term, lastIndex: high, lastTerm: term, isTransfer: flag }
       case 'preVoteReply':
       case 'voteReply':
-        return { kind, term, granted: isSo }
+        return { kind, term, granted: flag }
       case 'appendReply':
         return { kind, term, receivedIndex: high, matchIndex: low }
       case 'appendRefusal':
@@ -143,14 +143,19 @@ const other = fc
       case 'timeoutNow':
         return { kind, term }
       case 'snapshotReply':
-        return { kind, term, index: high, snapshotTerm: term, position: isSo ? 'c' : '', checksum: round }
+        return { kind, term, index: high, snapshotTerm: term, position: flag ? 'c' : '', checksum: round }
       case 'prepare':
-        return { kind, term, from: (high + 1) as LogIndex, isTransfer: isSo }
+        return { kind, term, from: (high + 1) as LogIndex, isTransfer: flag }
     }
   })
 
 const promise = fc
-  .record({ offset: termOffset, commit: place, below: fc.array(fc.nat(3), { maxLength: 5 }), done: fc.boolean() })
+  .record({
+    offset: termOffset,
+    commit: relativeIndex,
+    below: fc.array(fc.nat(3), { maxLength: 5 }),
+    done: fc.boolean(),
+  })
   .map(({ offset, commit, below, done }) => (replica: Victim): Message => {
     const term = termAt(offset, replica)
     const { commitIndex } = replica.status()
@@ -159,8 +164,8 @@ const promise = fc
       return { term: Math.max(1, term - less) as Term, index, kind: 'command', command: Buffer.from(`${at}`) }
     })
     const isLast = done || entries.length === 0
-    const told = { prevIndex: commitIndex, entries, commitIndex: indexAt(commit, replica), done: isLast }
-    return { kind: 'promise', term, ...told }
+    const page = { prevIndex: commitIndex, entries, commitIndex: indexAt(commit, replica), done: isLast }
+    return { kind: 'promise', term, ...page }
   })
 
 /** Forged messages that could be meant for a replica in its present state, whatever their sender. */

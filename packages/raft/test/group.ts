@@ -50,7 +50,7 @@ class ManualClock implements Clock {
   }
 }
 
-/** A write that the test finishes. */
+/** A write that the test completes. */
 export interface Held {
   readonly end: (error?: Error) => void
 }
@@ -58,7 +58,7 @@ export interface Held {
 /** A disk in memory whose speed the test determines. */
 class HeldDisk implements Disk, Pick<SimulatedDisk, 'name' | 'snapshot' | 'restore'> {
   readonly name = 'memory'
-  /** While defined, the test finishes the writes. */
+  /** While defined, the test completes the writes. */
   held: Held[] | undefined
   private contents: ReadonlyMap<string, Uint8Array> = new Map()
 
@@ -148,19 +148,19 @@ export class Group {
     const id = ready() as ReplicaId
     const [replica, disk] = [this.replicas.get(id), this.disks.get(id)]
     if (replica === undefined || disk === undefined) throw new Error('No replica was elected.')
-    await this.settled()
+    await this.waitUntilIdle()
     return { id, replica, disk }
   }
 
   async pass(ms: number): Promise<void> {
     for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
       this.clock.pass(Math.min(stepMs, ms - passedMs))
-      await this.settled()
+      await this.waitUntilIdle()
     }
   }
 
   /** Resolves when everything has happened that needs no time. */
-  async settled(): Promise<void> {
+  async waitUntilIdle(): Promise<void> {
     for (let turn = 0; turn < maxTurns; turn += 1) await new Promise((resolve) => setImmediate(resolve))
   }
 

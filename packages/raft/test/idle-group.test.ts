@@ -10,12 +10,12 @@ test.each([3, 5])(
     await scene.outcomes([replica.propose(Buffer.from('a'))])
     await pass(12_000)
     const before = scene.events.length
-    let said = 0
+    let sentCount = 0
     scene.simulation.network.observe(({ subject }) => {
-      if (!subject.split('.').includes(id)) said++
+      if (!subject.split('.').includes(id)) sentCount++
     })
     await pass(10_000)
     expect(scene.events.slice(before)).toEqual([])
-    expect(said).toBe(2 * (size - 1) * (size - 2))
+    expect(sentCount).toBe(2 * (size - 1) * (size - 2))
   },
 )

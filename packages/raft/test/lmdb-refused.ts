@@ -12,10 +12,11 @@ for (const descriptor of readdirSync('/proc/self/fd')) {
   const link = join('/proc/self/fd', descriptor)
   if (!existsSync(link) || readlinkSync(link) !== join(path, 'data.mdb')) continue
   const [, flags = ''] = /flags:\s+(\d+)/.exec(readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8')) ?? []
-  // LMDB writes its root through a descriptor of its own.
+  // LMDB writes its root through a separate descriptor.
   const isOfRoot = (Number.parseInt(flags, 8) & constants.O_DSYNC) !== 0
   if (isOfRoot !== (part === 'root')) continue
   closeSync(Number(descriptor))
-  if (openSync('/dev/full', 'r+') !== Number(descriptor)) throw new Error('another file took the place of the store')
+  if (openSync('/dev/full', 'r+') !== Number(descriptor))
+    throw new Error('the descriptor of the store was reused for another file')
 }
 await store.close()

@@ -15,7 +15,7 @@ import { batchOf, describeStore, entryAt, identity, type StoreFixture } from './
 
 describe.each([
   ['in LMDB', false],
-  ['in LMDB, in place', true],
+  ['in LMDB, with synchronous writes', true],
 ])('%s', (_, isSynchronous) => {
   const run = (body: (fixture: StoreFixture) => Promise<void>): Promise<void> =>
     inFolder((path) =>
@@ -32,7 +32,7 @@ describe.each([
   describeSnapshots(run)
 })
 
-test('each run of a store has a number of its own, and an earlier run a lower one', async () => {
+test('each run of a store has a unique number, which is higher than that of earlier runs', async () => {
   await inFolder(async (path) => {
     await initLmdbStore({ ...identity, path })
     const runs: (number | undefined)[] = []
@@ -67,7 +67,7 @@ test('a write is synchronous where that is permitted and the disk is fast, and n
   }))
 
 test.each([false, true])(
-  'damage that a write meets is reported, and nothing of the write is on disk; synchronous: %j',
+  'damage that a write encounters is reported, and nothing of the write is on disk; synchronous: %j',
   (isSynchronous) =>
     inFolder(async (path) => {
       using _quickDisk = onQuickDisk()
@@ -96,7 +96,7 @@ async function damage(path: string, key: Buffer): Promise<void> {
   await database.close()
 }
 
-test('an entry that is not as written is detected, and the error says what to do', () =>
+test('a corrupted entry is detected, and the error explains what to do', () =>
   inFolder(async (path) => {
     await initLmdbStore({ ...identity, path })
     const store = await openLmdbStore({ ...identity, path })
@@ -198,12 +198,12 @@ test.each(['raft', 'paxos'] as const)(
     inFolder(async (path) => {
       await initLmdbStore({ ...identity, path, consensus })
       for (const lines of [1, 7, 40, 113]) {
-        const [toldTerm, toldIndex] = (await writeAndKill(path, lines)).split(' ').map(Number)
+        const [reportedTerm, reportedIndex] = (await writeAndKill(path, lines)).split(' ').map(Number)
         const store = await openLmdbStore({ ...identity, path })
         const { hardState, appliedIndex } = store.state
         // The write after the last reported one may be on disk, too.
-        expect([toldTerm, (toldTerm as number) + 1]).toContain(hardState.term)
-        if (hardState.term === toldTerm) expect(store.lastIndex).toBe(toldIndex)
+        expect([reportedTerm, (reportedTerm as number) + 1]).toContain(hardState.term)
+        if (hardState.term === reportedTerm) expect(store.lastIndex).toBe(reportedIndex)
         const entries = store.read(1 as LogIndex, store.lastIndex, Number.POSITIVE_INFINITY)
         expect(entries.map(({ index }) => index)).toEqual(entries.map((_, index) => index + 1))
         expect(entries.at(-1)?.term).toBe(hardState.term)
@@ -220,11 +220,11 @@ test.each(['raft', 'paxos'] as const)(
     inFolder(async (path) => {
       await initLmdbStore({ ...identity, path, consensus })
       for (const lines of [1, 3, 8, 15]) {
-        const told = Number(await writeAndKill(path, lines, 'lmdb-installer.ts'))
+        const reported = Number(await writeAndKill(path, lines, 'lmdb-installer.ts'))
         const store = await openLmdbStore({ ...identity, path })
         const { appliedIndex } = store.state
         // The installation after the last reported one may be on disk, too.
-        expect([told, told + 10]).toContain(appliedIndex)
+        expect([reported, reported + 10]).toContain(appliedIndex)
         expect(store.base).toMatchObject({ index: appliedIndex, term: 3 })
         expect([appliedIndex, appliedIndex + 2]).toContain(store.lastIndex)
         expect(spaceOf(store)).toEqual(

@@ -95,12 +95,12 @@ async function checkChanges(consensus: ConsensusName): Promise<void> {
               kind === 'append' ? store.lastIndex + 1 : applied + 1 + (position % (store.lastIndex - applied + 1))
             const entries = Array.from({ length: count }, (_, offset) => entryAt(first + offset, term + 1))
             await store.write(batchOf({ appliedIndex: applied, entries }))
-            const kept = consensus === 'paxos' ? log.slice(first - 1 + count) : []
-            log = [...log.slice(0, first - 1), ...entries, ...kept]
+            const retained = consensus === 'paxos' ? log.slice(first - 1 + count) : []
+            log = [...log.slice(0, first - 1), ...entries, ...retained]
           }
-          expect(shown(store)).toEqual(described(log.slice(store.base.index)))
+          expect(describeLog(store)).toEqual(described(log.slice(store.base.index)))
           store = open()
-          expect(shown(store)).toEqual(described(log.slice(store.base.index)))
+          expect(describeLog(store)).toEqual(described(log.slice(store.base.index)))
           expect(store.lastIndex).toBe(log.length)
         }
       }),
@@ -109,7 +109,7 @@ async function checkChanges(consensus: ConsensusName): Promise<void> {
   )
 }
 
-function shown(store: LogStore): readonly string[] {
+function describeLog(store: LogStore): readonly string[] {
   const first = (store.base.index + 1) as LogIndex
   return described(store.read(first, Number.MAX_SAFE_INTEGER - first, Number.POSITIVE_INFINITY))
 }

@@ -98,7 +98,7 @@ test('the hints of both sides never skip the last position where two logs agree'
   )
 })
 
-test('trimming keeps what is asked for and what is not on disk, and the rest stays readable', () => {
+test('trimming keeps the requested entries and those that are not on disk, and the rest stays readable', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 40 }), fc.integer({ min: 0, max: 40 }), (length, upTo) => {
       const log = createLog(at(0), 0 as Term, entriesOf(Array.from({ length }, () => 1)))

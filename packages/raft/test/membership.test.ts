@@ -98,7 +98,7 @@ test('a membership is decoded as it was encoded', () => {
   )
 })
 
-test('any bytes are a membership or are refused', () => {
+test('arbitrary bytes are decoded as a membership or are refused', () => {
   const mutated = fc.tuple(membership, fc.nat(), fc.nat(255)).map(([written, index, value]) => {
     const bytes = encodeMembership(written).slice()
     bytes[index % bytes.length] = value
@@ -117,7 +117,7 @@ test('any bytes are a membership or are refused', () => {
 })
 
 test('the membership of the last entry is in force, however often the log is truncated and extended', () => {
-  const steps = fc.array(fc.record({ brings: fc.option(membership), cutFrom: fc.option(fc.nat(20)) }), {
+  const steps = fc.array(fc.record({ newMembership: fc.option(membership), cutFrom: fc.option(fc.nat(20)) }), {
     maxLength: 40,
   })
   fc.assert(
@@ -134,7 +134,7 @@ test('the membership of the last entry is in force, however often the log is tru
         chance: 0,
       })
       const { log } = state
-      for (const { brings, cutFrom } of history) {
+      for (const { newMembership, cutFrom } of history) {
         if (cutFrom !== null && cutFrom >= 1 && cutFrom <= log.entries.length) {
           truncateFrom(log, cutFrom as LogIndex)
           rollBack(state, cutFrom as LogIndex)
@@ -142,11 +142,11 @@ test('the membership of the last entry is in force, however often the log is tru
         const entry: Entry = {
           term: 1 as Term,
           index: (log.entries.length + 1) as LogIndex,
-          kind: brings === null ? 'noop' : 'members',
-          command: brings === null ? new Uint8Array() : encodeMembership(brings),
+          kind: newMembership === null ? 'noop' : 'members',
+          command: newMembership === null ? new Uint8Array() : encodeMembership(newMembership),
         }
         push(log, entry)
-        if (brings !== null) adopt(state, entry)
+        if (newMembership !== null) adopt(state, entry)
         const last = log.entries.findLast(({ kind }) => kind === 'members')
         const expected = last === undefined ? founding : decodeMembership(last.command)
         expect(membershipOf(state)).toEqual({ index: last?.index ?? 0, ...expected })

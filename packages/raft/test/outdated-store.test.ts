@@ -13,7 +13,7 @@ function startsOf(starts: number, peers: Readonly<Record<string, number>> = {}):
   return new StoreAges({ starts, peerStarts }, 'n1' as ReplicaId, () => ['n2', 'n3'] as ReplicaId[])
 }
 
-test('a replica known at an age is refused at a lower one', () => {
+test('a replica is refused if its store age is lower than one that it reported earlier', () => {
   const starts = startsOf(3)
   expect(starts.admits(n2, { own: 5, heard: 3 })).toBe(true)
   expect(starts.admits(n2, { own: 5, heard: 3 })).toBe(true)
@@ -25,15 +25,15 @@ test('a replica known at an age is refused at a lower one', () => {
 
 test('the highest age of each replica is in the next write, once', () => {
   const starts = startsOf(3, { n3: 2 })
-  expect(starts.takeNews()).toBeUndefined()
+  expect(starts.takeChangedAges()).toBeUndefined()
   starts.admits(n2, { own: 5, heard: 3 })
-  expect(starts.takeNews()).toEqual(
+  expect(starts.takeChangedAges()).toEqual(
     new Map([
       ['n3', 2],
       ['n2', 5],
     ]),
   )
-  expect(starts.takeNews()).toBeUndefined()
+  expect(starts.takeChangedAges()).toBeUndefined()
   expect(startsOf(3, { n3: 2 }).admits('n3' as ReplicaId, { own: 1, heard: 0 })).toBe(false)
 })
 
@@ -47,7 +47,7 @@ test('invented ids do not fill the memory, and known replicas are remembered', (
   const starts = startsOf(1, { n2: 1 })
   for (let at = 0; at < 1000; at++) starts.admits(`x${at}` as ReplicaId, { own: 1, heard: 0 })
   starts.admits(n2, { own: 7, heard: 0 })
-  expect(starts.takeNews()?.size).toBe(64)
+  expect(starts.takeChangedAges()?.size).toBe(64)
   expect(starts.forPeer(n2).heard).toBe(7)
 })
 
@@ -55,7 +55,7 @@ test('any number of former members leaves room for the ages of new ones', () => 
   const starts = startsOf(1, Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`old${at}`, 5])))
   starts.admits(n2, { own: 7, heard: 0 })
   expect(starts.admits(n2, { own: 6, heard: 0 })).toBe(false)
-  expect(starts.takeNews()?.size).toBe(64)
+  expect(starts.takeChangedAges()?.size).toBe(64)
 })
 
 test('an age is sent again until the other replica has confirmed it', () => {
@@ -82,7 +82,7 @@ test('a replica is reported as outdated when it is refused for a whole round, no
 })
 
 describe.each(['an emptied volume', 'a copy of its first days', 'a copy of a moment ago'])('%s', (what) => {
-  test('is detected and refused, though only one running replica knows better, and lacks acknowledged entries', async () => {
+  test('is detected and refused, though only one running replica knows its age, and that replica lacks acknowledged entries', async () => {
     const scene = new Scene(3)
     const { id, replica } = await scene.leader()
     const [loser = n2, away = n2] = scene.members.filter((member) => member !== id)

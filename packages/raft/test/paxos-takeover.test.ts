@@ -42,22 +42,22 @@ function follower(entries: readonly Entry[] = [], settings: Partial<RaftSettings
 function proposer(core = follower()): DrivenCore {
   core.tick(500)
   const next = (core.term + 1) as Term
-  for (const voter of ['n2', 'n3']) core.hear(voter, { kind: 'preVoteReply', term: next, granted: true })
+  for (const voter of ['n2', 'n3']) core.receive(voter, { kind: 'preVoteReply', term: next, granted: true })
   expect(core.state.role.kind).toBe('preparing')
   return core
 }
 
 function leader(entries: readonly Entry[]): DrivenCore {
   return proposer(follower(entries))
-    .hear('n2', page(1, [], true))
-    .hear('n3', page(1, [], true))
+    .receive('n2', page(1, [], true))
+    .receive('n3', page(1, [], true))
 }
 
 /** Returns a follower that knows all its entries to be committed, and suspects that its leader is gone. */
 function committedFollower(entries: readonly Entry[], settings: Partial<RaftSettings> = {}): DrivenCore {
   const core = follower(entries, settings)
-  core.hear('n5', { ...heartbeat(entries.length), term: core.term })
-  return core.happen({ kind: 'leaderUnreachable', leader: 'n5' as ReplicaId, chance: 1 })
+  core.receive('n5', { ...heartbeat(entries.length), term: core.term })
+  return core.dispatch({ kind: 'leaderUnreachable', leader: 'n5' as ReplicaId, chance: 1 })
 }
 
 function prepare(from: number): Message {
@@ -95,7 +95,7 @@ function snapshotOf(index: number, origin: number): Message {
 
 function grantsPreVote(core: DrivenCore, from: string, lastIndex = lastIndexOf(core.state.log) as number): boolean {
   const last = { lastIndex: lastIndex as LogIndex, lastTerm: 1 as Term }
-  core.hear(from, { kind: 'requestPreVote', term: (core.term + 1) as Term, ...last })
+  core.receive(from, { kind: 'requestPreVote', term: (core.term + 1) as Term, ...last })
   expect(core.sent).toMatchObject([{ kind: 'preVoteReply', to: from }])
   return core.sent.some((message) => message.kind === 'preVoteReply' && message.granted)
 }
@@ -112,39 +112,39 @@ function termsOf({ state }: DrivenCore): readonly number[] {
 describe('pings', () => {
   test('a proposer requests a page again only when a later ping is answered first', () => {
     const core = proposer().tick(50).tick(50)
-    expect(core.hear('n2', page(1, longLog(1))).sent).toEqual([{ ...prepare(2), to: 'n2' }])
+    expect(core.receive('n2', page(1, longLog(1))).sent).toEqual([{ ...prepare(2), to: 'n2' }])
     core.tick(50).tick(50)
-    for (const earlier of [1, 2]) expect(core.hear('n2', pingReply(earlier)).sent).toEqual([])
-    expect(core.hear('n2', pingReply(3)).sent).toEqual([{ ...prepare(2), to: 'n2' }])
-    expect(core.hear('n2', pingReply(4)).sent).toEqual([])
+    for (const earlier of [1, 2]) expect(core.receive('n2', pingReply(earlier)).sent).toEqual([])
+    expect(core.receive('n2', pingReply(3)).sent).toEqual([{ ...prepare(2), to: 'n2' }])
+    expect(core.receive('n2', pingReply(4)).sent).toEqual([])
   })
 
   test('the reply to a ping does not count as a promise', () => {
     const core = proposer().tick(50)
-    for (const acceptor of ['n2', 'n3', 'n4', 'n5']) core.hear(acceptor, pingReply(1))
+    for (const acceptor of ['n2', 'n3', 'n4', 'n5']) core.receive(acceptor, pingReply(1))
     expect(core.state.role.kind).toBe('preparing')
   })
 
   test('a proposer ignores a second copy of a page', () => {
-    const core = proposer().hear('n2', page(1, longLog(1)))
-    expect(core.hear('n2', page(1, longLog(1))).sent).toEqual([])
+    const core = proposer().receive('n2', page(1, longLog(1)))
+    expect(core.receive('n2', page(1, longLog(1))).sent).toEqual([])
   })
 
   test('a proposer does not request entries that it has learned to be committed', () => {
     const entries = longLog(10)
-    const core = proposer().hear('n2', { ...page(1, entries), commitIndex: 10 } as Message)
-    expect(core.hear('n3', page(1, entries.slice(0, 2))).sent).toEqual([{ ...prepare(11), to: 'n3' }])
+    const core = proposer().receive('n2', { ...page(1, entries), commitIndex: 10 } as Message)
+    expect(core.receive('n3', page(1, entries.slice(0, 2))).sent).toEqual([{ ...prepare(11), to: 'n3' }])
   })
 
   test('an acceptor answers no ping while it loads a page, and loads the page once', () => {
     const entries = longLog(4)
-    const core = committedFollower(entries, { entriesInMemory: 1 }).hear('n2', prepare(1))
+    const core = committedFollower(entries, { entriesInMemory: 1 }).receive('n2', prepare(1))
     expect(core.effects).toContainEqual({ kind: 'load', to: 'n2', prevIndex: 0 })
-    expect(core.hear('n2', ping(1)).effects).toEqual([])
-    expect(core.hear('n2', prepare(1)).effects).toEqual([])
-    core.happen({ kind: 'loaded', to: 'n2' as ReplicaId, prevIndex: none, prevTerm: 0 as Term, entries })
+    expect(core.receive('n2', ping(1)).effects).toEqual([])
+    expect(core.receive('n2', prepare(1)).effects).toEqual([])
+    core.dispatch({ kind: 'loaded', to: 'n2' as ReplicaId, prevIndex: none, prevTerm: 0 as Term, entries })
     expect(core.sent).toMatchObject([{ kind: 'promise', prevIndex: 0, entries: entries.slice(0, 3) }])
-    expect(core.hear('n2', ping(2)).sent).toEqual([{ ...pingReply(2), commitIndex: 4, to: 'n2' }])
+    expect(core.receive('n2', ping(2)).sent).toEqual([{ ...pingReply(2), commitIndex: 4, to: 'n2' }])
   })
 })
 
@@ -154,7 +154,7 @@ describe('page sizes', () => {
     const core = follower(longLog(2_400))
     let from = 2
     return Array.from({ length: 10 }, () => {
-      const [size = 0] = sizesSent(core.hear('n2', prepare(from)))
+      const [size = 0] = sizesSent(core.receive('n2', prepare(from)))
       core.tick(latencyMs + size * msPerKb)
       from += size
       return size
@@ -174,19 +174,19 @@ describe('page sizes', () => {
   })
 
   test('pings and repeated requests do not change the size of a page', () => {
-    const core = follower(longLog(200)).hear('n2', prepare(2)).hear('n2', ping(1))
-    expect(sizesSent(core.hear('n2', prepare(2)))).toEqual([16])
-    expect(sizesSent(core.tick(200).hear('n2', ping(2)).tick(200).hear('n2', prepare(18)))).toEqual([8])
+    const core = follower(longLog(200)).receive('n2', prepare(2)).receive('n2', ping(1))
+    expect(sizesSent(core.receive('n2', prepare(2)))).toEqual([16])
+    expect(sizesSent(core.tick(200).receive('n2', ping(2)).tick(200).receive('n2', prepare(18)))).toEqual([8])
   })
 
   test('a new leader sends one append at a time, sized for the link, until the follower has the opening entry', () => {
     const core = leader(longLog(200))
     const acknowledge = (index: number): readonly number[] => {
       const last = index as LogIndex
-      return sizesSent(core.hear('n2', { kind: 'appendReply', term, receivedIndex: last, matchIndex: last }))
+      return sizesSent(core.receive('n2', { kind: 'appendReply', term, receivedIndex: last, matchIndex: last }))
     }
     expect(sizesSent(core)).toEqual([1])
-    core.hear('n2', {
+    core.receive('n2', {
       kind: 'appendRefusal',
       term,
       prevIndex: 200 as LogIndex,
@@ -211,14 +211,14 @@ describe('a stalled proposer', () => {
   test('a proposer keeps its number and its pages after an election timeout', () => {
     const entries = longLog(3)
     const core = proposer()
-      .hear('n2', page(1, entries.slice(0, 2)))
-      .hear('n3', page(1, [], true))
-    core.tick(10_000).hear('n2', page(3, entries.slice(2), true))
+      .receive('n2', page(1, entries.slice(0, 2)))
+      .receive('n3', page(1, [], true))
+    core.tick(10_000).receive('n2', page(3, entries.slice(2), true))
     expect([core.state.role.kind, termsOf(core)]).toEqual(['leader', [5, 5, 5, 5]])
   })
 
   test('a proposer that was refused starts a new election after an election timeout', () => {
-    const core = proposer().hear('n2', { kind: 'voteReply', term, granted: false })
+    const core = proposer().receive('n2', { kind: 'voteReply', term, granted: false })
     expect(core.tick(499).state.role.kind).toBe('preparing')
     expect(core.tick(1).state.role.kind).toBe('preCandidate')
   })
@@ -232,7 +232,7 @@ describe('a stalled proposer', () => {
 
   test('a stalled proposer grants pre-votes, and waits twice as long for its next page, up to 16 timeouts', () => {
     const core = proposer()
-    const waits = longLog(6).map((entry) => patienceMs(core.hear('n2', page(entry.index, [entry]))))
+    const waits = longLog(6).map((entry) => patienceMs(core.receive('n2', page(entry.index, [entry]))))
     expect(waits).toEqual([500, 1_000, 2_000, 4_000, 8_000, 8_000])
   })
 
@@ -246,8 +246,8 @@ describe('a stalled proposer', () => {
   test('a proposer waits for one timeout again after it has led', () => {
     const core = proposer()
       .tick(500)
-      .hear('n2', page(1, [], true))
-      .hear('n3', page(1, [], true))
+      .receive('n2', page(1, [], true))
+      .receive('n3', page(1, [], true))
     expect(core.tick(1_000).state.role.kind).toBe('follower')
     expect(patienceMs(proposer(core))).toBe(500)
   })
@@ -257,35 +257,35 @@ describe('pre-votes during a takeover', () => {
   test('a proposer refuses pre-votes until an acceptor refuses its number', () => {
     const core = proposer()
     expect(grantsPreVote(core, 'n5')).toBe(false)
-    expect(grantsPreVote(core.hear('n2', { kind: 'voteReply', term, granted: false }), 'n5')).toBe(true)
+    expect(grantsPreVote(core.receive('n2', { kind: 'voteReply', term, granted: false }), 'n5')).toBe(true)
   })
 
   test('an acceptor refuses the pre-votes of other candidates until its proposer is silent for an election timeout', () => {
-    const core = follower().hear('n2', prepare(1))
+    const core = follower().receive('n2', prepare(1))
     expect([grantsPreVote(core, 'n3'), grantsPreVote(core, 'n2')]).toEqual([false, true])
-    expect(grantsPreVote(core.tick(400).hear('n2', ping(1)).tick(499), 'n3')).toBe(false)
+    expect(grantsPreVote(core.tick(400).receive('n2', ping(1)).tick(499), 'n3')).toBe(false)
     core.tick(1).tick(250) // by now its own pre-vote has no priority
     expect(grantsPreVote(core, 'n3')).toBe(true)
   })
 
   test('an acceptor grants pre-votes while its proposer lacks committed entries', () => {
-    const core = committedFollower(longLog(40)).hear('n2', prepare(1))
+    const core = committedFollower(longLog(40)).receive('n2', prepare(1))
     expect(grantsPreVote(core, 'n3')).toBe(true)
-    expect(grantsPreVote(core.hear('n2', ping(1)), 'n3')).toBe(true)
-    expect(grantsPreVote(core.hear('n2', prepare(17)), 'n3')).toBe(false)
+    expect(grantsPreVote(core.receive('n2', ping(1)), 'n3')).toBe(true)
+    expect(grantsPreVote(core.receive('n2', prepare(17)), 'n3')).toBe(false)
   })
 
   test('a proposer that lacks committed entries does not postpone the election of an acceptor', () => {
-    const core = committedFollower(longLog(400)).hear('n2', prepare(1))
+    const core = committedFollower(longLog(400)).receive('n2', prepare(1))
     core.state.suspicion = undefined // so that only the timeout starts an election
-    core.tick(200).hear('n2', prepare(17)).tick(200).hear('n2', ping(1))
+    core.tick(200).receive('n2', prepare(17)).tick(200).receive('n2', ping(1))
     expect(core.tick(99).state.role.kind).toBe('follower')
     expect(core.tick(1).state.role.kind).toBe('preCandidate')
   })
 
   test('an acceptor sends a new proposer a page, although it was loading one for the previous proposer', () => {
-    const core = committedFollower(longLog(4), { entriesInMemory: 1 }).hear('n2', prepare(1))
-    core.hear('n3', { ...prepare(4), term: (term + 1) as Term })
+    const core = committedFollower(longLog(4), { entriesInMemory: 1 }).receive('n2', prepare(1))
+    core.receive('n3', { ...prepare(4), term: (term + 1) as Term })
     expect(core.sent).toMatchObject([{ kind: 'promise', to: 'n3', prevIndex: 3, done: true }])
   })
 })
@@ -306,7 +306,7 @@ describe('a lagging candidate', () => {
 
 describe('entries that a follower already has', () => {
   test('a follower accepts its own entries under the new number, and acknowledges them after writing them', () => {
-    const core = follower(logOf([1, 1, 2, 2, 2])).hear('n2', appendAfter(4, 2))
+    const core = follower(logOf([1, 1, 2, 2, 2])).receive('n2', appendAfter(4, 2))
     expect(termsOf(core)).toEqual([5, 5, 5, 5, 2])
     const written = core.effects.flatMap((effect) => (effect.kind === 'persist' ? effect.entries : []))
     expect(written).toMatchObject([1, 1, 2, 2].map((origin) => ({ term, origin })))
@@ -314,14 +314,14 @@ describe('entries that a follower already has', () => {
   })
 
   test('a follower with a shorter log requests only the entries that it lacks', () => {
-    const core = follower(logOf([1, 1, 1])).hear('n2', appendAfter(5, 1))
+    const core = follower(logOf([1, 1, 1])).receive('n2', appendAfter(5, 1))
     expect(core.sent).toMatchObject([{ kind: 'appendRefusal', hintIndex: 3 }])
     expect([termsOf(core), core.state.commitIndex]).toEqual([[1, 1, 1], 0])
   })
 
   test('a follower does not accept its own entries if the last one has another origin', () => {
     for (const origin of [1, 3]) {
-      const core = follower(logOf([1, 1, 2, 2])).hear('n2', appendAfter(4, origin))
+      const core = follower(logOf([1, 1, 2, 2])).receive('n2', appendAfter(4, origin))
       expect(core.sent).toMatchObject([{ kind: 'appendRefusal', hintIndex: 2 }])
       expect([termsOf(core), core.state.commitIndex]).toEqual([[1, 1, 2, 2], 0])
     }
@@ -330,7 +330,7 @@ describe('entries that a follower already has', () => {
   test('a follower does not accept entries that do not follow each other, although the last one has the right origin', () => {
     // Another leader has replaced the first two entries. The rest begins with an opening entry, or with a command.
     for (const leaderLog of [logOf([1, 1, 3, 3]), logOf([1, 3, 3, 3])]) {
-      const core = follower([...logOf([2, 2]), ...leaderLog.slice(2)]).hear('n2', appendAfter(4, 3))
+      const core = follower([...logOf([2, 2]), ...leaderLog.slice(2)]).receive('n2', appendAfter(4, 3))
       expect(core.sent).toMatchObject([{ kind: 'appendRefusal', hintIndex: 2 }])
       expect([termsOf(core), core.state.commitIndex]).toEqual([[2, 2, 3, 3], 0])
     }
@@ -358,14 +358,14 @@ describe('a late snapshot chunk', () => {
   })
 
   test('a follower commits nothing while it installs a late snapshot, and continues afterwards', () => {
-    // The first entry is of another leader, so the follower cannot tell from its log that it has entry 4.
+    // The first entry is of another leader, so the follower cannot infer from its log that it has entry 4.
     const { core, installs } = receiveLateSnapshot([...logOf([1]), ...logOf([5, 5, 5, 5, 5, 5]).slice(1)])
     expect([installs, core.state.appliedIndex]).toEqual([1, 4])
-    expect(core.hear('n2', heartbeat(6)).state.appliedIndex).toBe(6)
+    expect(core.receive('n2', heartbeat(6)).state.appliedIndex).toBe(6)
   })
 })
 
-describe('the own entries of a proposer', () => {
+describe('the entries that a proposer already has', () => {
   const requested = (core: DrivenCore) =>
     core.sent.flatMap((message) => (message.kind === 'prepare' ? [message.from] : []))
 
@@ -376,14 +376,14 @@ describe('the own entries of a proposer', () => {
   test('are requested if they were accepted under an older number, because an acceptor may have newer ones', () => {
     const core = proposer(follower(logOf([3, 3, 3])))
     expect(requested(core)).toEqual([1, 1, 1, 1])
-    core.hear('n2', page(1, logOf([4, 4]), true)).hear('n3', page(1, [], true))
+    core.receive('n2', page(1, logOf([4, 4]), true)).receive('n3', page(1, [], true))
     expect(core.state.log.entries.map(({ origin }) => origin)).toEqual([4, 4, undefined])
   })
 
   test('are requested after all if a long run of committed entries follows them', () => {
     const entries = logOf([4, 4, 4, 4])
     const core = proposer(follower(entries.slice(0, 2)))
-    core.hear('n2', { ...page(3, entries.slice(2), false), commitIndex: 100 } as Message)
+    core.receive('n2', { ...page(3, entries.slice(2), false), commitIndex: 100 } as Message)
     expect(requested(core)).toEqual([1])
   })
 })

@@ -50,7 +50,7 @@ class IdleGroup {
   }
 
   /** Timers and messages in ten seconds. */
-  async stirrings(): Promise<number> {
+  async countWakeUps(): Promise<number> {
     let count = 0
     this.scene.simulation.afterEachStep(() => {
       count += 1
@@ -66,16 +66,16 @@ test.each([
   [5, 250],
 ])('an idle group of %i hardly wakes up', async (size, most) => {
   const group = await IdleGroup.of(size)
-  expect(await group.stirrings()).toBeLessThan(most)
+  expect(await group.countWakeUps()).toBeLessThan(most)
   expect(group.scene.events.filter(({ kind }) => kind === 'lostLeadership')).toEqual([])
 })
 
 test('heartbeats pause only if all replicas understand it', async () => {
   const group = await IdleGroup.of(3, false)
-  expect(await group.stirrings()).toBeGreaterThan(1_000)
+  expect(await group.countWakeUps()).toBeGreaterThan(1_000)
   group.scene.mayRest = true
   await group.pass(longMs)
-  expect(await group.stirrings()).toBeLessThan(120)
+  expect(await group.countWakeUps()).toBeLessThan(120)
 })
 
 test('an idle group accepts work as fast as any', async () => {
@@ -120,35 +120,38 @@ describe('a quiescent leader', () => {
   const three = ['n1', 'n2', 'n3']
   const quiet = (core: DrivenCore): DrivenCore => core.tick(50).answer('n2', 'n3').tick(50).answer('n2', 'n3')
   const resting = (): DrivenCore =>
-    quiet(new DrivenCore({ voters: three }).stand('n2').happen({ kind: 'restPermitted' }).acknowledge('n2', 'n3'))
-  const spoken = (core: DrivenCore): readonly string[] => core.sent.map(({ kind }) => kind)
+    quiet(new DrivenCore({ voters: three }).campaign('n2').dispatch({ kind: 'restPermitted' }).acknowledge('n2', 'n3'))
+  const sentKinds = (core: DrivenCore): readonly string[] => core.sent.map(({ kind }) => kind)
 
-  test('says so', () => {
+  test('announces the pause', () => {
     const core = resting()
     expect(core.tick(50).sent).toEqual([])
-    expect(spoken(core.tick(50))).toEqual(['rest', 'rest'])
+    expect(sentKinds(core.tick(50))).toEqual(['rest', 'rest'])
   })
 
   test('does not pause before all replicas have the whole log', () => {
-    const core = new DrivenCore({ voters: three }).stand('n2').happen({ kind: 'restPermitted' }).acknowledge('n2', 'n3')
+    const core = new DrivenCore({ voters: three })
+      .campaign('n2')
+      .dispatch({ kind: 'restPermitted' })
+      .acknowledge('n2', 'n3')
     core.propose('a').acknowledge('n2')
     // It has received the entry, but its disk is slow.
     const received = { sentIndex: 2 as LogIndex, receivedIndex: 2 as LogIndex, matchIndex: 1 as LogIndex }
     for (let time = 0; time < 10; time += 1) {
-      expect(spoken(core.tick(50))).toEqual(['heartbeat', 'heartbeat'])
-      core.answer('n2').hear('n3', { kind: 'heartbeatReply', term: core.term, round: 1, ...received })
+      expect(sentKinds(core.tick(50))).toEqual(['heartbeat', 'heartbeat'])
+      core.answer('n2').receive('n3', { kind: 'heartbeatReply', term: core.term, round: 1, ...received })
     }
   })
 
   test.each<[string, Event]>([
-    ['a read', { kind: 'asked', read: 1 }],
+    ['a read', { kind: 'readRequested', read: 1 }],
     ['a proposal', { kind: 'proposed', proposal: 1, command: Buffer.from('a') }],
-    ['another leader', { kind: 'transferAsked', transfer: 1, to: 'n2' as ReplicaId }],
+    ['another leader', { kind: 'transferRequested', transfer: 1, to: 'n2' as ReplicaId }],
   ])('is woken by a request for %s, and sends heartbeats as usual', (_, event) => {
     const core = resting()
-    const said = [...spoken(core.happen(event)), ...spoken(core.tick(50))]
-    expect(said).toContain('heartbeat')
-    expect(said).not.toContain('rest')
+    const kinds = [...sentKinds(core.dispatch(event)), ...sentKinds(core.tick(50))]
+    expect(kinds).toContain('heartbeat')
+    expect(kinds).not.toContain('rest')
   })
 
   test('sets no timer for the tiny rest that rounding leaves', () => {
@@ -163,7 +166,7 @@ describe('a quiescent leader', () => {
   test('is woken by a replica without a leader', () => {
     const core = resting()
     const [lastIndex, lastTerm] = [0 as LogIndex, 0 as Term]
-    core.hear('n3', { kind: 'requestPreVote', term: 1 as Term, lastIndex, lastTerm }).tick(50)
-    expect(spoken(core)).toEqual(['heartbeat', 'heartbeat'])
+    core.receive('n3', { kind: 'requestPreVote', term: 1 as Term, lastIndex, lastTerm }).tick(50)
+    expect(sentKinds(core)).toEqual(['heartbeat', 'heartbeat'])
   })
 })

@@ -23,7 +23,7 @@ test('a store with little free space accepts small writes, and can be opened aga
     await initLmdbStore({ ...identity, path })
     const store = await openLmdbStore({ ...identity, path })
     disk.freeMiB = 8
-    const told: unknown[] = []
+    const failures: unknown[] = []
     for (let index = 1; index <= 600; index++) {
       const write = store.write(
         batchOf({ hardState: { term: index as Term, votedFor: undefined }, entries: [entryAt(index, 1)] }),
@@ -31,14 +31,14 @@ test('a store with little free space accepts small writes, and can be opened aga
       const error = await write.then(() => undefined, String)
       if (index === 250) await cp(path, `${path}.killed`, { recursive: true })
       if (error === undefined) continue
-      told.push(`write ${index}: ${error}`)
+      failures.push(`write ${index}: ${error}`)
       break
     }
     const opened = await openLmdbStore({ ...identity, path: `${path}.killed` }).then((one) => one.close(), String)
-    if (opened !== undefined) told.push(`opening: ${opened}`)
+    if (opened !== undefined) failures.push(`opening: ${opened}`)
     disk.freeMiB = 1000
     await store.close()
-    expect(told).toEqual([])
+    expect(failures).toEqual([])
   }))
 
 test("a store on a small disk has no redo log, which would need the database's space", () =>
@@ -53,7 +53,7 @@ test("a store on a small disk has no redo log, which would need the database's s
     await store.close()
   }))
 
-test('a store on a full disk cannot be opened, says so, and is complete once there is space', () =>
+test('a store on a full disk cannot be opened, reports the reason, and is complete once there is space', () =>
   inFolder(async (path) => {
     await initLmdbStore({ ...identity, path })
     const store = await openLmdbStore({ ...identity, path })

@@ -88,7 +88,7 @@ test('a missing commit before a torn one was damaged, too', () => {
 })
 
 /** What a disk may do to a sector that it had stored. */
-const harmsToSector: Readonly<Record<string, (log: Buffer, sector: number, at: number) => void>> = {
+const sectorCorruptions: Readonly<Record<string, (log: Buffer, sector: number, at: number) => void>> = {
   'has another byte': (log, sector, at) =>
     log.writeUInt8(log.readUInt8(sector + (at % sectorBytes)) ^ 1, sector + (at % sectorBytes)),
   'is all zeros': (log, sector) => log.fill(0, sector, sector + sectorBytes),
@@ -96,15 +96,15 @@ const harmsToSector: Readonly<Record<string, (log: Buffer, sector: number, at: n
     log.copy(log, sector, sector + sectorBytes, sector + 2 * sectorBytes),
 }
 
-test.each(Object.keys(harmsToSector))(
+test.each(Object.keys(sectorCorruptions))(
   'a last commit of which a sector %s was damaged: no power cut leaves that',
-  (harm) => {
+  (corruption) => {
     fc.assert(
       fc.property(someCommits, someCommits, fc.nat(), fc.nat(), (earlier, commits, position, at) => {
         const { log, ends } = logOf(commits, logOf(earlier, empty, earlierMark).log, mark)
         const start = ends.at(-2) ?? 0
         const length = commits.at(-1)?.reduce((sum, [key, value]) => sum + 6 + key.length + value.length, 20) ?? 0
-        harmsToSector[harm]?.(log, start + (position % Math.ceil(length / sectorRoom)) * sectorBytes, at)
+        sectorCorruptions[corruption]?.(log, start + (position % Math.ceil(length / sectorRoom)) * sectorBytes, at)
         const found = decodeRedo(log, mark, true)
         // Nothing is lost where only a sector's checksum is wrong, or bytes after the last one.
         if (found.puts.length < commits.flat().length)
@@ -118,7 +118,7 @@ test('a missing commit was damaged if its first sector was, and torn if that has
   const puts: Put[] = [[Buffer.from('k'), Buffer.alloc(2_000, 7)]]
   const { log } = logOf([puts], empty, mark)
   const damaged = Buffer.from(log)
-  harmsToSector['is all zeros']?.(damaged, 0, 0)
+  sectorCorruptions['is all zeros']?.(damaged, 0, 0)
   expect(decodeRedo(damaged, mark, true)).toEqual({ puts: [], isDamaged: true })
   empty.copy(log, 0, 0, sectorBytes)
   expect(decodeRedo(log, mark, true)).toEqual({ puts: [], isDamaged: false })
@@ -166,15 +166,15 @@ test('after kill -9 all entries reported as appended are there, whole and in ord
   inFolder(async (path) => {
     await initLmdbStore({ ...identity, path })
     for (const lines of [2, 9, 300]) {
-      const told = Number(await writeAndKill(path, lines, 'lmdb-appender.ts'))
+      const reported = Number(await writeAndKill(path, lines, 'lmdb-appender.ts'))
       const found = await lastIndexIn(path)
       // The write after the last reported one may be on disk, too.
-      expect(found).toBeGreaterThanOrEqual(told)
-      expect(found).toBeLessThanOrEqual(told + 3)
+      expect(found).toBeGreaterThanOrEqual(reported)
+      expect(found).toBeLessThanOrEqual(reported + 3)
     }
   }))
 
-test('the version before refuses a store that is open or was not closed, but opens one that was', () =>
+test('the previous version refuses a store that is open or was not closed, but opens one that was', () =>
   inFolder(async (path) => {
     const store = await opened(path, 5)
     expect(await versionOf(path)).toBe(5)
@@ -207,7 +207,7 @@ test('the store of a group on Paxos has version 6 while it is open, after a cras
     expect(await versionOf(`${path}.crashed`)).toBe(6)
   }))
 
-const harms: Readonly<Record<string, (path: string) => Promise<void>>> = {
+const corruptions: Readonly<Record<string, (path: string) => Promise<void>>> = {
   'has lost its redo log': (path) => rm(join(path, 'redo')),
   'has an empty one': (path) => truncate(join(path, 'redo')),
   'has one of zeros': async (path) =>
@@ -238,17 +238,19 @@ async function flipByte(file: string, at: number): Promise<void> {
   await writeFile(file, bytes)
 }
 
-test.concurrent.each(Object.keys(harms))('a store that was not closed and %s is damaged, for a copy too', (harm) =>
-  inFolder(async (path) => {
-    const store = await opened(path, 5)
-    const crashed = `${path}.crashed`
-    await cp(path, crashed, { recursive: true })
-    await store.close()
-    await harms[harm]?.(crashed)
-    const message = expect.stringContaining('the last commits, in the file "redo",')
-    await expect(copyLmdbStore(crashed, `${path}.copy`)).rejects.toMatchObject({ cause: { code: 'damaged' } })
-    await expect(openLmdbStore({ ...identity, path: crashed })).rejects.toMatchObject({ code: 'damaged', message })
-  }),
+test.concurrent.each(Object.keys(corruptions))(
+  'a store that was not closed and %s is damaged, for a copy too',
+  (corruption) =>
+    inFolder(async (path) => {
+      const store = await opened(path, 5)
+      const crashed = `${path}.crashed`
+      await cp(path, crashed, { recursive: true })
+      await store.close()
+      await corruptions[corruption]?.(crashed)
+      const message = expect.stringContaining('the last commits, in the file "redo",')
+      await expect(copyLmdbStore(crashed, `${path}.copy`)).rejects.toMatchObject({ cause: { code: 'damaged' } })
+      await expect(openLmdbStore({ ...identity, path: crashed })).rejects.toMatchObject({ code: 'damaged', message })
+    }),
 )
 
 test('a redo log that cannot be read is reported as such', () =>
@@ -288,7 +290,7 @@ test.each(['small', 'large'])('a %s write after close fails', (size) =>
   }),
 )
 
-test('a store that is closed during its first write can be opened by the version before', () =>
+test('a store that is closed during its first write can be opened by the previous version', () =>
   inFolder(async (path) => {
     await initLmdbStore({ ...identity, path })
     const store = await openLmdbStore({ ...identity, path })

@@ -22,7 +22,7 @@ test('a group on Paxos applies commands, confirms reads, and replaces a dead lea
   await scene.until(() => scene.replicas.get(id)?.space.get('command/c') !== undefined)
 })
 
-test('a single replica on Paxos has all after a restart', async () => {
+test('a single replica on Paxos has all its commands after a restart', async () => {
   const scene = sceneOnPaxos(1)
   const { id, replica } = await scene.leader()
   await scene.outcomes([replica.propose(command('a'))])

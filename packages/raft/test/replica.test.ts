@@ -32,7 +32,7 @@ test('a proposal resolves with the result once it is committed and applied', asy
 })
 
 /** Stores each command under its text, and overwrites all memory that it received or passed on. */
-const careless: StateMachine<string> = {
+const overwritingMachine: StateMachine<string> = {
   apply(space, _index, command) {
     const text = Buffer.from(command).toString()
     const value = Buffer.from(text)
@@ -44,7 +44,7 @@ const careless: StateMachine<string> = {
 }
 
 test('callers may change bytes after proposing them, and state machines the bytes they were given', async () => {
-  const group = await Group.start(3, {}, () => careless)
+  const group = await Group.start(3, {}, () => overwritingMachine)
   const { id, replica } = await group.leader()
   group.cut.add(group.members.find((member) => member !== id) ?? '')
   const scratch = Buffer.alloc(1)
@@ -57,8 +57,8 @@ test('callers may change bytes after proposing them, and state machines the byte
   group.cut.clear()
   await group.pass(1_000)
   for (const { space } of group.replicas.values()) {
-    const kept = space.list('', 10).map(([key, value]) => [key, Buffer.from(value).toString()])
-    expect(kept).toEqual(['a', 'b', 'c'].map((text) => [`command/${text}`, text]))
+    const stored = space.list('', 10).map(([key, value]) => [key, Buffer.from(value).toString()])
+    expect(stored).toEqual(['a', 'b', 'c'].map((text) => [`command/${text}`, text]))
   }
 })
 
@@ -130,7 +130,7 @@ test.each(algorithms)(
 )
 
 test.each(algorithms)(
-  'on %s a replica that fails tells the leader why, which shows it until it is back',
+  'on %s a replica that fails reports the reason to the leader, which shows it until the replica is back',
   async (consensus) => {
     const group = await Group.start(3, {}, undefined, consensus)
     const { id, replica } = await group.leader()
@@ -140,7 +140,7 @@ test.each(algorithms)(
     if (disk === undefined) throw new Error(`${failing} has no disk`)
     disk.held = []
     const proposed = replica.propose(command('a'))
-    await group.settled()
+    await group.waitUntilIdle()
     expect(stateOf()).not.toHaveProperty('stopped')
     disk.held[0]?.end(new StoreError('full', 'The store holds as much as it may.'))
     await group.pass(6_000)
@@ -152,7 +152,7 @@ test.each(algorithms)(
   },
 )
 
-test('a farewell from before a replica was started again is ignored, and one from a stranger, too', async () => {
+test('a farewell from before a replica was started again is ignored, and so is one from a non-member', async () => {
   const group = await Group.start(3)
   const { id, replica } = await group.leader()
   const peer = group.members.find((member) => member !== id) ?? ''
@@ -186,7 +186,7 @@ test('a follower that cannot apply an entry counts none after it as applied, so 
   const { id, replica } = await group.leader()
   for (const text of ['a', 'new', 'b', 'c', 'd', 'e', 'f']) {
     replica.propose(command(text)).catch(() => undefined)
-    await group.settled()
+    await group.waitUntilIdle()
   }
   await group.pass(100)
   expect(group.events).toContainEqual(expect.objectContaining({ kind: 'failed', on: old }))
@@ -237,7 +237,7 @@ test.each(algorithms)(
         (result) => taken.push(result),
         (error: unknown) => refused.push(error),
       )
-      await group.settled()
+      await group.waitUntilIdle()
     }
     expect(refused).toEqual([expect.any(OverloadedError)])
     expect(taken).toHaveLength(10)

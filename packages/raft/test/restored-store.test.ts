@@ -43,12 +43,12 @@ test('a restored store leads alone, with the applied entries, and without those 
   await old.close()
 
   const path = join(folder, 'new')
-  const made = await succeedLmdbStore({ from, path, replica: successor })
-  expect(made).toEqual({ group: 'g', replica: successor, members: [], laterEntries: [entry(2, 'perhaps')] })
+  const created = await succeedLmdbStore({ from, path, replica: successor })
+  expect(created).toEqual({ group: 'g', replica: successor, members: [], laterEntries: [entry(2, 'perhaps')] })
   const leading = Promise.withResolvers<number>()
   const applied: string[] = []
   const replica = await startReplica<void>({
-    store: await openLmdbStore({ path, ...made }),
+    store: await openLmdbStore({ path, ...created }),
     machine: { apply: (_, __, command) => void applied.push(Buffer.from(command).toString()) },
     world: { clock: systemClock, random: systemRandom, bus: new LocalBus().bus() },
     subject: (one, other) => `raft.${one}.${other}`,
@@ -68,7 +68,7 @@ test.each([
   ['one', [n1], 5],
 ])(
   'a store restored from a group of %s on Paxos is one on Raft, with the committed part of the log',
-  async (_, founders, kept) => {
+  async (_, founders, retained) => {
     const from = join(folder, 'n1')
     const old = { group: 'g', replica: n1, members: founders, path: from, consensus: 'paxos' } as const
     await initLmdbStore(old)
@@ -85,14 +85,14 @@ test.each([
     })
     await store.close()
     const path = join(folder, 'new')
-    const { laterEntries, ...made } = await succeedLmdbStore({ from, path, replica: successor })
+    const { laterEntries, ...created } = await succeedLmdbStore({ from, path, replica: successor })
     const inRaft = entries.map(({ index, command }) => ({ term, index, kind: 'command', command }))
-    expect(laterEntries).toEqual(inRaft.slice(kept))
-    const next = await openLmdbStore({ path, ...made, consensus: 'raft' })
+    expect(laterEntries).toEqual(inRaft.slice(retained))
+    const next = await openLmdbStore({ path, ...created, consensus: 'raft' })
     expect([next.consensus, next.get('applied')]).toEqual(['raft', Buffer.of(1)])
     const [last, ...others] = next.read(1 as LogIndex, 9, 999).toReversed()
-    expect(others.toReversed()).toEqual(inRaft.slice(0, kept))
-    expect(last).toMatchObject({ kind: 'members', index: kept + 1 })
+    expect(others.toReversed()).toEqual(inRaft.slice(0, retained))
+    expect(last).toMatchObject({ kind: 'members', index: retained + 1 })
     await next.close()
   },
 )
@@ -111,9 +111,9 @@ test('a store restored from a group of one has its whole log, up to a change of 
   await old.write({ ...state, entries: [entry(1, 'a'), entry(2, 'b'), joined, entry(4, 'c')], changes: new Map() })
   await old.close()
   const path = join(folder, 'new')
-  const { laterEntries, ...made } = await succeedLmdbStore({ from, path, replica: successor })
+  const { laterEntries, ...created } = await succeedLmdbStore({ from, path, replica: successor })
   expect(laterEntries).toEqual([joined, entry(4, 'c')])
-  const store = await openLmdbStore({ path, ...made })
+  const store = await openLmdbStore({ path, ...created })
   expect(store.read(1 as LogIndex, 9, 999).slice(0, -1)).toEqual([entry(1, 'a'), entry(2, 'b')])
   expect(store.lastIndex).toBe(3)
   await store.close()

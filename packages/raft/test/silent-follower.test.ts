@@ -7,14 +7,14 @@ test('a leader reports a silent follower once, and once more when it is back', a
   const { id, replica } = await scene.leader()
   const [dead = '' as ReplicaId, other = '' as ReplicaId] = scene.members.filter((member) => member !== id)
   const pass = (ms: number): Promise<void> => scene.simulation.run({ untilMs: scene.simulation.nowMs + ms })
-  const told = (): readonly unknown[] =>
+  const reports = (): readonly unknown[] =>
     scene.events.filter(({ kind }) => kind === 'followerSilent' || kind === 'followerHeard')
   scene.simulation.processes.get(dead)?.crash()
   await scene.outcomes([replica.propose(command('a'))])
   await pass(4_500)
-  expect(told()).toEqual([])
+  expect(reports()).toEqual([])
   await pass(10_000)
-  expect(told()).toEqual([{ kind: 'followerSilent', replica: dead, silentMs: expect.closeTo(5_000, -2), on: id }])
+  expect(reports()).toEqual([{ kind: 'followerSilent', replica: dead, silentMs: expect.closeTo(5_000, -2), on: id }])
   const { followers, lastIndex } = replica.status()
   const known = followers?.toSorted((one, next) => (one.replica < next.replica ? -1 : 1))
   const behind = { replica: dead, silentMs: expect.closeTo(14_500, -3), isSilent: true, matchIndex: expect.any(Number) }
@@ -23,7 +23,7 @@ test('a leader reports a silent follower once, and once more when it is back', a
   expect(scene.replicas.get(other)?.status()).not.toHaveProperty('followers')
   scene.simulation.processes.get(dead)?.start()
   await pass(1_000)
-  expect(told().slice(1)).toEqual([
+  expect(reports().slice(1)).toEqual([
     { kind: 'followerHeard', replica: dead, silentMs: expect.closeTo(14_500, -3), on: id },
   ])
 })

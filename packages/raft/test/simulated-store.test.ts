@@ -46,12 +46,12 @@ test('a store waits for a copy that takes longer than a reader may', async () =>
   const copying = store.writeSnapshot?.()
   await store.write(change)
   for (const ring of alarms) ring()
-  const told: string[] = []
-  const writing = store.write(change).then(() => told.push('written'))
+  const completed: string[] = []
+  const writing = store.write(change).then(() => completed.push('written'))
   await new Promise((resolve) => setImmediate(resolve))
-  told.push('copied')
+  completed.push('copied')
   endCopy()
   await Promise.all([copying, writing])
   await store.write(change)
-  expect(told).toEqual(['copied', 'written'])
+  expect(completed).toEqual(['copied', 'written'])
 })

@@ -284,7 +284,7 @@ export function describeSnapshots(run: (body: (fixture: StoreFixture) => Promise
       await copied()
       const state = { hardState: { term: 9 as Term, votedFor: undefined } }
       for (const term of [8, 9]) {
-        await store.write(batchOf({ ...state, entries: [entryAt(1, term)] })) // the second one takes the place of the first
+        await store.write(batchOf({ ...state, entries: [entryAt(1, term)] })) // the second one replaces the first
         ages.push(store.starts)
       }
       expect(ages).toEqual([1, 1, 2, 3, 4, 6, 7, 8, 10])

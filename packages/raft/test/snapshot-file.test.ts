@@ -58,7 +58,7 @@ class FullStore {
   }
 }
 
-test('a snapshot is a file of its own: the store reuses its pages while a follower reads it, and the file is removed afterwards', () =>
+test('a snapshot is a separate file: the store reuses its pages while a follower reads it, and the file is removed afterwards', () =>
   inFolder(async (path) => {
     const full = await FullStore.open(path)
     const snapshot = await full.store.writeSnapshot?.()

@@ -7,7 +7,7 @@ import { SnapshotSender } from '../src/replica/snapshot-sender.ts'
 import type { LogStore, SnapshotReader } from '../src/store/store.ts'
 import { headerAt } from './snapshot-contract.ts'
 
-/** A store whose snapshots the test finishes, and a sender that reads them. */
+/** A store whose snapshots the test completes, and a sender that reads them. */
 class Stage {
   appliedIndex = 100
   baseIndex = 50

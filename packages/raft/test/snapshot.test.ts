@@ -51,7 +51,7 @@ function sentBy(effects: readonly Effect[]): readonly Message[] {
   return effects.flatMap((effect) => (effect.kind === 'send' ? [effect.message] : []))
 }
 
-/** Finishes the write in progress. */
+/** Completes the write in progress. */
 function landed(state: RaftState): readonly Effect[] {
   return raft.step(state, [{ kind: 'persisted', write: state.writes }])
 }
@@ -146,29 +146,29 @@ test('chunks prevent an election, as heartbeats do', () => {
 })
 
 /** A leader whose store has compacted the entries that n3 needs, and n3's progress. */
-function leading(): { readonly state: RaftState; readonly happen: (event: Event) => readonly Effect[] } {
+function leading(): { readonly state: RaftState; readonly dispatch: (event: Event) => readonly Effect[] } {
   const state = follower([1, 1], 2)
-  const happen = (event: Event): readonly Effect[] => raft.step(state, [event])
-  happen({ kind: 'tick', elapsedMs: 1000, chance: 0 })
+  const dispatch = (event: Event): readonly Effect[] => raft.step(state, [event])
+  dispatch({ kind: 'tick', elapsedMs: 1000, chance: 0 })
   const reply = { granted: true, term: (term + 1) as Term }
-  happen({ kind: 'received', from: leader, message: { kind: 'preVoteReply', ...reply } })
+  dispatch({ kind: 'received', from: leader, message: { kind: 'preVoteReply', ...reply } })
   landed(state)
-  happen({ kind: 'received', from: leader, message: { kind: 'voteReply', ...reply } })
+  dispatch({ kind: 'received', from: leader, message: { kind: 'voteReply', ...reply } })
   const behind = { prevIndex: 2 as LogIndex, hintIndex: 0 as LogIndex, hintTerm: 0 as Term }
   const from = 'n3' as ReplicaId
-  happen({ kind: 'received', from, message: { kind: 'appendRefusal', term: reply.term, ...behind } })
-  return { state, happen }
+  dispatch({ kind: 'received', from, message: { kind: 'appendRefusal', term: reply.term, ...behind } })
+  return { state, dispatch }
 }
 
 test('a duplicated reply leaves one chunk in flight', () => {
-  const { state, happen } = leading()
+  const { state, dispatch } = leading()
   const to = 'n3' as ReplicaId
   const header = { index: 2 as LogIndex, term: 1 as Term, membership }
-  const asked = happen({ kind: 'compacted', to, prevIndex: 0 as LogIndex })
+  const effects = dispatch({ kind: 'compacted', to, prevIndex: 0 as LogIndex })
   const { maxAppendBytes: maxBytes } = defaultSettings
-  expect(asked).toContainEqual({ kind: 'readSnapshot', to, header: undefined, after: '', maxBytes })
+  expect(effects).toContainEqual({ kind: 'readSnapshot', to, header: undefined, after: '', maxBytes })
   const values: SpaceValues = [['a', Buffer.from('1')]]
-  happen({ kind: 'snapshotRead', to, header, after: '', values, done: false })
+  dispatch({ kind: 'snapshotRead', to, header, after: '', values, done: false })
   const message: Message = {
     kind: 'snapshotReply',
     term: state.hardState.term,
@@ -177,8 +177,8 @@ test('a duplicated reply leaves one chunk in flight', () => {
     position: 'a',
     checksum: 1,
   }
-  expect(kinds(happen({ kind: 'received', from: to, message }))).toEqual(['readSnapshot'])
-  expect(kinds(happen({ kind: 'received', from: to, message }))).toEqual([])
+  expect(kinds(dispatch({ kind: 'received', from: to, message }))).toEqual(['readSnapshot'])
+  expect(kinds(dispatch({ kind: 'received', from: to, message }))).toEqual([])
 })
 
 /** A leader that has sent n3 the first chunk of a snapshot. */
@@ -187,20 +187,20 @@ function sending(): ReturnType<typeof leading> & {
   readonly pass: (elapsedMs: number) => readonly string[]
   readonly answerHeartbeat: () => void
 } {
-  const { state, happen } = leading()
+  const { state, dispatch } = leading()
   const to = 'n3' as ReplicaId
   const header = { index: 2 as LogIndex, term: 1 as Term, membership }
   const read = (effects: readonly Effect[]): readonly string[] =>
     effects.flatMap((effect) => {
       if (effect.kind !== 'readSnapshot') return []
       const values: SpaceValues = [[`${effect.after}a`, Buffer.from('1')]]
-      happen({ kind: 'snapshotRead', to, header, after: effect.after, values, done: false })
+      dispatch({ kind: 'snapshotRead', to, header, after: effect.after, values, done: false })
       return [effect.after]
     })
-  const hear = (from: ReplicaId): readonly Effect[] => {
+  const replyToHeartbeat = (from: ReplicaId): readonly Effect[] => {
     const round = state.role.kind === 'leader' ? state.role.round : 0
     const none = { sentIndex: 0 as LogIndex, receivedIndex: 0 as LogIndex, matchIndex: 0 as LogIndex }
-    return happen({
+    return dispatch({
       kind: 'received',
       from,
       message: { kind: 'heartbeatReply', term: state.hardState.term, round, ...none },
@@ -209,13 +209,13 @@ function sending(): ReturnType<typeof leading> & {
   const pass = (elapsedMs: number): readonly string[] => {
     const sent: string[] = []
     for (let passedMs = 0; passedMs < elapsedMs; passedMs += 50) {
-      hear(leader)
-      sent.push(...read(happen({ kind: 'tick', elapsedMs: 50, chance: 0 })))
+      replyToHeartbeat(leader)
+      sent.push(...read(dispatch({ kind: 'tick', elapsedMs: 50, chance: 0 })))
     }
     return sent
   }
-  read(happen({ kind: 'compacted', to, prevIndex: 0 as LogIndex }))
-  return { state, happen, pass, answerHeartbeat: () => void hear(to) }
+  read(dispatch({ kind: 'compacted', to, prevIndex: 0 as LogIndex }))
+  return { state, dispatch, pass, answerHeartbeat: () => void replyToHeartbeat(to) }
 }
 
 test('a chunk on a slow link is sent again only after the reply to a later heartbeat', () => {
@@ -229,12 +229,12 @@ test('a chunk on a slow link is sent again only after the reply to a later heart
 })
 
 test('chunks shrink where they delay heartbeats, and grow again', () => {
-  const { state, happen, pass } = sending()
+  const { state, dispatch, pass } = sending()
   const sizes: number[] = []
   const answer = (position: string): void => {
     const { term } = state.hardState
     const about = { index: 2 as LogIndex, snapshotTerm: 1 as Term, position, checksum: 1 }
-    const effects = happen({
+    const effects = dispatch({
       kind: 'received',
       from: 'n3' as ReplicaId,
       message: { kind: 'snapshotReply', term, ...about },
@@ -244,7 +244,7 @@ test('chunks shrink where they delay heartbeats, and grow again', () => {
       sizes.push(effect.maxBytes / 1024)
       const header = { index: 2 as LogIndex, term: 1 as Term, membership }
       const values: SpaceValues = [[`${position}a`, Buffer.from('1')]]
-      happen({ kind: 'snapshotRead', to: effect.to, header, after: position, values, done: false })
+      dispatch({ kind: 'snapshotRead', to: effect.to, header, after: position, values, done: false })
     }
   }
   for (const [position, takesMs] of [450, 450, 200, 50, 50, 50].entries()) {
@@ -255,13 +255,13 @@ test('chunks shrink where they delay heartbeats, and grow again', () => {
 })
 
 test('a snapshot is released for a silent follower, and when leadership is lost', () => {
-  const { state, happen } = leading()
+  const { state, dispatch } = leading()
   const to = 'n3' as ReplicaId
-  expect(kinds(happen({ kind: 'compacted', to, prevIndex: 0 as LogIndex }))).toContain('readSnapshot')
+  expect(kinds(dispatch({ kind: 'compacted', to, prevIndex: 0 as LogIndex }))).toContain('readSnapshot')
   const header = { index: 2 as LogIndex, term: 1 as Term, membership }
-  happen({ kind: 'snapshotRead', to, header, after: '', values: [['a', Buffer.from('1')]], done: true })
+  dispatch({ kind: 'snapshotRead', to, header, after: '', values: [['a', Buffer.from('1')]], done: true })
   const released: string[] = []
-  const heard: Event = {
+  const heartbeatReply: Event = {
     kind: 'received',
     from: leader,
     message: {
@@ -274,14 +274,14 @@ test('a snapshot is released for a silent follower, and when leadership is lost'
     },
   }
   for (let elapsedMs = 0; elapsedMs < defaultSettings.snapshotPatienceMs; elapsedMs += 400) {
-    const effects = raft.step(state, [{ kind: 'tick', elapsedMs: 400, chance: 0 }, heard])
+    const effects = raft.step(state, [{ kind: 'tick', elapsedMs: 400, chance: 0 }, heartbeatReply])
     released.push(...kinds(effects).filter((kind) => kind === 'releaseSnapshot'))
   }
   expect(released).toEqual(['releaseSnapshot'])
   // A silent follower gets no new snapshot.
-  const again = happen({ kind: 'compacted', to, prevIndex: 0 as LogIndex })
+  const again = dispatch({ kind: 'compacted', to, prevIndex: 0 as LogIndex })
   expect(kinds(again)).not.toContain('readSnapshot')
-  const gone = happen({
+  const gone = dispatch({
     kind: 'received',
     from: leader,
     message: { kind: 'voteReply', term: 9 as Term, granted: false },

@@ -1,6 +1,6 @@
 import type { Effect } from '../src/core/leader/effect.ts'
 import type { Event } from '../src/core/leader/event.ts'
-import { type RaftState, type Recovered, settledMembershipOf } from '../src/core/leader/state.ts'
+import { appliedMembershipOf, type RaftState, type Recovered } from '../src/core/leader/state.ts'
 import {
   type Entry,
   type HardState,
@@ -85,7 +85,7 @@ export class StageDisk {
     this.#base = { index, term: originOf(last) }
     this.#entries = this.#entries.filter((entry) => entry.index > index)
     this.#space = this.#applied.filter(([key]) => key <= keyOf(last))
-    this.#membership = settledMembershipOf(state)
+    this.#membership = appliedMembershipOf(state)
   }
 
   flush(write: Persist | Install): void {
@@ -121,7 +121,7 @@ export class StageDisk {
     const { appliedIndex: index } = state
     const last = this.#entries.find((entry) => entry.index === index)
     const term = last === undefined ? this.#base.term : originOf(last)
-    return { index, term, membership: settledMembershipOf(state) }
+    return { index, term, membership: appliedMembershipOf(state) }
   }
 
   #write({ entries, chunk }: Persist): void {

@@ -41,7 +41,7 @@ function texts(list: readonly (readonly [string, Uint8Array])[]): readonly strin
 }
 
 /** Entries in a form that can be compared, because stores return their bytes in different kinds of arrays. */
-function shown(entries: readonly Entry[]): readonly string[] {
+function describeEntries(entries: readonly Entry[]): readonly string[] {
   return entries.map(({ index, term, kind, command }) => `${index} ${term} ${kind} ${Buffer.from(command).toString()}`)
 }
 
@@ -60,7 +60,9 @@ export function describeStore(run: (body: (fixture: StoreFixture) => Promise<voi
       const again = await fixture.open(identity)
       expect(again.state).toEqual({ hardState, appliedIndex: 1, membership })
       expect(again.lastIndex).toBe(2)
-      expect(shown(again.read(1 as LogIndex, 10, 1000))).toEqual(shown([entryAt(1, 1), entryAt(2, 3)]))
+      expect(describeEntries(again.read(1 as LogIndex, 10, 1000))).toEqual(
+        describeEntries([entryAt(1, 1), entryAt(2, 3)]),
+      )
       expect(texts(again.list('', 10))).toEqual(['decision/1=commit'])
       await again.close()
     }))
@@ -75,7 +77,9 @@ export function describeStore(run: (body: (fixture: StoreFixture) => Promise<voi
       await store.close()
       const again = await fixture.open(identity)
       expect(again.lastIndex).toBe(3)
-      expect(shown(again.read(1 as LogIndex, 10, 1000))).toEqual(shown([entryAt(1, 1), entryAt(2, 1), entryAt(3, 2)]))
+      expect(describeEntries(again.read(1 as LogIndex, 10, 1000))).toEqual(
+        describeEntries([entryAt(1, 1), entryAt(2, 1), entryAt(3, 2)]),
+      )
       await again.close()
     }))
 
@@ -89,11 +93,11 @@ export function describeStore(run: (body: (fixture: StoreFixture) => Promise<voi
       await store.write(batchOf({ entries: [entryAt(2, 2), entryAt(3, 2)] }))
       expect(store.starts).toBeGreaterThan(starts)
       await store.write(batchOf({ entries: [entryAt(6, 2)] }))
-      const expected = shown([1, 2, 2, 1, 1, 2].map((term, position) => entryAt(position + 1, term)))
-      expect(shown(store.read(1 as LogIndex, 10, 1000))).toEqual(expected)
+      const expected = describeEntries([1, 2, 2, 1, 1, 2].map((term, position) => entryAt(position + 1, term)))
+      expect(describeEntries(store.read(1 as LogIndex, 10, 1000))).toEqual(expected)
       await store.close()
       const again = await fixture.open(onPaxos)
-      expect(shown(again.read(1 as LogIndex, 10, 1000))).toEqual(expected)
+      expect(describeEntries(again.read(1 as LogIndex, 10, 1000))).toEqual(expected)
       await again.close()
     }))
 

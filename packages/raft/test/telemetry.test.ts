@@ -19,18 +19,18 @@ import { command, machine } from './scene.ts'
 
 let recorded: Recorded
 /** Errors of the SDK, such as spans that are ended twice, or used after their end. */
-let complaints: string[]
+let sdkErrors: string[]
 beforeEach(() => {
   recorded = new Recorded()
-  complaints = []
-  const complain = (message: string): void => void complaints.push(message)
+  sdkErrors = []
+  const recordError = (message: string): void => void sdkErrors.push(message)
   const ignore = (): void => {}
-  diag.setLogger({ error: complain, warn: complain, info: ignore, debug: ignore, verbose: ignore })
+  diag.setLogger({ error: recordError, warn: recordError, info: ignore, debug: ignore, verbose: ignore })
 })
 afterEach(() => {
   recorded[Symbol.dispose]()
   diag.disable()
-  expect(complaints).toEqual([])
+  expect(sdkErrors).toEqual([])
 })
 
 function linked(span: ReadableSpan): readonly string[] {
@@ -65,7 +65,7 @@ test('a batch has one span with children for flush and replication, linked both 
   const group = await Group.start(3)
   const { id, replica } = await group.leader()
   await outcomes(propose(replica, 'a'), replica.propose(command('untold')), propose(replica, 'b'))
-  await group.settled()
+  await group.waitUntilIdle()
   expect(names().toSorted()).toEqual(['a', 'append', 'b', 'flush', 'replicate'])
   const append = recorded.named('append')
   expect(append.parentSpanContext).toBeUndefined()
@@ -103,9 +103,9 @@ test('a proposal during a write belongs to the next batch only', async () => {
   const { replica, disk } = await group.leader()
   disk.held = []
   const first = propose(replica, 'a')
-  await group.settled()
+  await group.waitUntilIdle()
   const second = propose(replica, 'b')
-  await group.settled()
+  await group.waitUntilIdle()
   const [writing] = disk.held
   disk.held = undefined
   writing?.end()
@@ -114,7 +114,7 @@ test('a proposal during a write belongs to the next batch only', async () => {
   expect(batches.map(linked)).toEqual([[idOf(recorded.named('a'))], [idOf(recorded.named('b'))]])
 })
 
-/** A group in which the leader's disk is slower than the others, and the leader's writes that the test finishes. */
+/** A group in which the leader's disk is slower than the others, and the leader's writes that the test completes. */
 async function slowLeader(): Promise<Awaited<ReturnType<Group['leader']>> & { group: Group; held: Held[] }> {
   const group = await Group.start(3)
   const leader = await group.leader()
@@ -134,7 +134,7 @@ test("when the other disks are faster, proposals do not wait for the leader's fl
   expect(names().toSorted()).toEqual(['a', 'late', 'replicate', 'replicate', 'replicate'])
   disk.held = undefined
   held[0]?.end()
-  await group.settled()
+  await group.waitUntilIdle()
   expect(names().filter((name) => name === 'append' || name === 'flush')).toHaveLength(6)
   await replica.propose(command('untold'))
   long.end()
@@ -171,12 +171,12 @@ test('a batch is committed with its last entry, not before', async () => {
   const proposals = []
   for (const text of ['a', 'b']) {
     proposals.push(propose(replica, text))
-    await group.settled()
+    await group.waitUntilIdle()
   }
   expect(names()).toEqual(['flush', 'flush'])
   held[0]?.end()
   expect(await proposals[0]).toBe('a')
-  await group.settled()
+  await group.waitUntilIdle()
   expect(names().filter((name) => name === 'append')).toHaveLength(1)
   expect(await recorded.points('verdict.raft.replication.duration')).toMatchObject([{ value: { count: 2 } }])
   if (disk !== undefined) disk.held = undefined
@@ -193,7 +193,7 @@ test('a span that ended before the write began gets no link', async () => {
   const proposed = within(span, replica, 'a').catch(() => undefined)
   span.end()
   await proposed
-  complaints.splice(0)
+  sdkErrors.splice(0)
   expect(names()).toEqual(['impatient'])
 })
 
@@ -205,7 +205,7 @@ test.each([
   const { replica } = await group.leader()
   const span = active()
   await outcomes(span === undefined ? replica.propose(command('a')) : within(span, replica, 'a'))
-  await group.settled()
+  await group.waitUntilIdle()
   expect(names()).toEqual([])
 })
 
@@ -221,7 +221,7 @@ test('batches in progress end as errors when leadership is lost, and the next le
   expect(recorded.named('replicate').status).toEqual(status)
   expect(recorded.named('flush').status).toEqual(unset)
   await outcomes(propose(next.replica, 'b'))
-  await group.settled()
+  await group.waitUntilIdle()
   expect(recorded.spans.filter(({ name }) => name === 'append').map(linked)).toEqual([
     [idOf(recorded.named('a'))],
     [idOf(recorded.named('b'))],
@@ -233,7 +233,7 @@ test('a replica that stops leaves no span open', async () => {
   const { id, replica } = await group.leader()
   group.cut.add(id)
   const lost = outcomes(propose(replica, 'a'))
-  await group.settled()
+  await group.waitUntilIdle()
   const stopping = group.stop()
   await group.pass(3_000) // it waits for its proposal, and for a successor
   await stopping
@@ -248,7 +248,7 @@ test('batches in progress end as errors when the disk fails, with the flush', as
   const held: Held[] = []
   disk.held = held
   const lost = outcomes(propose(replica, 'a'))
-  await group.settled()
+  await group.waitUntilIdle()
   held[0]?.end(new Error('the disk is full'))
   await lost
   for (const name of ['append', 'flush', 'replicate']) {
@@ -265,7 +265,7 @@ test('each replica measures its flushes, and the leader its replication', async 
   const held: Held[] = []
   disk.held = held
   const waiting = replica.propose(command('a'))
-  await group.settled()
+  await group.waitUntilIdle()
   await group.pass(30)
   held[0]?.end()
   await outcomes(waiting)
@@ -359,7 +359,7 @@ test("waiting proposals are counted, and refused ones by the limit's name", asyn
   ])
 })
 
-test('waiting bytes have a limit of their own', async () => {
+test('waiting bytes have a separate limit', async () => {
   const { replica } = await (await Group.start(1, { maxUncommittedBytes: 10 })).leader()
   await outcomes(replica.propose(command('a')), replica.propose(command('b')))
   const refusals = await recorded.points('verdict.limit.refusals')

@@ -35,8 +35,8 @@ const stageSettings: RaftSettings = { ...defaultSettings, applyFlushEntries: 1 }
 const maxTurns = 10_000
 
 /**
- * Runs the cores of a scene. Time, network and disks do only what the script says: messages wait until `deliver` or `settle`, writes until
- * `flush` or `settle`. Each command prints one line for each event.
+ * Runs the cores of a scene. Time, network and disks do only what the script says: messages wait until `deliver` or `drain`, writes until
+ * `flush` or `drain`. Each command prints one line for each event.
  */
 class Stage {
   readonly #disks = new Map<ReplicaId, StageDisk>()
@@ -79,11 +79,11 @@ class Stage {
       change: () => this.#change(words[0] as ReplicaId, words[1] ?? '', words[2] as ReplicaId),
       transfer: () =>
         this.#step(words[0] as ReplicaId, {
-          kind: 'transferAsked',
+          kind: 'transferRequested',
           transfer: ++this.#numbers,
           to: words[1] as ReplicaId | undefined,
         }),
-      read: () => this.#step(words[0] as ReplicaId, { kind: 'asked', read: ++this.#numbers }),
+      read: () => this.#step(words[0] as ReplicaId, { kind: 'readRequested', read: ++this.#numbers }),
       rest: () => {
         for (const id of words) this.#step(id as ReplicaId, { kind: 'restPermitted' })
       },
@@ -91,7 +91,7 @@ class Stage {
       deliver: () => this.#deliver(words[0] as ReplicaId | undefined),
       lose: () => this.#lose(words[0] as ReplicaId, words[1]),
       flush: () => this.#flush(words[0] as ReplicaId),
-      settle: () => this.#settle(words as ReplicaId[]),
+      drain: () => this.#drain(words as ReplicaId[]),
       crash: () => this.#crash(words[0] as ReplicaId),
       restart: () => this.#restart(words[0] as ReplicaId),
       partition: () => this.#partition(words.join(' ')),
@@ -152,7 +152,7 @@ class Stage {
 
   #stop(id: ReplicaId): void {
     const hasLed = this.#replicas.get(id)?.role.kind === 'leader'
-    this.#step(id, { kind: 'shutdownAsked', hasLed })
+    this.#step(id, { kind: 'shutdownRequested', hasLed })
   }
 
   #crash(id: ReplicaId): void {
@@ -211,7 +211,7 @@ class Stage {
   }
 
   /** Delivers messages and flushes disks until nothing is left to do. The named disks do not flush. */
-  #settle(slow: readonly ReplicaId[]): void {
+  #drain(slow: readonly ReplicaId[]): void {
     for (let turns = 0; turns < maxTurns; turns++) {
       const [next, ...rest] = this.#network
       const writer = [...this.#writes.keys()].find((id) => !slow.includes(id))

@@ -32,7 +32,7 @@ export interface SubscribeOptions {
    * withdrawn. The subscription stays, and receives messages again once they are permitted.
    */
   readonly onRefused?: (error: Error) => void
-  /** Called for each thing on the subject that is no message of a bus: another program sent it, or a later version. */
+  /** Called for each NATS message on the subject that a bus cannot decode: another program sent it, or a later version. */
   readonly onForeign?: (subject: string) => void
 }
 
@@ -62,11 +62,11 @@ export class PayloadTooLargeError extends Error {
 export interface Bus extends AsyncDisposable {
   /** Largest payload of one message, in bytes. */
   readonly maxPayloadBytes: number
-  /** The server's address, for messages to people. It contains no secret. */
+  /** The server's address, for error messages. It contains no secret. */
   readonly address?: string
-  /** When the first certificate of the connection ends, in ms since 1970: the server's or the own one. Undefined without TLS. */
+  /** When the first certificate of the connection ends, in ms since 1970: the server's or the client's. Undefined without TLS. */
   certificateEndsMs?(): number | undefined
-  /** Why messages have been lost since a time of the world's clock, as a sentence for people; undefined when nothing is known. */
+  /** Why messages have been lost since a time of the world's clock, as a human-readable message; undefined when nothing is known. */
   trouble?(sinceMs: number): string | undefined
   /**
    * Resolves, once the server has processed all earlier publishes and subscriptions, with the reason why it refuses one of these subjects.
@@ -78,8 +78,8 @@ export interface Bus extends AsyncDisposable {
    * bus reports missing ones like other errors of the connection.
    */
   examine?(): Promise<void>
-  /** Calls `tell` after each reconnection. Messages sent to us in between are lost. */
-  whenRegained?(tell: () => void): Subscription
+  /** Calls `listener` after each reconnection. Messages sent to us in between are lost. */
+  whenRegained?(listener: () => void): Subscription
   /** Whether the connection keeps the process alive. It does by default. */
   keepAlive?(isNeeded: boolean): void
   /**
@@ -128,9 +128,9 @@ export function isFilter(text: string): boolean {
 
 /** Whether a subscription to `filter` receives messages for `subject`. */
 export function matches(filter: readonly string[], subject: readonly string[]): boolean {
-  for (const [place, wanted] of filter.entries()) {
-    if (wanted === '>') return subject.length > place
-    if (place >= subject.length || (wanted !== '*' && wanted !== subject[place])) return false
+  for (const [index, wanted] of filter.entries()) {
+    if (wanted === '>') return subject.length > index
+    if (index >= subject.length || (wanted !== '*' && wanted !== subject[index])) return false
   }
   return filter.length === subject.length
 }

@@ -9,7 +9,7 @@ const littleBytes = 64 * 1024 * 1024
 const lmdbDetails = /: Attempting to write page .*/
 
 /**
- * Returns the reason why a disk refused an operation below `path`, for people, with the free space if there is little. If a full disk
+ * Describes why a disk refused an operation below `path`, with the free space if there is little. If a full disk
  * truncates a write, the system only reports "Input/output error".
  */
 export function describeDiskError(error: unknown, path: string): string {
@@ -18,12 +18,12 @@ export function describeDiskError(error: unknown, path: string): string {
   return reason.replace(lmdbDetails, '') + (bytes < littleBytes ? `; ${Math.floor(bytes / 2 ** 20)} MiB are free` : '')
 }
 
-/** Returns the free bytes on the disk of this path; infinite when the system does not tell. */
+/** Returns the free bytes on the disk of this path; infinite when the system does not report it. */
 export function freeBytes(path: string): number {
   return diskSpace(path)?.freeBytes ?? Number.POSITIVE_INFINITY
 }
 
-/** Returns free and total bytes of the disk of this path; undefined when the system does not tell. */
+/** Returns free and total bytes of the disk of this path; undefined when the system does not report it. */
 export function diskSpace(path: string): { readonly freeBytes: number; readonly totalBytes: number } | undefined {
   try {
     const { bavail, blocks, bsize } = statfsSync(path)

@@ -5,9 +5,7 @@ import type { World } from './world.ts'
 /** The time of each sender is counted anew after this period, so a short burst has no lasting effect. */
 const periodMs = 20
 
-/**
- * Time that a sender may take of it without waiting. Few honest senders need half of a process, and waiting loses none of their messages.
- */
+/** Time that a sender may take of it without waiting. Few honest senders need half of a process, and waiting loses none of their messages. */
 const shareMs = 10
 
 /** Time that queued messages take in one turn of the event loop. All other work waits for so long. */

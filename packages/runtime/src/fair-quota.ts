@@ -18,23 +18,23 @@ export class FairQuota {
   }
 
   /** The amount that a sender has. */
-  of(who: string): number {
-    return this.#taken.get(who) ?? 0
+  of(sender: string): number {
+    return this.#taken.get(sender) ?? 0
   }
 
   /** Whether a sender has its share. It gets no more until something is given back. */
-  isSpent(who: string): boolean {
-    return this.of(who) >= 2 * this.#most - this.#total
+  isSpent(sender: string): boolean {
+    return this.of(sender) >= 2 * this.#most - this.#total
   }
 
-  take(who: string, amount = 1): void {
+  take(sender: string, amount = 1): void {
     this.#total += amount
-    const taken = this.of(who) + amount
-    if (taken === 0) this.#taken.delete(who)
-    else this.#taken.set(who, taken)
+    const taken = this.of(sender) + amount
+    if (taken === 0) this.#taken.delete(sender)
+    else this.#taken.set(sender, taken)
   }
 
-  giveBack(who: string, amount = 1): void {
-    this.take(who, -amount)
+  giveBack(sender: string, amount = 1): void {
+    this.take(sender, -amount)
   }
 }

@@ -9,7 +9,7 @@ const busy = 5 // SQLITE_BUSY
 export class OwnedElsewhereError extends Error {
   override readonly name = 'OwnedElsewhereError'
   readonly code = 'owned-elsewhere'
-  /** The owner, for people: `process 4711 on host, since 2026-01-31T12:00:00.000Z`, or `another process`. */
+  /** A description of the owner: `process 4711 on host, since 2026-01-31T12:00:00.000Z`, or `another process`. */
   readonly holder: string
   constructor(file: string, holder: string, options?: { readonly cause?: unknown }) {
     super(`${file} is held by ${holder}. Stop that process first.`, options)

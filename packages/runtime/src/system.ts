@@ -25,10 +25,10 @@ export const systemClock: Clock = {
   },
 }
 
-/** The host and process id, for people. */
+/** The host and process id, for display. */
 export const systemProcess: string = `${hostname()}, pid ${process.pid}`
 
-// Taken when this module loads, as the timers: what a test puts in their place changes nothing here.
+// Taken when this module loads, as the timers: a test that replaces them changes nothing here.
 const [takeBytes, takeFraction] = [randomBytes, Math.random]
 
 /** Random bytes are taken from the system in blocks of this size, since the call costs more than the few bytes of an id. */

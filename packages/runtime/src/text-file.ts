@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs'
 
 /**
  * Reads a text file as editors and shells save it: in UTF-8, or in UTF-16 as PowerShell writes it, with or without a byte-order mark.
- * @throws the system's error when the file cannot be read, or one that says how to save it
+ * @throws the system's error when the file cannot be read, or an error that explains how to save it
  */
 export function readText(path: string): string {
   return decodeText(readFileSync(path))
 }
 
-/** Decodes the bytes of a text in the same way. @throws Error that says how to save it */
+/** Decodes the bytes of a text in the same way. @throws Error that explains how to save it */
 export function decodeText(bytes: Uint8Array): string {
   try {
     return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)

@@ -51,9 +51,9 @@ export class TimeHeap<Item extends Timed> {
 
   /** Removes all items that do not fulfil the condition. */
   keep(condition: (item: Item) => boolean): void {
-    const kept = this.#items.filter(condition)
+    const retained = this.#items.filter(condition)
     this.#items = []
-    for (const item of kept) this.push(item)
+    for (const item of retained) this.push(item)
   }
 }
 

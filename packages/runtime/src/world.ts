@@ -10,7 +10,7 @@ export interface Timer {
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary start. Budgets and timers use only this clock. */
   nowMs(): number
-  /** Milliseconds since the Unix epoch, for people and for schedules (rule R33). They may jump. */
+  /** Milliseconds since the Unix epoch, for display and for schedules (rule R33). They may jump. */
   wallMs(): number
   /** Calls `callback` after `delayMs` or later. The timer does not keep the process alive. */
   after(delayMs: number, callback: () => void): Timer
@@ -29,7 +29,7 @@ export interface World {
   readonly clock: Clock
   readonly random: Random
   readonly bus: Bus
-  /** The role's process, for people: its host and process id. */
+  /** The host and id of the role's process, for display. */
   readonly process?: string
 }
 

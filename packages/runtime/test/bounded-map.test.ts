@@ -11,7 +11,7 @@ test('the oldest entries are dropped, and one that is written again counts as ne
   ])
 })
 
-test('it keeps the newest entries whose weights fit the limit, whatever was deleted or cleared in between', () => {
+test('the map keeps the newest entries whose weights fit the limit, whatever was deleted or cleared in between', () => {
   const limit = 10
   const action = fc.record({
     kind: fc.constantFrom('set', 'set', 'set', 'set', 'delete', 'clear'),

@@ -61,13 +61,13 @@ class Stage {
   }
 
   /** Delivers so many messages at once, numbered by their length. */
-  come(subject: string, count = 1, to = 0): void {
+  deliver(subject: string, count = 1, to = 0): void {
     for (let length = 1; length <= count; length += 1) {
       this.#subscribed[to]?.handler({ subject, payload: new Uint8Array(length), replyTo: undefined })
     }
   }
 
-  comeForeign(subject: string): void {
+  deliverForeign(subject: string): void {
     this.#subscribed[0]?.options.onForeign?.(subject)
   }
 
@@ -81,10 +81,10 @@ describe('a sender that takes more than its share', () => {
   test('waits, and others are served as their messages arrive', () => {
     const stage = new Stage()
     stage.listen('to.*')
-    stage.come('to.loop', 1_000)
+    stage.deliver('to.loop', 1_000)
     expect(stage.of('loop')).toBe(10)
     for (let turn = 0; turn < 20; turn += 1) {
-      stage.come('to.shop')
+      stage.deliver('to.shop')
       expect(stage.of('shop')).toBe(turn + 1)
       stage.clock.turn()
     }
@@ -94,7 +94,7 @@ describe('a sender that takes more than its share', () => {
   test('gets all remaining time, and loses nothing, in order', () => {
     const stage = new Stage()
     stage.listen('to.*')
-    stage.come('to.loop', 1_000)
+    stage.deliver('to.loop', 1_000)
     while (!stage.clock.isIdle) stage.clock.turn()
     expect(stage.handled).toEqual(Array.from({ length: 1_000 }, (_, number) => `to.loop ${number + 1}`))
   })
@@ -102,19 +102,19 @@ describe('a sender that takes more than its share', () => {
   test('shares the time with others like it, by time and not by number of messages', () => {
     const stage = new Stage()
     stage.listen('to.*')
-    for (const sender of ['loop', 'heavy']) stage.come(`to.${sender}`, 100)
+    for (const sender of ['loop', 'heavy']) stage.deliver(`to.${sender}`, 100)
     const [loop, heavy] = [stage.of('loop'), stage.of('heavy')]
     for (let turn = 0; turn < 20; turn += 1) stage.clock.turn()
     expect([stage.of('loop') - loop, stage.of('heavy') - heavy]).toEqual([20, 10])
   })
 
-  test('counts as one sender on all subjects, also for things that are no message', () => {
+  test('counts as one sender on all subjects, also for undecodable messages', () => {
     const stage = new Stage()
     stage.listen('to.*')
     stage.listen('at.*.once')
-    stage.come('to.loop', 10)
-    stage.come('at.loop.once', 1, 1)
-    stage.comeForeign('to.loop')
+    stage.deliver('to.loop', 10)
+    stage.deliver('at.loop.once', 1, 1)
+    stage.deliverForeign('to.loop')
     expect(stage.handled).toHaveLength(10)
     stage.clock.turn()
     expect(stage.handled.slice(10)).toEqual(['at.loop.once 1', 'to.loop foreign'])
@@ -123,11 +123,11 @@ describe('a sender that takes more than its share', () => {
   test('is served as before once it has stopped', () => {
     const stage = new Stage()
     stage.listen('to.*')
-    stage.come('to.loop', 11)
+    stage.deliver('to.loop', 11)
     stage.clock.turn()
     stage.clock.turn()
     stage.clock.now += 20
-    stage.come('to.loop')
+    stage.deliver('to.loop')
     expect(stage.of('loop')).toBe(12)
     expect(stage.clock.isIdle).toBe(true)
   })
@@ -135,13 +135,13 @@ describe('a sender that takes more than its share', () => {
   test('is reported by name with the limit, once for many dropped messages', () => {
     const stage = new Stage()
     stage.listen('to.*')
-    stage.come('to.loop', 10)
-    for (let number = 0; number < 33_000; number += 1) stage.come('to.loop')
+    stage.deliver('to.loop', 10)
+    for (let number = 0; number < 33_000; number += 1) stage.deliver('to.loop')
     stage.clock.turn()
     expect(stage.dropped).toEqual([
       expect.stringMatching(/^to\.loop: loop sends .* 32768 .* \(maxInLine: 32768, .* 232 /),
     ])
-    stage.come('to.shop', 11)
+    stage.deliver('to.shop', 11)
     stage.clock.turn()
     stage.clock.turn()
     expect(stage.of('shop')).toBe(11)
@@ -152,16 +152,16 @@ test('nothing waits if handling takes no time', () => {
   const stage = new Stage()
   stage.takesMs = 0
   stage.listen('to.*')
-  stage.come('to.loop', 1_000)
+  stage.deliver('to.loop', 1_000)
   expect([stage.of('loop'), stage.clock.isIdle]).toEqual([1_000, true])
 })
 
 test('after unsubscribe nothing is delivered, waiting or not', () => {
   const stage = new Stage()
   const subscription = stage.listen('to.*')
-  stage.come('to.loop', 20)
+  stage.deliver('to.loop', 20)
   subscription.unsubscribe()
   while (!stage.clock.isIdle) stage.clock.turn()
-  stage.come('to.shop')
+  stage.deliver('to.shop')
   expect(stage.handled).toHaveLength(10)
 })

@@ -3,19 +3,19 @@ import { expect, test } from 'vitest'
 import { FairQuota } from '../src/index.ts'
 
 /** Takes until nothing more is available, and returns the sender's amount. */
-function fill(shares: FairQuota, who: string): number {
-  while (!shares.isSpent(who)) shares.take(who)
-  return shares.of(who)
+function fill(shares: FairQuota, sender: string): number {
+  while (!shares.isSpent(sender)) shares.take(sender)
+  return shares.of(sender)
 }
 
-test('a single sender gets everything, and the next ones still find some', () => {
+test('a single sender gets the whole quota, and later senders still get a share', () => {
   const shares = new FairQuota(100)
   expect(fill(shares, 'a')).toBe(100)
   expect(fill(shares, 'b')).toBe(50)
   expect(fill(shares, 'c')).toBe(25)
 })
 
-test('a sender with much gets no more until others have as much', () => {
+test('a sender with a large share gets no more until other senders have as much', () => {
   const shares = new FairQuota(100)
   fill(shares, 'a')
   fill(shares, 'b')
@@ -27,19 +27,19 @@ test('a sender with much gets no more until others have as much', () => {
   expect(Math.abs(shares.of('a') - shares.of('b'))).toBeLessThanOrEqual(1)
 })
 
-test('all together have less than twice as much as one, whatever they take and give back', () => {
-  const steps = fc.array(fc.record({ who: fc.constantFrom('a', 'b', 'c', 'd', 'e'), takes: fc.boolean() }), {
+test('all senders together hold less than twice the quota, whatever they take and give back', () => {
+  const steps = fc.array(fc.record({ sender: fc.constantFrom('a', 'b', 'c', 'd', 'e'), takes: fc.boolean() }), {
     maxLength: 300,
   })
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 20 }), steps, (most, taken) => {
       const shares = new FairQuota(most)
-      for (const { who, takes } of taken) {
-        if (!takes && shares.of(who) > 0) shares.giveBack(who)
-        if (takes && !shares.isSpent(who)) shares.take(who)
+      for (const { sender, takes } of taken) {
+        if (!takes && shares.of(sender) > 0) shares.giveBack(sender)
+        if (takes && !shares.isSpent(sender)) shares.take(sender)
         expect(shares.total).toBeLessThanOrEqual(2 * most)
       }
-      for (const who of ['a', 'b', 'c', 'd', 'e']) while (shares.of(who) > 0) shares.giveBack(who)
+      for (const sender of ['a', 'b', 'c', 'd', 'e']) while (shares.of(sender) > 0) shares.giveBack(sender)
       expect(shares.total).toBe(0)
     }),
   )

@@ -21,9 +21,9 @@ test('a frame is decoded as it was encoded, at any offset of its memory', () => 
 
 test('a truncated frame is invalid, or has the first messages only', () => {
   fc.assert(
-    fc.property(frame, fc.nat(), (sent, place) => {
+    fc.property(frame, fc.nat(), (sent, position) => {
       const encoded = encodeFrame(sent)
-      const read = decodeFrame(encoded.subarray(0, place % encoded.length))
+      const read = decodeFrame(encoded.subarray(0, position % encoded.length))
       if (read !== undefined) expect(read.messages).toEqual(sent.messages.slice(0, read.messages.length).map(toBuffer))
     }),
   )
@@ -31,9 +31,9 @@ test('a truncated frame is invalid, or has the first messages only', () => {
 
 test('a changed frame is decoded to a frame of exactly these bytes, or is invalid', () => {
   fc.assert(
-    fc.property(frame, fc.nat(), fc.nat(255), (sent, place, value) => {
+    fc.property(frame, fc.nat(), fc.nat(255), (sent, position, value) => {
       const changed = encodeFrame(sent)
-      changed[place % changed.length] = value
+      changed[position % changed.length] = value
       const read = decodeFrame(changed)
       if (read !== undefined) expect(encodeFrame(read)).toEqual(changed)
     }),
@@ -64,7 +64,7 @@ function toBuffer(message: Uint8Array): Buffer {
 
 const { frames } = JSON.parse(readFileSync(new URL('../../../docs/wire-vectors.json', import.meta.url), 'utf8'))
 
-test('docs/wire-vectors.json', () => {
+test('frames are encoded and decoded as in docs/wire-vectors.json', () => {
   for (const { hasNumberedReply, packets, hex } of frames) {
     const frame = {
       countedReply: hasNumberedReply,

@@ -34,7 +34,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
 test('both meta pages are written unchanged, and nothing after them', async () => {
   const file = join(folder, 'data.mdb')
-  const pages = Buffer.from(Array.from({ length: 8192 }, (_, place) => place % 251))
+  const pages = Buffer.from(Array.from({ length: 8192 }, (_, index) => index % 251))
   for (const [at, word] of [
     [24, 0xbeefc0de],
     [28, 2],

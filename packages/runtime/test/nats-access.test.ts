@@ -8,14 +8,16 @@ import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers
 import { makeCertificates, makeNkey, makeOperator } from '../../../infra/servers/nats-keys.ts'
 import { until } from './until.ts'
 
-type Ways = Readonly<Record<string, (place: string) => { access: NatsAccess; variables?: Record<string, string> }>>
+type Ways = Readonly<
+  Record<string, (hostAndPort: string) => { access: NatsAccess; variables?: Record<string, string> }>
+>
 
 /** A kind of login: a server that requires it, the ways to provide it, and a wrong one. */
 interface Kind {
   readonly configuration: string
   readonly secrets: readonly string[]
   readonly ways: Ways
-  readonly wrong: (place: string) => NatsAccess
+  readonly wrong: (hostAndPort: string) => NatsAccess
 }
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-nats-access-'))
@@ -30,11 +32,11 @@ function file(name: string, text: string): string {
 const password = 'p@ss:w/rd#1?2,50%off'
 const [nkey, otherNkey, operator, otherOperator] = [makeNkey(), makeNkey(), makeOperator(), makeOperator()]
 const seedOf = (creds: string): string => /SU\w{56}/.exec(creds)?.[0] ?? ''
-const given = (rest: Omit<NatsAccess, 'servers'>) => (place: string) => ({
-  access: { servers: `nats://${place}`, ...rest },
+const byOptions = (rest: Omit<NatsAccess, 'servers'>) => (hostAndPort: string) => ({
+  access: { servers: `nats://${hostAndPort}`, ...rest },
 })
-const surrounding = (variables: Record<string, string>) => (place: string) => ({
-  access: { servers: `nats://${place}` },
+const byVariables = (variables: Record<string, string>) => (hostAndPort: string) => ({
+  access: { servers: `nats://${hostAndPort}` },
   variables,
 })
 
@@ -43,53 +45,53 @@ const kinds: Readonly<Record<string, Kind>> = {
     configuration: `authorization { user: shop, password: ${JSON.stringify(password)} }`,
     secrets: [password, encodeURIComponent(password), 'not-it'],
     ways: {
-      option: given({ credentials: { user: 'shop', pass: password } }),
-      address: (place) => ({ access: { servers: `nats://shop:${encodeURIComponent(password)}@${place}` } }),
-      'address, not encoded': (place) => ({ access: { servers: [`nats://shop:${password}@${place}`] } }),
-      variables: surrounding({ VERDICT_NATS_USER: 'shop', VERDICT_NATS_PASSWORD: password }),
-      'variables from files that end with a line': surrounding({
+      option: byOptions({ credentials: { user: 'shop', pass: password } }),
+      address: (hostAndPort) => ({ access: { servers: `nats://shop:${encodeURIComponent(password)}@${hostAndPort}` } }),
+      'address, not encoded': (hostAndPort) => ({ access: { servers: [`nats://shop:${password}@${hostAndPort}`] } }),
+      variables: byVariables({ VERDICT_NATS_USER: 'shop', VERDICT_NATS_PASSWORD: password }),
+      'variables from files that end with a line': byVariables({
         VERDICT_NATS_USER: 'shop\n',
         VERDICT_NATS_PASSWORD: `${password}\r\n`,
       }),
-      'address in a variable': (place) => ({
+      'address in a variable': (hostAndPort) => ({
         access: {},
-        variables: { VERDICT_NATS_URL: `nats://shop:${encodeURIComponent(password)}@${place}` },
+        variables: { VERDICT_NATS_URL: `nats://shop:${encodeURIComponent(password)}@${hostAndPort}` },
       }),
     },
-    wrong: (place) => ({ servers: `nats://shop:not-it@${place}` }),
+    wrong: (hostAndPort) => ({ servers: `nats://shop:not-it@${hostAndPort}` }),
   },
   token: {
     configuration: 'authorization { token: "open-sesame" }',
     secrets: ['open-sesame', 'not-it'],
     ways: {
-      option: given({ credentials: { token: 'open-sesame' } }),
-      address: (place) => ({ access: { servers: `nats://open-sesame@${place}` } }),
-      variable: surrounding({ VERDICT_NATS_TOKEN: 'open-sesame' }),
+      option: byOptions({ credentials: { token: 'open-sesame' } }),
+      address: (hostAndPort) => ({ access: { servers: `nats://open-sesame@${hostAndPort}` } }),
+      variable: byVariables({ VERDICT_NATS_TOKEN: 'open-sesame' }),
     },
-    wrong: (place) => ({ servers: `nats://${place}`, credentials: { token: 'not-it' } }),
+    wrong: (hostAndPort) => ({ servers: `nats://${hostAndPort}`, credentials: { token: 'not-it' } }),
   },
   nkey: {
     configuration: `authorization { users: [{ nkey: ${nkey.name} }] }`,
     secrets: [nkey.seed, otherNkey.seed],
     ways: {
-      option: given({ credentials: { nkey: nkey.seed } }),
-      'option, as a file': given({ credentials: { nkey: file('user.nk', `${nkey.seed}\r\n`) } }),
-      variable: surrounding({ VERDICT_NATS_NKEY: nkey.seed }),
+      option: byOptions({ credentials: { nkey: nkey.seed } }),
+      'option, as a file': byOptions({ credentials: { nkey: file('user.nk', `${nkey.seed}\r\n`) } }),
+      variable: byVariables({ VERDICT_NATS_NKEY: nkey.seed }),
     },
-    wrong: (place) => ({ servers: `nats://${place}`, credentials: { nkey: otherNkey.seed } }),
+    wrong: (hostAndPort) => ({ servers: `nats://${hostAndPort}`, credentials: { nkey: otherNkey.seed } }),
   },
   'credentials file': {
     configuration: operator.configuration,
     secrets: [seedOf(operator.creds), seedOf(otherOperator.creds)],
     ways: {
-      option: given({ credentials: { creds: file('user.creds', operator.creds) } }),
-      'option, as text': given({ credentials: { creds: operator.creds } }),
-      'option, as an editor on Windows leaves it': given({
+      option: byOptions({ credentials: { creds: file('user.creds', operator.creds) } }),
+      'option, as text': byOptions({ credentials: { creds: operator.creds } }),
+      'option, as an editor on Windows leaves it': byOptions({
         credentials: { creds: file('windows.creds', `\uFEFF${operator.creds.replaceAll('\n', '\r\n')}`) },
       }),
-      variable: surrounding({ VERDICT_NATS_CREDS: file('other.creds', operator.creds) }),
+      variable: byVariables({ VERDICT_NATS_CREDS: file('other.creds', operator.creds) }),
     },
-    wrong: (place) => ({ servers: `nats://${place}`, credentials: { creds: otherOperator.creds } }),
+    wrong: (hostAndPort) => ({ servers: `nats://${hostAndPort}`, credentials: { creds: otherOperator.creds } }),
   },
 }
 
@@ -99,25 +101,25 @@ afterEach(() => {
 
 describe.each(Object.entries(kinds))('a server that wants %s', (_, { configuration, secrets, ways, wrong }) => {
   let server: ConfiguredNats | undefined
-  let place: string
+  let hostAndPort: string
   beforeEach(async () => {
     server ??= await startConfiguredNats(configuration)
-    place = `127.0.0.1:${server.port}`
+    hostAndPort = `127.0.0.1:${server.port}`
   })
   afterAll(() => server?.[Symbol.asyncDispose]())
 
   test.each(Object.entries(ways))('accepts the login given by %s', async (_way, way) => {
-    const { access, variables = {} } = way(place)
+    const { access, variables = {} } = way(hostAndPort)
     for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value)
     await using bus = await connectNats({ ...access, name: 'alice' })
     await bus.flush()
-    expect(bus.address).toBe(`nats://${place}`)
+    expect(bus.address).toBe(`nats://${hostAndPort}`)
   })
 
-  test('refuses others, with a message that says what to set and contains no secret', async () => {
-    for (const access of [wrong(place), { servers: place }]) {
+  test('refuses other logins, with a message that explains what to set and contains no secret', async () => {
+    for (const access of [wrong(hostAndPort), { servers: hostAndPort }]) {
       const error = await connectNats({ ...access, name: 'alice' }).catch((thrown: unknown) => thrown)
-      expect(error).toMatchObject({ code: 'no-nats', message: expect.stringContaining(place) })
+      expect(error).toMatchObject({ code: 'no-nats', message: expect.stringContaining(hostAndPort) })
       expect(error).toMatchObject({ message: expect.stringMatching(/rejected|accepts this login|requires a login/) })
       expect(error).toMatchObject({ message: expect.stringMatching(/VERDICT_NATS_USER.*VERDICT_NATS_CREDS/) })
       const all = inspectDeeply(error)
@@ -137,20 +139,20 @@ test('a refused login is reported, and its new file is used as soon as it exists
   const users = ({ name }: { readonly name: string }): string => `authorization { users: [{ nkey: ${name} }] }`
   await using server = await startConfiguredNats(users(nkey))
   const secret = file('rotated.nk', nkey.seed)
-  const told: string[] = []
+  const reports: string[] = []
   await using bus = await connectNats({
     servers: `127.0.0.1:${server.port}`,
     name: 'alice',
     credentials: { nkey: secret },
-    onStatus: (status) => told.push(status.kind === 'error' ? status.error.message : status.kind),
+    onStatus: (status) => reports.push(status.kind === 'error' ? status.error.message : status.kind),
   })
   await server.reconfigure(users(otherNkey))
-  await until(() => told.some((message) => message.includes('the server rejected the nkey')))
+  await until(() => reports.some((message) => message.includes('the server rejected the nkey')))
   await until(() => bus.trouble?.(0)?.includes('the server rejected the nkey') === true)
   writeFileSync(secret, 'half a fi') // as when it is read during a write
   writeFileSync(secret, otherNkey.seed)
   await bus.flush()
-  expect(told.toSorted()).toEqual([
+  expect(reports.toSorted()).toEqual([
     expect.stringContaining('the server rejected the nkey'),
     'disconnected',
     'reconnected',
@@ -170,20 +172,20 @@ describe('TLS', () => {
 
   test('is used where the server requires it, if its authority is known', async () => {
     await using nats = await startConfiguredNats(`tls { ${tls} }`)
-    const place = `127.0.0.1:${nats.port}`
-    expect(await open({ servers: `tls://${place}` })).toMatch(/not trusted.*tls\.caFile, or VERDICT_NATS_TLS_CA/)
-    expect(await open({ servers: `tls://${place}`, tls: { caFile: ca } })).toBe('connected')
+    const hostAndPort = `127.0.0.1:${nats.port}`
+    expect(await open({ servers: `tls://${hostAndPort}` })).toMatch(/not trusted.*tls\.caFile, or VERDICT_NATS_TLS_CA/)
+    expect(await open({ servers: `tls://${hostAndPort}`, tls: { caFile: ca } })).toBe('connected')
     const marked = file('marked.pem', `\uFEFF${readFileSync(ca, 'utf8')}`)
-    expect(await open({ servers: `tls://${place}`, tls: { caFile: marked } })).toBe('connected')
-    expect(await open({ servers: `tls://${place}`, tls: { caFile: file('empty.pem', '') } })).toMatch(
+    expect(await open({ servers: `tls://${hostAndPort}`, tls: { caFile: marked } })).toBe('connected')
+    expect(await open({ servers: `tls://${hostAndPort}`, tls: { caFile: file('empty.pem', '') } })).toMatch(
       /does not hold PEM text/,
     )
-    expect(await open({ servers: `tls://${place}`, tls: { caFile: 'never-made.pem' } })).toMatch(
+    expect(await open({ servers: `tls://${hostAndPort}`, tls: { caFile: 'never-made.pem' } })).toMatch(
       /tls\.caFile \(or VERDICT_NATS_TLS_CA\) is neither PEM text.*ENOENT/,
     )
     for (const value of [ca, readFileSync(ca, 'utf8'), `"${readFileSync(ca, 'utf8').replaceAll('\n', '\\n')}"`]) {
       vi.stubEnv('VERDICT_NATS_TLS_CA', value)
-      expect(await open({ servers: `nats://${place}` })).toBe('connected')
+      expect(await open({ servers: `nats://${hostAndPort}` })).toBe('connected')
     }
   })
 
@@ -209,22 +211,22 @@ describe('TLS', () => {
       copyFileSync(shown.key, keyFile)
     }
     show(client)
-    const told: string[] = []
+    const reports: string[] = []
     let user = 'one'
     await using bus = await connectNats({
       servers: `tls://127.0.0.1:${nats.port}`,
       name: 'alice',
       credentials: { authenticator: usernamePasswordAuthenticator(() => user, 'p') },
       tls: { caFile: ca, certFile, keyFile },
-      onStatus: (status) => told.push(status.kind === 'error' ? status.error.message : status.kind),
+      onStatus: (status) => reports.push(status.kind === 'error' ? status.error.message : status.kind),
     })
     user = 'two'
     await nats.reconfigure(trusting(other.ca, user))
-    await until(() => told.length === 2)
-    expect(told[1]).toMatch(/rejected the client certificate .*VERDICT_NATS_TLS_CERT/)
+    await until(() => reports.length === 2)
+    expect(reports[1]).toMatch(/rejected the client certificate .*VERDICT_NATS_TLS_CERT/)
     show(other.client)
     await bus.flush()
-    expect(told).toEqual(['disconnected', told[1], 'reconnected'])
+    expect(reports).toEqual(['disconnected', reports[1], 'reconnected'])
   }, 15_000)
 
   test('a server that requires our certificate closes the connection, and the message mentions certificates', () => {
@@ -272,6 +274,6 @@ test.each([
   ['a,b', 'a,b'],
   ['nats://u:p,w@a:1, tls://b', 'nats://a:1,tls://b'],
   [['u:p@ss@a', 'nats://t@[::1]:4222'], 'a,nats://[::1]:4222'],
-])('%j is shown as %s', (servers, told) => {
-  expect(withoutLogins(servers)).toBe(told)
+])('%j is shown as %s', (servers, expected) => {
+  expect(withoutLogins(servers)).toBe(expected)
 })

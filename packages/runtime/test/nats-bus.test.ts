@@ -53,7 +53,7 @@ describeBrokers('the NATS bus', (start) => {
   describeBus('passes the tests for every bus', async () => ({
     open,
     until,
-    settled: async (promise) => {
+    waitFor: async (promise) => {
       await promise
     },
     async [Symbol.asyncDispose]() {},
@@ -91,23 +91,23 @@ describeBrokers('the NATS bus', (start) => {
   test('a message that may wait is sent with the next one, or alone when there is none', async () => {
     const seen = await spy('patient')
     const bus = await open('bus')
-    const heard: string[] = []
-    bus.subscribe('patient', ({ payload }) => void heard.push(text(payload)))
+    const received: string[] = []
+    bus.subscribe('patient', ({ payload }) => void received.push(text(payload)))
     await bus.flush()
     bus.publish('patient', bytes('first'), { patienceMs: 60_000 })
     await new Promise((resolve) => setImmediate(() => setImmediate(resolve)))
     bus.publish('patient', bytes('second'))
-    await until(() => heard.length === 2 && seen.length > 0)
-    expect([heard, seen.length]).toEqual([['first', 'second'], 1])
+    await until(() => received.length === 2 && seen.length > 0)
+    expect([received, seen.length]).toEqual([['first', 'second'], 1])
     bus.publish('patient', bytes('third'), { patienceMs: 20 })
-    await until(() => heard.length === 3)
+    await until(() => received.length === 3)
     bus.publish('patient', bytes('fourth'), { patienceMs: 60_000 })
     await bus.flush()
-    await until(() => heard.length === 4 && seen.length >= 3)
+    await until(() => received.length === 4 && seen.length >= 3)
     expect(seen.length).toBe(3)
   })
 
-  test('each NATS message that expects "no responders" has a reply subject of its own', async () => {
+  test('each NATS message that expects "no responders" has a unique reply subject', async () => {
     const bus = await open('alice')
     const seen = await spy('a')
     for (const word of ['one', 'two']) {
@@ -120,29 +120,32 @@ describeBrokers('the NATS bus', (start) => {
 
   test('an unexpected or forged "no responders" calls no callback', async () => {
     const bus = await open('alice')
-    const told: string[] = []
-    const ask = (): void =>
-      bus.publish('unheard', bytes('?'), { replyTo: 'inbox.alice', onNoResponders: () => told.push('no responders') })
-    ask()
-    await until(() => told.length === 1)
+    const reports: string[] = []
+    const request = (): void =>
+      bus.publish('unsubscribed', bytes('?'), {
+        replyTo: 'inbox.alice',
+        onNoResponders: () => reports.push('no responders'),
+      })
+    request()
+    await until(() => reports.length === 1)
     const raw = await wire()
     for (const token of ['1', '77', 'x']) {
       raw.publish(`inbox.alice.${token}`, new Uint8Array(0), { headers: headers(503, 'No Responders') })
       raw.publish(`inbox.alice.${token}`, bytes('no frame'))
     }
     await raw.flush()
-    ask()
-    await until(() => told.length === 2)
+    request()
+    await until(() => reports.length === 2)
     await bus.flush()
-    expect(told).toEqual(['no responders', 'no responders'])
+    expect(reports).toEqual(['no responders', 'no responders'])
   })
 
   test('an invalid frame, or one of a later version, is counted and dropped', async () => {
     const bus = await open('bob')
     const raw = await wire()
-    const heard: string[] = []
+    const received: string[] = []
     const foreign: string[] = []
-    bus.subscribe('*', ({ payload }) => heard.push(text(payload)), { onForeign: (subject) => foreign.push(subject) })
+    bus.subscribe('*', ({ payload }) => received.push(text(payload)), { onForeign: (subject) => foreign.push(subject) })
     await bus.flush()
     const frames = [
       [],
@@ -158,8 +161,8 @@ describeBrokers('the NATS bus', (start) => {
     for (const frame of frames) raw.publish('a', Uint8Array.from(frame))
     raw.publish('a', Uint8Array.from([1, 0, 0, 0, 0, 1, 65]), { reply: 'inbox.*' })
     raw.publish('a', Uint8Array.from([1, 0, 0, 0, 0, 1, 66]))
-    await until(() => heard.length > 0)
-    expect(heard).toEqual(['B'])
+    await until(() => received.length > 0)
+    expect(received).toEqual(['B'])
     expect(bus.counters.malformed).toBe(frames.length + 1)
     expect(foreign).toEqual(Array.from({ length: frames.length + 1 }, () => 'a'))
   })
@@ -167,9 +170,9 @@ describeBrokers('the NATS bus', (start) => {
   test('the messages in a turn are limited, so that timers run under load, and none is lost below the limits', async () => {
     const bus = await open('bob')
     const flooder = await open('mallory')
-    let [heard, thisTurn, longestTurn] = [0, 0, 0]
+    let [received, thisTurn, longestTurn] = [0, 0, 0]
     bus.subscribe('a', () => {
-      heard++
+      received++
       longestTurn = Math.max(longestTurn, ++thisTurn)
     })
     await bus.flush()
@@ -177,10 +180,10 @@ describeBrokers('the NATS bus', (start) => {
     for (let number = 0; number < count; number++) flooder.publish('a', bytes('x'))
     const endTurn = (): void => {
       thisTurn = 0
-      if (heard < count) setImmediate(endTurn)
+      if (received < count) setImmediate(endTurn)
     }
     endTurn()
-    await until(() => heard === count)
+    await until(() => received === count)
     expect(longestTurn).toBeLessThanOrEqual(2 * 256)
     expect(bus.counters.shedIncoming).toBe(0)
   })
@@ -188,20 +191,20 @@ describeBrokers('the NATS bus', (start) => {
   test('above the limit of waiting messages, the newest are dropped and counted', async () => {
     const bus = await open('bob')
     const raw = await wire()
-    const heard: number[] = []
-    bus.subscribe('a', ({ payload }) => heard.push(payload[0] ?? -1))
-    bus.subscribe('end', () => heard.push(-1))
+    const received: number[] = []
+    bus.subscribe('a', ({ payload }) => received.push(payload[0] ?? -1))
+    bus.subscribe('end', () => received.push(-1))
     await bus.flush()
     const frame = (number: number): Uint8Array =>
       Uint8Array.from([1, 0, ...Array.from({ length: 4096 }, () => [0, 0, 0, 1, number]).flat()])
     const frames = Array.from({ length: 40 }, (_, number) => frame(number))
     for (const bytesOfFrame of frames) raw.publish('a', bytesOfFrame)
     await raw.flush()
-    await until(() => heard.length + bus.counters.shedIncoming === 40 * 4096)
+    await until(() => received.length + bus.counters.shedIncoming === 40 * 4096)
     expect(bus.counters.shedIncoming).toBeGreaterThan(0)
-    expect(heard).toEqual(heard.toSorted((one, other) => one - other))
+    expect(received).toEqual(received.toSorted((one, other) => one - other))
     raw.publish('end', Uint8Array.from([1, 0, 0, 0, 0, 0]))
-    await until(() => heard.at(-1) === -1)
+    await until(() => received.at(-1) === -1)
   })
 
   test('outgoing messages are dropped and counted if the server is too slow', async () => {
@@ -229,9 +232,9 @@ describeBrokers('the NATS bus', (start) => {
   })
 
   test("messages of a process's last turn are sent, even if an error ends it", async () => {
-    const heard: string[] = []
+    const received: string[] = []
     const bob = await open('bob')
-    bob.subscribe('last', ({ payload }) => heard.push(text(payload)))
+    bob.subscribe('last', ({ payload }) => received.push(text(payload)))
     await bob.flush()
     const program = `
     import { connectNats } from '@verdict/runtime'
@@ -241,23 +244,23 @@ describeBrokers('the NATS bus', (start) => {
     const args = [...startOptions, '--input-type=module', '--eval', program]
     const run = promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname })
     await expect(run).rejects.toMatchObject({ code: 1 })
-    await until(() => heard.length > 0)
-    expect(heard).toEqual(['words'])
+    await until(() => received.length > 0)
+    expect(received).toEqual(['words'])
   })
 
   describe.skipIf(process.env['NATS_URL'])('when the server goes away', () => {
     test('messages are lost and counted, and after its return all subscriptions work again', async () => {
       const status: NatsStatus['kind'][] = []
       const [alice, bob] = [await open('alice', ({ kind }) => status.push(kind)), await open('bob')]
-      const heard: string[] = []
-      bob.subscribe('a', ({ payload }) => heard.push(text(payload)))
+      const received: string[] = []
+      bob.subscribe('a', ({ payload }) => received.push(text(payload)))
       await bob.flush()
       expect(alice.trouble?.(0)).toBe(undefined)
       const lostAtMs = systemClock.nowMs()
       await server.kill()
       await until(() => status.includes('disconnected'))
       alice.publish('a', bytes('lost'))
-      bob.subscribe('b', ({ payload }) => heard.push(text(payload)))
+      bob.subscribe('b', ({ payload }) => received.push(text(payload)))
       expect(alice.counters.lostWhileDisconnected).toBe(1)
       expect(alice.trouble?.(lostAtMs)).toBe(
         `The connection to NATS at ${server.url} is lost. Check that a server is running there.`,
@@ -271,8 +274,8 @@ describeBrokers('the NATS bus', (start) => {
       await until(() => regained.mock.calls.length === 1)
       alice.publish('a', bytes('found'))
       alice.publish('b', bytes('new'))
-      await until(() => heard.length === 2)
-      expect(heard).toEqual(['found', 'new'])
+      await until(() => received.length === 2)
+      expect(received).toEqual(['found', 'new'])
       expect(alice.counters.reconnects).toBe(1)
       expect(alice.trouble?.(lostAtMs)).toBe(`The connection to NATS at ${server.url} was lost in the meantime.`)
       expect(alice.trouble?.(systemClock.nowMs())).toBe(undefined)
@@ -299,13 +302,13 @@ describeBrokers('the NATS bus', (start) => {
       const bus = await open('alice')
       await server.kill()
       let attempts = 0
-      const deaf = createServer((socket) => {
+      const silentServer = createServer((socket) => {
         attempts++
         socket.destroy()
       })
-      await once(deaf.listen(Number(new URL(server.url).port), '127.0.0.1'), 'listening')
+      await once(silentServer.listen(Number(new URL(server.url).port), '127.0.0.1'), 'listening')
       await until(() => attempts > 10) // by default the client gives up after so many
-      await new Promise((resolve) => deaf.close(resolve))
+      await new Promise((resolve) => silentServer.close(resolve))
       await server.restart()
       await bus.flush()
     })
@@ -332,7 +335,7 @@ describeBrokers('the NATS bus', (start) => {
       await server.restart()
     })
 
-    test('connecting fails, unless it is to wait', async () => {
+    test('connecting fails, unless waitOnFirstConnect is set', async () => {
       await server.kill()
       await expect(connectNats({ servers: server.url, name: 'alice' })).rejects.toThrow(NatsConnectionError)
       await expect(connectNats({ servers: server.url, name: 'alice' })).rejects.toThrow(server.url)
@@ -351,8 +354,8 @@ test('another program on the port is reported long before the attempt ends', asy
   const servers = `nats://127.0.0.1:${(other.address() as AddressInfo).port}`
   const connecting = connectNats({ servers, name: 'alice' }).catch((error: unknown) => error)
   await until(() => warn.mock.calls.length > 0)
-  const told = `No connection to NATS at ${servers}: no answer yet. Check the address, and that a server runs there and accepts this login.`
-  expect(warn.mock.calls).toEqual([[told, { code: 'VERDICT_NATS' }]])
+  const warning = `No connection to NATS at ${servers}: no answer yet. Check the address, and that a server runs there and accepts this login.`
+  expect(warn.mock.calls).toEqual([[warning, { code: 'VERDICT_NATS' }]])
   for (const socket of sockets) socket.destroy()
   expect(await connecting).toBeInstanceOf(NatsConnectionError)
 })

@@ -4,13 +4,13 @@ import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { bytes } from './bus-contract.ts'
 import { until } from './until.ts'
 
-/** A server with one user who may subscribe to these subjects, and one who may do anything. */
+/** A server with one user that may subscribe to these subjects, and one that may do anything. */
 function allowing(...subjects: readonly string[]): string {
   const permissions = `{ publish: "open.>", subscribe: { allow: ${JSON.stringify(subjects)} } }`
   return `authorization { users: [{ user: bob, password: b, permissions: ${permissions} }, { user: alice, password: a }] }`
 }
 
-const told = (status: NatsStatus): string => {
+const describeStatus = (status: NatsStatus): string => {
   if (status.kind === 'error') return status.error.message
   return status.kind === 'restored' ? `restored ${status.subject}` : status.kind
 }
@@ -22,14 +22,14 @@ test('a permission that is withdrawn and granted again ends no subscription, and
   const onStatus = (status: NatsStatus): void => void statuses.push(status)
   await using bob = await connectNats({ servers, name: 'bob', credentials: { user: 'bob', pass: 'b' }, onStatus })
   await using alice = await connectNats({ servers, name: 'alice', credentials: { user: 'alice', pass: 'a' } })
-  const heard = { plain: 0, queued: 0, other: 0, refusals: 0 }
-  const onRefused = (): void => void heard.refusals++
-  bob.subscribe('orders.plain', () => void heard.plain++, { onRefused })
-  bob.subscribe('orders.queued', () => void heard.queued++, { queue: 'workers', onRefused })
+  const received = { plain: 0, queued: 0, other: 0, refusals: 0 }
+  const onRefused = (): void => void received.refusals++
+  bob.subscribe('orders.plain', () => void received.plain++, { onRefused })
+  bob.subscribe('orders.queued', () => void received.queued++, { queue: 'workers', onRefused })
   const gone = bob.subscribe('orders.gone', () => expect.unreachable(), { onRefused })
-  bob.subscribe('other', () => void heard.other++, { onRefused })
+  bob.subscribe('other', () => void received.other++, { onRefused })
   await bob.flush()
-  const say = async (): Promise<void> => {
+  const publishToAll = async (): Promise<void> => {
     for (const subject of ['orders.plain', 'orders.queued', 'orders.gone', 'other']) alice.publish(subject, bytes('x'))
     await alice.flush()
     await bob.flush()
@@ -37,20 +37,20 @@ test('a permission that is withdrawn and granted again ends no subscription, and
 
   await nats.reconfigure(allowing('other'))
   await until(() => statuses.length === 3)
-  expect(statuses.map(told).toSorted()).toEqual(
+  expect(statuses.map(describeStatus).toSorted()).toEqual(
     ['gone', 'plain', 'queued'].map(
       (name) => `NATS does not let the user bob subscribe to orders.${name}. Give it this permission.`,
     ),
   )
   gone.unsubscribe()
-  await say()
-  expect(heard).toEqual({ plain: 0, queued: 0, other: 1, refusals: 3 })
+  await publishToAll()
+  expect(received).toEqual({ plain: 0, queued: 0, other: 1, refusals: 3 })
 
   await nats.reconfigure(allowing('orders.>', 'other'))
   await until(() => statuses.length === 5)
-  expect(statuses.slice(3).map(told).toSorted()).toEqual(['restored orders.plain', 'restored orders.queued'])
-  await say()
-  expect(heard).toEqual({ plain: 1, queued: 1, other: 2, refusals: 3 })
+  expect(statuses.slice(3).map(describeStatus).toSorted()).toEqual(['restored orders.plain', 'restored orders.queued'])
+  await publishToAll()
+  expect(received).toEqual({ plain: 1, queued: 1, other: 2, refusals: 3 })
 })
 
 test('a refused subscription is reported before the next flush, and a refused publish once', async () => {
@@ -72,13 +72,13 @@ test('a refused subscription is reported before the next flush, and a refused pu
   bob.publish('open.end', bytes('x'))
   await bob.flush()
   await until(() => statuses.length >= 2)
-  expect(statuses.map(told)).toEqual([
+  expect(statuses.map(describeStatus)).toEqual([
     refused[0],
     'NATS does not let the user bob publish on closed. Give it this permission.',
   ])
 })
 
-test('a check of permissions reaches no subscriber, and reports all missing ones in one sentence', async () => {
+test('a check of permissions reaches no subscriber, and reports all missing ones in one message', async () => {
   await using nats = await startConfiguredNats(allowing('open.>'))
   const servers = `127.0.0.1:${nats.port}`
   await using alice = await connectNats({ servers, name: 'alice', credentials: { user: 'alice', pass: 'a' } })
@@ -94,11 +94,11 @@ test('a check of permissions reaches no subscriber, and reports all missing ones
   await using bob = await connectNats({ servers, name: 'bob', credentials, permissions, onStatus })
   expect(bob.lacking()).toBe(undefined)
   await bob.examine?.()
-  const cure = 'which a guest needs to do. `verdict group permissions` prints what each user needs.'
-  expect(statuses.map(told)).toEqual([
-    `NATS does not let the user bob publish on closed, shut.*, nor subscribe to news.>, ${cure}`,
+  const remedy = 'which a guest needs to do. `verdict group permissions` prints what each user needs.'
+  expect(statuses.map(describeStatus)).toEqual([
+    `NATS does not let the user bob publish on closed, shut.*, nor subscribe to news.>, ${remedy}`,
   ])
-  expect(bob.lacking()).toBe(`NATS does not let the user bob publish on shut.*, nor subscribe to news.>, ${cure}`)
+  expect(bob.lacking()).toBe(`NATS does not let the user bob publish on shut.*, nor subscribe to news.>, ${remedy}`)
   await alice.flush()
   expect(alice.counters.malformed).toBe(0)
 })
@@ -112,6 +112,6 @@ test('a granted permission is noticed without further calls', async () => {
   await bob.examine?.()
   expect(bob.lacking()).toContain('publish on closed')
   await nats.reconfigure(allowing('open.>').replace('"open.>"', '">"'))
-  await until(() => statuses.map(told).includes('restored closed'))
+  await until(() => statuses.map(describeStatus).includes('restored closed'))
   expect(bob.lacking()).toBe(undefined)
 })

@@ -7,11 +7,11 @@ test('a sender learns for two seconds that a subject had no subscriber, and is t
     () => () => undefined,
     () => timeMs,
   )
-  const hopeful = [{ onNoResponders: () => undefined }]
-  const [first, second] = [waiting.expect('inbox', 'a', hopeful), waiting.expect('inbox', 'b', hopeful)]
+  const callbacks = [{ onNoResponders: () => undefined }]
+  const [first, second] = [waiting.expect('inbox', 'a', callbacks), waiting.expect('inbox', 'b', callbacks)]
   timeMs = 2_000
   waiting.expect('inbox', 'c', [])
-  expect(waiting.notice(first)).toBe(hopeful)
+  expect(waiting.notice(first)).toBe(callbacks)
   timeMs = 2_001
   waiting.expect('inbox', 'd', [])
   expect(waiting.notice(second)).toEqual([])

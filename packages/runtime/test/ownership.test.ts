@@ -22,7 +22,7 @@ const owningProgram = `
   import { Ownership } from '@verdict/runtime'
   const file = process.argv[1]
   try {
-    globalThis.kept = new Ownership(file)
+    globalThis.ownership = new Ownership(file)
     console.log('owned')
     process.stdin.resume()
   } catch (error) {
@@ -31,7 +31,10 @@ const owningProgram = `
 `
 
 /** The same as an unprivileged user, since root may write to every file. */
-const asNobody = owningProgram.replace('try {', 'try {\n    if (process.getuid() === 0) process.setuid(65534)')
+const unprivilegedProgram = owningProgram.replace(
+  'try {',
+  'try {\n    if (process.getuid() === 0) process.setuid(65534)',
+)
 
 function run(program: string): ChildProcess & { stdout: NodeJS.ReadableStream; stderr: NodeJS.ReadableStream } {
   const args = [...startOptions, '--input-type=module', '--eval', program, file]
@@ -40,17 +43,17 @@ function run(program: string): ChildProcess & { stdout: NodeJS.ReadableStream; s
 
 test('a second process cannot lock the file while the first lives, but can after that was killed', async () => {
   const owner = run(owningProgram)
-  const said = text(owner.stderr)
+  const stderr = text(owner.stderr)
   await once(owner.stdout, 'data')
   expect(() => new Ownership(file)).toThrow(OwnedElsewhereError)
   expect(() => new Ownership(file)).toThrow(`held by process ${owner.pid} on `)
   owner.kill('SIGKILL')
   await once(owner, 'exit')
-  expect(await said).toBe('')
+  expect(await stderr).toBe('')
   new Ownership(file).release()
 })
 
-test('a second owner in the same process is refused until the first releases the lock, even if that repeats it', () => {
+test('a second owner in the same process is refused until the first releases the lock, and a repeated release does nothing', () => {
   const first = new Ownership(file)
   expect(() => new Ownership(file)).toThrow(OwnedElsewhereError)
   expect(() => new Ownership(file)).toThrow(`held by process ${process.pid} on `)
@@ -73,7 +76,7 @@ test.skipIf(process.platform === 'win32')(
     writeFileSync(file, '')
     chmodSync(file, 0o444)
     chmodSync(folder, 0o777)
-    const child = run(asNobody)
+    const child = run(unprivilegedProgram)
     const line = once(child.stdout, 'data')
     expect(String((await line)[0])).toBe('EACCES\n')
     child.kill('SIGKILL')

@@ -17,8 +17,8 @@ function pattern(tokens: readonly string[]): RegExp {
 
 test('a filter matches the subjects that its wildcards stand for', () => {
   fc.assert(
-    fc.property(filter, subject, (wanted, given) => {
-      expect(matches(wanted, given)).toBe(pattern(wanted).test(given.join('.')))
+    fc.property(filter, subject, (wanted, candidate) => {
+      expect(matches(wanted, candidate)).toBe(pattern(wanted).test(candidate.join('.')))
     }),
     { numRuns: 2000 },
   )
@@ -34,14 +34,20 @@ test('every subject is a filter that matches itself', () => {
   )
 })
 
-test.each(['', '.', 'a.', '.a', 'a..b', 'a b', 'a\tb', 'a\r\n', 'x'.repeat(1025)])('%j is neither', (given) => {
-  expect([isSubject(given), isFilter(given)]).toEqual([false, false])
+test.each(['', '.', 'a.', '.a', 'a..b', 'a b', 'a\tb', 'a\r\n', 'x'.repeat(1025)])(
+  '%j is neither a subject nor a filter',
+  (candidate) => {
+    expect([isSubject(candidate), isFilter(candidate)]).toEqual([false, false])
+  },
+)
+
+test.each(['*', '>', 'a.*', '*.a', 'a.>', '*.>'])('%j is a filter and no subject', (candidate) => {
+  expect([isSubject(candidate), isFilter(candidate)]).toEqual([false, true])
 })
 
-test.each(['*', '>', 'a.*', '*.a', 'a.>', '*.>'])('%j is a filter and no subject', (given) => {
-  expect([isSubject(given), isFilter(given)]).toEqual([false, true])
-})
-
-test.each(['>.a', 'a.>.b', 'a*', 'a.b>', '**'])('%j is neither: a wildcard stands alone, ">" at the end', (given) => {
-  expect([isSubject(given), isFilter(given)]).toEqual([false, false])
-})
+test.each(['>.a', 'a.>.b', 'a*', 'a.b>', '**'])(
+  '%j is neither a subject nor a filter: a wildcard stands alone, ">" at the end',
+  (candidate) => {
+    expect([isSubject(candidate), isFilter(candidate)]).toEqual([false, false])
+  },
+)

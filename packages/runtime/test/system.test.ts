@@ -23,14 +23,14 @@ test('a timer fires once, and not early by the clock that roles use', async () =
 
 test('a timer wakes its process once', async () => {
   const count = 20
-  let made = 0
-  const hook = createHook({ init: (_, type) => void (type === 'Timeout' && made++) }).enable()
+  let timerCount = 0
+  const hook = createHook({ init: (_, type) => void (type === 'Timeout' && timerCount++) }).enable()
   for (let number = 0; number < count; number++) {
     // Timers of the system do not keep the process alive, but the test's time-out does.
     await new Promise<void>((resolve) => systemClock.after(2, resolve))
   }
   hook.disable()
-  expect(made).toBeLessThan(1.5 * count)
+  expect(timerCount).toBeLessThan(1.5 * count)
 })
 
 test('a cancelled timer does not fire, and one in a distant future does not fire at once', async () => {
@@ -63,7 +63,7 @@ test('random bytes have the requested length, and practically never repeat', () 
   expect(fraction >= 0 && fraction < 1).toBe(true)
 })
 
-test('random bytes are used once, in any lengths, and have memory of their own', () => {
+test('random bytes are used once, in any lengths, and share no memory', () => {
   const drawn = [4_000, 100, 0, 10_000, 4_096, 12].map((length) => {
     const bytes = systemRandom.bytes(length)
     expect([bytes.length, bytes.buffer.byteLength]).toEqual([length, length])

@@ -20,7 +20,7 @@ test.each([
 })
 
 describe.concurrent('the check after a freeze', () => {
-  /** Starts a check of a connection whose server replies when the test says so. `received` gives the number of messages so far. */
+  /** Starts a check of a connection whose server replies when the test triggers it. `received` gives the number of messages so far. */
   function check(received: () => number = () => 0) {
     const pong = Promise.withResolvers<void>()
     const reconnect = vi.fn(async () => {})

@@ -45,7 +45,7 @@ export function normalisedEnv(environment: Environment): Record<string, string> 
       .filter((variable) => variable.startsWith('OTEL_'))
       .map((variable) => {
         const value = envValue(environment, variable) ?? ''
-        return [variable, rules[variable]?.tidy?.(value) ?? value]
+        return [variable, rules[variable]?.normalise?.(value) ?? value]
       }),
   )
 }
@@ -72,7 +72,7 @@ export function isExported(environment: Environment, signal: Signal): boolean {
   return endpoints.some((variable) => envValue(environment, variable) !== undefined)
 }
 
-/** Whether the variables ask for the export of any signal. */
+/** Whether the variables enable the export of any signal. */
 export function isConfigured(environment: Environment): boolean {
   return !isDisabled(environment) && signals.some((signal) => isExported(environment, signal))
 }
@@ -85,21 +85,21 @@ export function isDisabled(environment: Environment): boolean {
 /** The valid values of a variable. */
 interface Rule {
   readonly expected: string
-  readonly holds: (value: string) => boolean
+  readonly isValid: (value: string) => boolean
   /** Converts the value to the form that the SDK needs. */
-  readonly tidy?: (value: string) => string
+  readonly normalise?: (value: string) => string
   /** The names that a list may have. */
   readonly known?: readonly string[]
   /** The values that a log may contain, if a value can contain a password, a token or a key in some form. Undefined if it cannot. */
-  readonly shown?: RegExp
+  readonly safeToLog?: RegExp
 }
 
 /** Returns the values that the SDK would ignore or replace by a default, with a message on its own console only. */
 export function badValues(environment: Environment): BadValue[] {
-  return Object.entries(rules).flatMap(([variable, { expected, holds, shown = /^/ }]) => {
+  return Object.entries(rules).flatMap(([variable, { expected, isValid, safeToLog = /^/ }]) => {
     const value = envValue(environment, variable)
-    if (value === undefined || holds(value)) return []
-    return [{ variable, found: shown.test(value) ? value : '(a value that is not shown)', expected }]
+    if (value === undefined || isValid(value)) return []
+    return [{ variable, found: safeToLog.test(value) ? value : '(a value that is not shown)', expected }]
   })
 }
 
@@ -107,24 +107,24 @@ const nothing = /(?!)/
 
 const flag: Rule = {
   expected: 'true or false',
-  holds: (value) => ['true', 'false'].includes(value.trim().toLowerCase()),
+  isValid: (value) => ['true', 'false'].includes(value.trim().toLowerCase()),
 }
-const milliseconds: Rule = { expected: 'a number of milliseconds above 0', holds: (value) => Number(value) > 0 }
-const amount: Rule = { expected: 'a whole number above 0', holds: (value) => isWhole(value, 1) }
-const limit: Rule = { expected: 'a whole number, 0 or more', holds: (value) => isWhole(value, 0) }
+const milliseconds: Rule = { expected: 'a number of milliseconds above 0', isValid: (value) => Number(value) > 0 }
+const amount: Rule = { expected: 'a whole number above 0', isValid: (value) => isWhole(value, 1) }
+const limit: Rule = { expected: 'a whole number, 0 or more', isValid: (value) => isWhole(value, 0) }
 const url: Rule = {
   expected: 'a URL that starts with http:// or https://',
-  holds: isUrl,
+  isValid: isUrl,
   // A word, or a host with a port or a scheme: no login, also in base64.
-  shown: /^([a-z.-]+|(?=.*:)([a-z]+:\/\/)?[\w.-]*(:\d+)?(\/[\w./-]*)?)$/i,
+  safeToLog: /^([a-z.-]+|(?=.*:)([a-z]+:\/\/)?[\w.-]*(:\d+)?(\/[\w./-]*)?)$/i,
 }
 const file: Rule = {
   expected: 'the path of a PEM file that can be read, saved as UTF-8 without a byte-order mark',
-  holds: isPem,
-  shown: nothing,
+  isValid: isPem,
+  safeToLog: nothing,
 }
-const pairs: Rule = { expected: 'key=value pairs, percent-encoded, with commas between them', holds: arePairs }
-const headers: Rule = { ...pairs, shown: nothing }
+const pairs: Rule = { expected: 'key=value pairs, percent-encoded, with commas between them', isValid: arePairs }
+const headers: Rule = { ...pairs, safeToLog: nothing }
 const protocol = oneOf('http/protobuf', 'http/json', 'grpc')
 const compression = oneOf('gzip', 'none')
 
@@ -164,10 +164,13 @@ const limits = [
 /** https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/, as far as the SDK reads it. */
 const rules: Readonly<Record<string, Rule>> = {
   OTEL_SDK_DISABLED: flag,
-  OTEL_CONFIG_FILE: { expected: 'not to be set: the OTEL_* variables are the whole configuration', holds: () => false },
+  OTEL_CONFIG_FILE: {
+    expected: 'not to be set: the OTEL_* variables are the whole configuration',
+    isValid: () => false,
+  },
   OTEL_LOG_LEVEL: {
     expected: 'one of none, error, warn, info, debug, verbose, all',
-    holds: (value) => /^(none|error|warn|info|debug|verbose|all)$/i.test(value),
+    isValid: (value) => /^(none|error|warn|info|debug|verbose|all)$/i.test(value),
   },
   OTEL_RESOURCE_ATTRIBUTES: pairs,
   OTEL_NODE_RESOURCE_DETECTORS: listFrom('service', 'host', 'process', 'all', 'none'),
@@ -182,7 +185,7 @@ const rules: Readonly<Record<string, Rule>> = {
   ),
   OTEL_TRACES_SAMPLER_ARG: {
     expected: 'a number from 0 to 1',
-    holds: (value) => Number(value) >= 0 && Number(value) <= 1,
+    isValid: (value) => Number(value) >= 0 && Number(value) <= 1,
   },
   OTEL_TRACES_EXPORTER: listFrom('otlp', 'console', 'none'),
   OTEL_METRICS_EXPORTER: listFrom('otlp', 'prometheus', 'console', 'none'),
@@ -192,7 +195,7 @@ const rules: Readonly<Record<string, Rule>> = {
   OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE: oneOf('cumulative', 'delta', 'lowmemory'),
   OTEL_EXPORTER_PROMETHEUS_PORT: {
     expected: 'a port from 1 to 65535',
-    holds: (value) => isWhole(value, 1) && Number(value) <= 65_535,
+    isValid: (value) => isWhole(value, 1) && Number(value) <= 65_535,
   },
   ...prefixed('OTEL_EXPORTER_OTLP_', otlp),
   ...Object.assign({}, ...signals.map((signal) => prefixed(`OTEL_EXPORTER_OTLP_${signal}_`, otlp))),
@@ -206,15 +209,15 @@ function prefixed(prefix: string, of: Readonly<Record<string, Rule>>): Record<st
 }
 
 function oneOf(...known: readonly string[]): Rule {
-  const tidy = (value: string): string => value.toLowerCase()
-  return { expected: `one of ${known.join(', ')}`, holds: (value) => known.includes(tidy(value)), tidy }
+  const normalise = (value: string): string => value.toLowerCase()
+  return { expected: `one of ${known.join(', ')}`, isValid: (value) => known.includes(normalise(value)), normalise }
 }
 
 function listFrom(...known: readonly string[]): Rule {
   return {
     expected: `one or more of ${known.join(', ')}, with commas between them`,
-    holds: (value) => listOf(value).some((name) => known.includes(name)),
-    tidy: (value) =>
+    isValid: (value) => listOf(value).some((name) => known.includes(name)),
+    normalise: (value) =>
       listOf(value)
         .filter((name) => known.includes(name))
         .join(','),

@@ -72,15 +72,15 @@ function standardOutput(): NonNullable<LogOptions['destination']> {
 }
 
 /** Accepts a level as it is written in variables: `INFO`, or empty. */
-function levelOf(given: string): string {
+function levelOf(setting: string): string {
   const level =
-    given
+    setting
       .trim()
       .replace(/^(["'])(.*)\1$/, '$2')
       .toLowerCase() || 'info'
   const known = [...Object.keys(pino.levels.values), 'silent']
   if (known.includes(level)) return level
-  throw new Error(`${JSON.stringify(given)} is not a log level: expected one of ${known.join(', ')}.`)
+  throw new Error(`${JSON.stringify(setting)} is not a log level: expected one of ${known.join(', ')}.`)
 }
 
 /** Returns the active span in the field names of OpenTelemetry for logs in other formats than OTLP. */
@@ -103,7 +103,7 @@ interface Line {
   readonly [field: string]: unknown
 }
 
-/** Fields with a place of their own in a log record, its resource or its context. */
+/** Fields that are not attributes, because a log record, its resource or its context has a dedicated field for them. */
 const knownFields = new Set('level time msg err name pid hostname trace_id span_id trace_flags'.split(' '))
 
 /** Sends a line to the backend. It is parsed again, so that the backend has all values as the log has them. */

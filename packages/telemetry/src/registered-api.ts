@@ -41,7 +41,7 @@ export const trace: api.TraceAPI = overriding(api.trace, {
   getActiveSpan: () => api.trace.getSpan(context.active()),
   getTracerProvider: () => registered().trace ?? api.trace.getTracerProvider(),
   getTracer(name, version) {
-    const tracer = following(
+    const tracer = perProvider(
       () => trace.getTracerProvider(),
       (provider) => provider.getTracer(name, version),
     )
@@ -50,8 +50,8 @@ export const trace: api.TraceAPI = overriding(api.trace, {
         if (!isChecked) checkProviders()
         return withLinks(tracer().startSpan(title, options, within))
       },
-      startActiveSpan: (...given: readonly unknown[]) =>
-        Reflect.apply(Reflect.get(tracer(), 'startActiveSpan'), tracer(), given),
+      startActiveSpan: (...args: readonly unknown[]) =>
+        Reflect.apply(Reflect.get(tracer(), 'startActiveSpan'), tracer(), args),
     }
   },
 })
@@ -71,18 +71,18 @@ const noLoggers: api.LoggerProvider = { getLogger: () => noLogger }
 export const logs: Pick<typeof api.logs, 'getLogger' | 'getLoggerProvider'> = {
   getLoggerProvider: () => registered().logs ?? noLoggers,
   getLogger(name, version) {
-    const logger = following(logs.getLoggerProvider, (provider) => provider.getLogger(name, version))
+    const logger = perProvider(logs.getLoggerProvider, (provider) => provider.getLogger(name, version))
     return { emit: (record) => logger().emit(record), enabled: (options) => logger().enabled(options) }
   },
 }
 
 /** Returns a function that returns what `make` has made of the current provider, because an SDK may be registered later. */
-function following<Provider, Made>(current: () => Provider, make: (provider: Provider) => Made): () => Made {
-  let last: { readonly provider: Provider; readonly made: Made } | undefined
+function perProvider<Provider, Result>(current: () => Provider, make: (provider: Provider) => Result): () => Result {
+  let last: { readonly provider: Provider; readonly result: Result } | undefined
   return () => {
     const provider = current()
-    if (last === undefined || last.provider !== provider) last = { provider, made: make(provider) }
-    return last.made
+    if (last === undefined || last.provider !== provider) last = { provider, result: make(provider) }
+    return last.result
   }
 }
 

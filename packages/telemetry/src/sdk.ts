@@ -66,25 +66,25 @@ const maxMessages = 100
  */
 export function diagnosticsTo(log: Log): DiagLogger {
   const counts = new Map<string, number>()
-  const warn = (said: unknown, ...details: unknown[]): void => {
-    const what = [said, ...details].map(textOf).join(' ')
-    const key = counts.has(what) || counts.size < maxMessages ? what : ''
+  const warn = (logged: unknown, ...details: unknown[]): void => {
+    const text = [logged, ...details].map(textOf).join(' ')
+    const key = counts.has(text) || counts.size < maxMessages ? text : ''
     const count = (counts.get(key) ?? 0) + 1
     counts.set(key, count)
-    if (Number.isInteger(Math.log2(count))) log.warn({ count }, `OpenTelemetry: ${what}`)
+    if (Number.isInteger(Math.log2(count))) log.warn({ count }, `OpenTelemetry: ${text}`)
   }
-  const debug = (...said: unknown[]): void => log.debug(`OpenTelemetry: ${said.map(textOf).join(' ')}`)
+  const debug = (...logged: unknown[]): void => log.debug(`OpenTelemetry: ${logged.map(textOf).join(' ')}`)
   return { error: warn, warn, info: debug, debug, verbose: debug }
 }
 
 /** The SDK passes an error as it is, or as a JSON object of its texts. */
-function textOf(said: unknown): string {
-  if (said instanceof Error) return said.message
-  if (typeof said !== 'string') return JSON.stringify(said) ?? String(said)
+function textOf(logged: unknown): string {
+  if (logged instanceof Error) return logged.message
+  if (typeof logged !== 'string') return JSON.stringify(logged) ?? String(logged)
   try {
-    const { message } = JSON.parse(said) as { readonly message?: unknown }
-    return typeof message === 'string' && message !== '' ? message : said
+    const { message } = JSON.parse(logged) as { readonly message?: unknown }
+    return typeof message === 'string' && message !== '' ? message : logged
   } catch {
-    return said
+    return logged
   }
 }

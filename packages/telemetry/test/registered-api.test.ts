@@ -19,7 +19,7 @@ test('a tracer uses a provider that an older API registers later, and its spans 
   expect(span.addLink({ context: INVALID_SPAN_CONTEXT })).toBe(span)
 })
 
-test("the active span is kept by an older API's context manager", () => {
+test("the active span is tracked by an older API's context manager", () => {
   let active = ROOT_CONTEXT
   const enter = (within: Context, run: () => unknown) => {
     active = within

@@ -8,11 +8,11 @@ const telemetry = await startTelemetry({
   service: 'small',
   version: '9.8.7',
   log,
-  attributes: { 'small.place': 'here' },
+  attributes: { 'small.location': 'here' },
 })
 metrics.getMeter('small').createCounter('small.orders').add(1)
 trace.getTracer('small').startActiveSpan('order', (span) => {
-  log.warn({ place: { row: 3 }, err: new TypeError('no tea') }, 'refused')
+  log.warn({ location: { row: 3 }, err: new TypeError('no tea') }, 'refused')
   span.end()
 })
 log.info('serving')

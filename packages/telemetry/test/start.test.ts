@@ -76,7 +76,7 @@ describe.each(['http/protobuf', 'http/json'])('over %s', (protocol) => {
     expect(lines[0]).toMatchObject({ trace_id: span?.traceId, span_id: span?.spanId, trace_flags: '01' })
     expect(collector.resources.length).toBeGreaterThanOrEqual(3)
     for (const resource of collector.resources) {
-      expect(resource).toMatchObject({ 'service.name': 'small', 'service.version': '9.8.7', 'small.place': 'here' })
+      expect(resource).toMatchObject({ 'service.name': 'small', 'service.version': '9.8.7', 'small.location': 'here' })
       expect(resource['service.instance.id']).toBe(collector.resources[0]?.['service.instance.id'])
       expect(Object.keys(resource).filter((key) => /^(process|host|os)\./.test(key))).toEqual([])
     }
@@ -126,14 +126,14 @@ describe('the environment', () => {
 
 describe('a collector', () => {
   test('that refuses everything is reported now and then, and the service continues', async () => {
-    const asked = 30
+    const requestCount = 30
     const enough = Promise.withResolvers<void>()
     let count = 0
     await using server = await listening(
       createHttpServer((request, response) => {
         request.resume()
         response.writeHead(500).end()
-        if (++count === asked) enough.resolve()
+        if (++count === requestCount) enough.resolve()
       }),
     )
     const often = { OTEL_METRIC_EXPORT_INTERVAL: '20', OTEL_METRIC_EXPORT_TIMEOUT: '20' }
@@ -142,10 +142,10 @@ describe('a collector', () => {
       () => enough.promise,
     )
     expect({ code, err }).toEqual({ code: 0, err: '' })
-    const told = warnings(lines).filter(({ msg }) => msg.startsWith('OpenTelemetry'))
-    expect(told.length).toBeGreaterThan(0)
-    expect(told.length).toBeLessThan(asked / 2)
-    for (const { count: times } of told) expect(Math.log2(times ?? 0) % 1).toBe(0)
+    const sdkWarnings = warnings(lines).filter(({ msg }) => msg.startsWith('OpenTelemetry'))
+    expect(sdkWarnings.length).toBeGreaterThan(0)
+    expect(sdkWarnings.length).toBeLessThan(requestCount / 2)
+    for (const { count: times } of sdkWarnings) expect(Math.log2(times ?? 0) % 1).toBe(0)
   })
 
   test('that hangs delays the stop by two seconds, and changes no exit code', async () => {

@@ -171,7 +171,7 @@ export class Broker {
   }
 
   #publish(client: Client, message: Publish): void {
-    const { verbose, pedantic, headers, no_responders: asksForNobody } = client.options
+    const { verbose, pedantic, headers, no_responders: wantsNoResponders } = client.options
     if (message.headerBytes !== undefined && !headers) {
       this.#disconnect(client, undefined)
       return
@@ -180,7 +180,7 @@ export class Broker {
     if (verbose) this.#sendLine(client, '+OK')
     const receivers = this.#receivers(client, message.subject)
     for (const receiver of receivers) this.#deliver(receiver, message)
-    if (receivers.length === 0 && asksForNobody && message.replyTo !== undefined) {
+    if (receivers.length === 0 && wantsNoResponders && message.replyTo !== undefined) {
       this.#sendNoResponders(client, message.replyTo)
     }
   }
@@ -220,10 +220,11 @@ export class Broker {
 
   /** Reports a subject without subscribers to the sender, on its reply subject. */
   #sendNoResponders(client: Client, replyTo: string): void {
-    const heard = [...this.#subscriptions.match(replyTo)].find(
+    const replySubscription = [...this.#subscriptions.match(replyTo)].find(
       (each) => each.client === client && each.queue === undefined,
     )
-    if (heard !== undefined) this.#sendLine(client, `HMSG ${replyTo} ${heard.sid} 16 16\r\nNATS/1.0 503\r\n\r\n`)
+    if (replySubscription !== undefined)
+      this.#sendLine(client, `HMSG ${replyTo} ${replySubscription.sid} 16 16\r\nNATS/1.0 503\r\n\r\n`)
   }
 }
 

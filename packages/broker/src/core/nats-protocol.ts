@@ -125,9 +125,9 @@ function readUnsubscribe([sid, most, ...others]: readonly string[]): Operation {
 
 function readConnect(json: string): Operation {
   try {
-    const given: unknown = JSON.parse(json)
-    if (typeof given !== 'object' || given === null) return unusable()
-    const flags = Object.entries(given).filter(([, value]) => typeof value === 'boolean')
+    const parsed: unknown = JSON.parse(json)
+    if (typeof parsed !== 'object' || parsed === null) return unusable()
+    const flags = Object.entries(parsed).filter(([, value]) => typeof value === 'boolean')
     return { kind: 'connect', options: Object.fromEntries(flags) }
   } catch {
     return unusable()

@@ -1,31 +1,31 @@
-interface Place<Listener> {
+interface TreeNode<Listener> {
   readonly listeners: Set<Listener>
-  readonly next: Map<string, Place<Listener>>
+  readonly next: Map<string, TreeNode<Listener>>
 }
 
 /** The subscriptions, in a tree by the tokens of their filters. In a filter `*` stands for one token and `>` for all that follow. */
 export class SubscriptionTree<Listener> {
-  readonly #root: Place<Listener> = newPlace()
+  readonly #root: TreeNode<Listener> = createNode()
 
   add(filter: string, listener: Listener): void {
-    let place = this.#root
+    let node = this.#root
     for (const token of filter.split('.')) {
-      const next = place.next.get(token) ?? newPlace()
-      place.next.set(token, next)
-      place = next
+      const next = node.next.get(token) ?? createNode()
+      node.next.set(token, next)
+      node = next
     }
-    place.listeners.add(listener)
+    node.listeners.add(listener)
   }
 
   remove(filter: string, listener: Listener): void {
     const path = [this.#root]
     const tokens = filter.split('.')
-    for (const token of tokens) path.push(path.at(-1)?.next.get(token) ?? newPlace())
+    for (const token of tokens) path.push(path.at(-1)?.next.get(token) ?? createNode())
     path.at(-1)?.listeners.delete(listener)
     // Unused nodes are removed, because inboxes come and go.
     for (const [index, token] of [...tokens.entries()].toReversed()) {
-      const place = path[index + 1]
-      if (place !== undefined && place.listeners.size + place.next.size > 0) return
+      const node = path[index + 1]
+      if (node !== undefined && node.listeners.size + node.next.size > 0) return
       path[index]?.next.delete(token)
     }
   }
@@ -35,23 +35,23 @@ export class SubscriptionTree<Listener> {
     const found = new Set<Listener>()
     const tokens = subject.split('.')
     if (tokens.includes('')) return found
-    let places = [this.#root]
+    let nodes = [this.#root]
     for (const token of tokens) {
-      for (const place of places) collect(place.next.get('>'), found)
-      const reached = places.flatMap(({ next }) => [next.get(token) ?? [], next.get('*') ?? []].flat())
-      places = [...new Set(reached)] // a subject may have the token `*`, too
+      for (const node of nodes) collect(node.next.get('>'), found)
+      const reached = nodes.flatMap(({ next }) => [next.get(token) ?? [], next.get('*') ?? []].flat())
+      nodes = [...new Set(reached)] // a subject may have the token `*`, too
     }
-    for (const place of places) collect(place, found)
+    for (const node of nodes) collect(node, found)
     return found
   }
 }
 
-function newPlace<Listener>(): Place<Listener> {
+function createNode<Listener>(): TreeNode<Listener> {
   return { listeners: new Set(), next: new Map() }
 }
 
-function collect<Listener>(place: Place<Listener> | undefined, found: Set<Listener>): void {
-  for (const listener of place?.listeners ?? []) found.add(listener)
+function collect<Listener>(node: TreeNode<Listener> | undefined, found: Set<Listener>): void {
+  for (const listener of node?.listeners ?? []) found.add(listener)
 }
 
 /** Whether a filter is valid: no token is empty, and none follows `>`. */

@@ -71,7 +71,7 @@ export class Administration {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const transfer = ++this.#lastTransfer
     this.#transfers.set(transfer, { resolve, reject })
-    this.#ports.enqueue({ kind: 'transferAsked', transfer, to })
+    this.#ports.enqueue({ kind: 'transferRequested', transfer, to })
     return promise
   }
 

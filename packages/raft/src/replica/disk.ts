@@ -146,7 +146,7 @@ export class ReplicaDisk {
 /** The log is compacted by so many entries at a time, or by a quarter of what is retained, since each time costs a record. */
 const compactionStep = 256
 
-/** The part of the log that followers need which receive a snapshot or catch up. */
+/** The part of the log that followers need while they receive a snapshot or catch up. */
 interface Needs {
   /** They need the log after this index. */
   readonly index?: LogIndex | undefined
@@ -173,8 +173,8 @@ export function nextCompaction(
   const wanted = Math.max(byEntries - base.index >= step ? byEntries : 0, sizes.indexBehind(retainedBytes))
   const permitted = Math.max(needed, sizes.indexBehind(needs.bytes ?? Infinity))
   // What followers need may move by one entry with each acknowledgement.
-  const isUpToThem = permitted === needed && permitted < wanted
-  if (isUpToThem && permitted - base.index < step) return undefined
+  const isLimitedByFollowers = permitted === needed && permitted < wanted
+  if (isLimitedByFollowers && permitted - base.index < step) return undefined
   const target = Math.min(wanted, permitted, appliedIndex, plus(base.index, maxCompactedPerWrite))
   return target > base.index ? (target as LogIndex) : undefined
 }

@@ -15,7 +15,7 @@ export class DuplicateDetector {
   readonly #run: number
   readonly #watchfulMs: number
   #runsMs = 0
-  #sinceSaidMs = 0
+  #sinceProbeMs = 0
 
   /** @param run identifies this run; an earlier run has a lower number @param watchfulMs how long it sends a probe at each tick at first */
   constructor(id: ReplicaId, run: number, watchfulMs: number) {
@@ -29,10 +29,7 @@ export class DuplicateDetector {
     return this.#answerTo(0)
   }
 
-  /**
-   * Uses term 0, like a greeting, so that receivers ignore it as a message of Raft. It has the number of this run, and of the run that it
-   * replies to.
-   */
+  /** Uses term 0, like a greeting, so that receivers ignore it as a message of Raft. It has the number of this run, and of the run that it replies to. */
   #answerTo(run: number): HeartbeatReply {
     const none = 0 as LogIndex
     return {
@@ -48,9 +45,9 @@ export class DuplicateDetector {
   /** Advances the timer, and returns whether to send a probe now. */
   isDue(elapsedMs: number): boolean {
     this.#runsMs += elapsedMs
-    this.#sinceSaidMs += elapsedMs
-    if (this.#runsMs > this.#watchfulMs && this.#sinceSaidMs < repeatMs) return false
-    this.#sinceSaidMs = 0
+    this.#sinceProbeMs += elapsedMs
+    if (this.#runsMs > this.#watchfulMs && this.#sinceProbeMs < repeatMs) return false
+    this.#sinceProbeMs = 0
     return true
   }
 

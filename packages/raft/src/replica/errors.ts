@@ -23,9 +23,9 @@ export class OverloadedError extends Error {
   readonly code = 'overloaded'
   /** @param limit the setting that was reached, with its value */
   constructor(what: string, limit?: string) {
-    const met = limit === undefined ? '' : ` (${limit})`
+    const limitNote = limit === undefined ? '' : ` (${limit})`
     super(
-      `Too many ${what} are waiting at this replica${met}. This one was not accepted. Try again in a moment, with fewer at a time.`,
+      `Too many ${what} are waiting at this replica${limitNote}. This one was not accepted. Try again in a moment, with fewer at a time.`,
     )
   }
 }

@@ -133,7 +133,7 @@ export interface Replica<Result> {
    * Adds a replica as a learner, waits until it has caught up, and promotes it to voter. Start the new replica first, on a store created with
    * `members: []`. If it does not reply within `silentFollowerMs`, the call rejects with a `MembershipError` (`silent`). In that case, start the
    * replica and call again.
-   * @throws ConfigurationError (it cannot be an id), NotLeaderError, MembershipError, ProposalUncertainError (ask for the membership), by rejection.
+   * @throws ConfigurationError (it cannot be an id), NotLeaderError, MembershipError, ProposalUncertainError (check the membership), by rejection.
    */
   addReplica(id: ReplicaId): Promise<Membership>
   /**
@@ -149,12 +149,12 @@ export interface Replica<Result> {
    */
   changeMembership(change: MembershipChange): Promise<Membership>
   /**
-   * Transfers leadership to the given voter, or by default to any voter that has the whole log. During the transfer, this replica finishes pending
+   * Transfers leadership to the given voter, or by default to any voter that has the whole log. During the transfer, this replica completes pending
    * proposals and accepts no new ones.
    * @throws NotLeaderError, TransferError (this replica leads on), by rejection.
    */
   transferLeadership(to?: ReplicaId): Promise<void>
-  /** Rejects new proposals, finishes pending ones, hands over leadership and closes the store. It is safe to call more than once. */
+  /** Rejects new proposals, completes pending ones, hands over leadership and closes the store. It is safe to call more than once. */
   stop(): Promise<void>
 }
 
@@ -181,10 +181,7 @@ async function abandon(store: Pick<LogStore, 'close'>): Promise<void> {
   }
 }
 
-/**
- * Upper limit of the time that a tick counts, in heartbeat intervals: a later timer means that this process was suspended, not that others
- * were silent.
- */
+/** Upper limit of the time that a tick counts, in heartbeat intervals: a later timer means that this process was suspended, not that others were silent. */
 const maxTickHeartbeats = 2
 
 /** Ticks per heartbeat interval. Timing need not be finer, and an idle replica wakes up this often. */
@@ -267,7 +264,7 @@ export class RunningReplica<Result> implements Replica<Result> {
       flushed: () => this.#telemetry.flushed(),
       isAwaited: () => this.#hasSent || this.state.role.kind === 'leader',
       installed: () => options.machine.check?.(this.#disk.space),
-      peerStarts: () => this.#storeAges.takeNews(),
+      peerStarts: () => this.#storeAges.takeChangedAges(),
       fail: (error) => this.#fail(error),
     })
     this.space = options.sharesMemory === true ? this.#disk.space : new CopyingSpace(this.#disk.space)
@@ -307,7 +304,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const read = ++this.#lastRead
     this.#reads.set(read, { resolve, reject })
-    this.#enqueue({ kind: 'asked', read })
+    this.#enqueue({ kind: 'readRequested', read })
     return promise
   }
 
@@ -361,7 +358,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     patience.cancel()
     // If no replica can take over in time, the others elect a leader after their time-out.
     await this.#administration.transfer(undefined).catch(() => {})
-    this.#enqueue({ kind: 'shutdownAsked', hasLed })
+    this.#enqueue({ kind: 'shutdownRequested', hasLed })
     await this.#stopped.promise
     this.#close(undefined)
     await this.#options.store.close()
@@ -547,8 +544,8 @@ export class RunningReplica<Result> implements Replica<Result> {
     else if (this.state.peers.includes(from)) this.#stoppedPeers.set(from, reason)
   }
 
-  /** Tells the other members why this replica stops. They show it, and nothing depends on it. */
-  #sayFarewell(error: Error): void {
+  /** Notifies the other members why this replica stops. They only display the reason, and nothing depends on it. */
+  #sendFarewell(error: Error): void {
     try {
       for (const peer of this.state.peers) this.#send(peer, farewell(error))
     } catch {
@@ -616,7 +613,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     if (this.#sinceGreetingMs < settings.electionTimeoutMinMs) return
     this.#sinceGreetingMs = 0
     const storeAges = this.#storeAges
-    if (storeAges.isBehind) this.#enqueue({ kind: 'heardNews' })
+    if (storeAges.isBehind) this.#enqueue({ kind: 'storeAgesChanged' })
     const endsRound = ++this.#greetings % greetingsPerRound === 0
     if (endsRound)
       for (const peer of storeAges.outdatedAfterRound()) this.#emit({ kind: 'outdatedPeer', replica: peer })
@@ -646,7 +643,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     if (this.#failed) return
     const { role } = this.state
     const error = cause instanceof Error ? cause : new Error(String(cause))
-    this.#sayFarewell(error)
+    this.#sendFarewell(error)
     this.#close(error)
     this.state.role = { kind: 'stopped' }
     if (role.kind === 'leader' && role.ready) {
@@ -716,7 +713,7 @@ const roleNames = {
   stopped: 'follower',
 } as const satisfies Record<RaftState['role']['kind'], RaftStatus['role']>
 
-/** Copies bytes to memory of their own. The copy of a Buffer is a Buffer. */
+/** Copies bytes to newly allocated memory. The copy of a Buffer is a Buffer. */
 function copyBytes(bytes: Uint8Array): Uint8Array {
   return Uint8Array.prototype.slice.call(bytes)
 }
@@ -753,8 +750,8 @@ class CopyingSpace implements StateSpace {
 /** Why a replica has stopped by itself: the code of the error of its store, or `other`, as after a fault of the state machine. */
 type StopReason = StoreErrorCode | 'other'
 
-/** The number of a reason on the wire is its place here, from 1. New reasons are appended. */
-const reasons = [
+/** The number of a reason on the wire is its position in this list, counted from 1. New reasons are appended. */
+const stopReasons = [
   'other',
   'failed',
   'full',
@@ -767,14 +764,14 @@ const reasons = [
   'initialised',
 ] as const satisfies readonly StopReason[]
 
-/** Makes the last message of a replica that fails. It is a greeting, whose round no version reads, so that earlier ones take it for one. */
+/** Makes the last message of a replica that fails. It is a greeting with the reason in `round`, so that earlier versions treat it as an ordinary greeting. */
 export function farewell(error: Error): HeartbeatReply {
   const reason = error instanceof StoreError ? error.code : 'other'
-  return { ...greeting, round: reasons.indexOf(reason) + 1 }
+  return { ...greeting, round: stopReasons.indexOf(reason) + 1 }
 }
 
 /** Reads why the sender has stopped. Undefined for any other message. */
 function readFarewell(message: Message): StopReason | undefined {
   if (message.kind !== 'heartbeatReply' || message.term !== greeting.term || message.round === 0) return undefined
-  return reasons[message.round - 1] ?? 'other'
+  return stopReasons[message.round - 1] ?? 'other'
 }

@@ -27,9 +27,7 @@ export interface SnapshotListener {
   fail(error: unknown): void
 }
 
-/**
- * Manages the snapshots that a leader sends. Each is written once, read by every follower at its own pace, and removed when none needs it.
- */
+/** Manages the snapshots that a leader sends. Each is written once, read by every follower at its own pace, and removed when none needs it. */
 export class SnapshotSender {
   /** Size of the last snapshot; infinite before the first. */
   lastBytes: number = Number.POSITIVE_INFINITY

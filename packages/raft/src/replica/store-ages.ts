@@ -35,24 +35,24 @@ export class StoreAges {
   readonly #store: Pick<LogStore, 'starts'>
   readonly #id: ReplicaId
   readonly #members: () => readonly ReplicaId[]
-  readonly #heard: Map<ReplicaId, number>
+  readonly #peerAges: Map<ReplicaId, number>
   /** The age of this store that each other replica last confirmed. */
   readonly #knownTo = new Map<ReplicaId, number>()
   /** Replicas that were refused and not accepted since, with the number of rounds. */
   readonly #refused = new Map<ReplicaId, number>()
-  #hasNews = false
+  #hasUnwrittenAges = false
 
   /** @param members returns the present other members */
   constructor(store: Pick<LogStore, 'starts' | 'peerStarts'>, id: ReplicaId, members: () => readonly ReplicaId[]) {
     this.#store = store
     this.#id = id
     this.#members = members
-    this.#heard = new Map(store.peerStarts)
+    this.#peerAges = new Map(store.peerStarts)
   }
 
   /** Returns the ages for a message to this replica. */
   forPeer(to: ReplicaId): Ages {
-    return { own: this.#store.starts, heard: this.#heard.get(to) ?? 0 }
+    return { own: this.#store.starts, heard: this.#peerAges.get(to) ?? 0 }
   }
 
   /**
@@ -62,25 +62,25 @@ export class StoreAges {
   admits(from: ReplicaId, { own, heard }: Ages): boolean {
     const { starts } = this.#store
     if (heard > starts) throw outdated(this.#id, starts, from, heard)
-    const known = this.#heard.get(from) ?? 0
+    const known = this.#peerAges.get(from) ?? 0
     if (own < known) {
       if (!this.#refused.has(from)) this.#refused.set(from, 0)
       return false
     }
     this.#refused.delete(from)
     if (own > known && (known > 0 || this.#hasRoomFor(from))) {
-      this.#heard.set(from, own)
-      this.#hasNews = true
+      this.#peerAges.set(from, own)
+      this.#hasUnwrittenAges = true
     }
-    if (this.#heard.has(from)) this.#knownTo.set(from, heard)
+    if (this.#peerAges.has(from)) this.#knownTo.set(from, heard)
     return true
   }
 
   #hasRoomFor(from: ReplicaId): boolean {
-    if (this.#heard.size < maxRemembered) return true
+    if (this.#peerAges.size < maxRemembered) return true
     const members = this.#members()
-    const stranger = members.includes(from) && [...this.#heard.keys()].find((id) => !members.includes(id))
-    return stranger ? this.#heard.delete(stranger) : false
+    const stranger = members.includes(from) && [...this.#peerAges.keys()].find((id) => !members.includes(id))
+    return stranger ? this.#peerAges.delete(stranger) : false
   }
 
   /** Whether this replica has confirmed the present age of this store. */
@@ -99,14 +99,14 @@ export class StoreAges {
 
   /** Whether received ages are not written yet. */
   get isBehind(): boolean {
-    return this.#hasNews
+    return this.#hasUnwrittenAges
   }
 
   /** Returns all ages for the next write, if any has changed. */
-  takeNews(): ReadonlyMap<ReplicaId, number> | undefined {
-    if (!this.#hasNews) return undefined
-    this.#hasNews = false
-    return new Map(this.#heard)
+  takeChangedAges(): ReadonlyMap<ReplicaId, number> | undefined {
+    if (!this.#hasUnwrittenAges) return undefined
+    this.#hasUnwrittenAges = false
+    return new Map(this.#peerAges)
   }
 }
 

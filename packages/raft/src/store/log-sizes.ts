@@ -5,7 +5,7 @@ const entriesBetweenMarks = 1024
 
 const bytesBetweenMarks = 1024 * 1024
 
-/** Tells how many bytes of the log follow an index, to the nearest mark. */
+/** Counts how many bytes of the log follow an index, to the nearest mark. */
 export class LogSizes {
   /** `bytes` counts everything up to `index`. */
   #marks: { readonly index: LogIndex; readonly bytes: number }[] = []

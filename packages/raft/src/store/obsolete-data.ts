@@ -34,9 +34,7 @@ export class ObsoleteData {
     this.#entriesUpTo = upTo
   }
 
-  /**
-   * Deletes up to `limit` keys of each kind. Keys may be deleted twice, because reads can still show those whose deletion is in progress.
-   */
+  /** Deletes up to `limit` keys of each kind. Keys may be deleted twice, because reads can still show those whose deletion is in progress. */
   remove(writer: EngineWriter, limit: number): void {
     const [generation] = this.#generations
     if (generation !== undefined) {

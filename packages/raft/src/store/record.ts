@@ -6,8 +6,8 @@ import type { LogBase, StoredState, StoreIdentity } from './store.ts'
 
 /**
  * Version of all data in a store. Stores of a later version are refused, unchanged. Version 1 had no base, no generations of the space, no
- * age and no memberships; each has a default that means the same. Versions 1 and 2 store each entry under a key of its own. Versions 4 and
- * 5 are version 3 with a redo log: the store is open, or was not closed. In version 5 the redo log tells data torn by a power cut from data
+ * age and no memberships; each has a default that means the same. Versions 1 and 2 store each entry under a separate key. Versions 4 and
+ * 5 are version 3 with a redo log: the store is open, or was not closed. In version 5 the redo log distinguishes data torn by a power cut from data
  * that was damaged later. Version 6 is the store of a group on Paxos, open or closed.
  */
 const version = 5

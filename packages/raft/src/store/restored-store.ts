@@ -12,10 +12,7 @@ const skippedTerms = 1_000_000
 
 /** The result of `succeedLmdbStore`, including the entries of the old log that may or may not have been committed. */
 export interface SuccessorStore extends StoreIdentity {
-  /**
-   * Entries that followed in the old store's log and are not in this one. They may have been committed and acknowledged, or replaced by
-   * others.
-   */
+  /** Entries that followed in the old store's log and are not in this one. They may have been committed and acknowledged, or replaced by others. */
   readonly laterEntries: readonly Entry[]
 }
 

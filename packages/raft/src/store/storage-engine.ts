@@ -54,7 +54,7 @@ export interface StorageEngine extends EngineView {
   /** Returns a view that ignores later commits, until it is released. Reading from it throws afterwards. */
   pin(): PinnedView
   /**
-   * Copies everything at one moment to a folder of its own on the same device. Commits continue meanwhile. The copy cannot be cancelled.
+   * Copies everything at one moment to a separate folder on the same device. Commits continue meanwhile. The copy cannot be cancelled.
    * @throws StoreError `full` when the copy might take space that the store needs.
    */
   copy(): Promise<EngineCopy>

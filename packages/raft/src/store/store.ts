@@ -60,10 +60,7 @@ export interface LogStore {
   readonly members?: readonly ReplicaId[]
   /** The algorithm of the group; `raft` without it. */
   readonly consensus?: ConsensusName | undefined
-  /**
-   * Identifies this run, also against runs on copies of the store. An earlier run has a lower number. Undefined if the store cannot be
-   * copied.
-   */
+  /** Identifies this run, also against runs on copies of the store. An earlier run has a lower number. Undefined if the store cannot be copied. */
   readonly run?: number | undefined
   /** The records on disk. */
   readonly state: StoredState

@@ -24,10 +24,7 @@ interface Append {
   replicated: boolean
 }
 
-/**
- * The spans of a leader's log. Proposals without a recording span are ignored, and batches without such proposals get no span. So followers
- * create none.
- */
+/** The spans of a leader's log. Proposals without a recording span are ignored, and batches without such proposals get no span. So followers create none. */
 export class LogTracing {
   readonly #replica: ReplicaId
   readonly #tracer: Tracer

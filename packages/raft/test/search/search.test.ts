@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { paxos } from '../../src/core/paxos/paxos.ts'
 import { searchStates } from './search.ts'
 
-test('in no state of a small group on Paxos a leader lacks what is committed', () => {
+test('a leader has all committed entries in every state of a small group on Paxos', () => {
   const found = searchStates(paxos, { candidates: ['n1', 'n2'], commands: 1, maxStates: 25_000 })
   expect(found).toEqual({ states: 21_329, committed: 3, counterexample: undefined })
 })

@@ -8,7 +8,7 @@ import type { Entry, LogIndex, ReplicaId, Term } from '../../src/core/log/entry.
 
 /** How much happens in a world. Its size grows fast with each. */
 export interface Bounds {
-  /** Replicas that may stand, each once. */
+  /** Replicas that may start an election, each once. */
   readonly candidates: readonly string[]
   readonly commands: number
   /** A search with more states ends without a result. */
@@ -23,7 +23,7 @@ export interface Found {
   readonly committed: number
 }
 
-interface Mail {
+interface Envelope {
   readonly from: ReplicaId
   readonly to: ReplicaId
   readonly message: Message
@@ -32,7 +32,7 @@ interface Mail {
 interface World {
   readonly replicas: readonly RaftState[]
   /** Messages that were sent, by their texts. One that never arrives is lost. */
-  readonly mail: ReadonlyMap<string, Mail>
+  readonly inFlight: ReadonlyMap<string, Envelope>
   readonly candidates: readonly string[]
   readonly commands: number
   readonly before: World | undefined
@@ -41,11 +41,11 @@ interface World {
 
 const voters = ['n1', 'n2', 'n3'] as ReplicaId[]
 
-/** No replica hears a leader, so that any may stand at any moment. */
-const unheardMs = 1_000_000
+/** No replica is in contact with a leader, so that any may start an election at any moment. */
+const silenceMs = 1_000_000
 
 /**
- * Visits every state of three replicas, nearest first: some may stand, a leader takes commands, and messages arrive in any order or never.
+ * Visits every state of three replicas, nearest first: some may start an election, a leader takes commands, and messages arrive in any order or never.
  * Disks flush at once, and no replica dies.
  * @throws Error when there are more states than the bounds allow
  */
@@ -53,7 +53,7 @@ export function searchStates(consensus: Consensus, bounds: Bounds): Found {
   const { candidates, commands } = bounds
   const first: World = {
     replicas: voters.map(create),
-    mail: new Map(),
+    inFlight: new Map(),
     candidates,
     commands,
     before: undefined,
@@ -93,13 +93,13 @@ function create(id: ReplicaId): RaftState {
 }
 
 function* successors(consensus: Consensus, world: World): Iterable<World> {
-  const { replicas, mail, candidates, commands } = world
+  const { replicas, inFlight, candidates, commands } = world
   for (const { id, role } of replicas) {
     if (role.kind === 'leader') {
       const event: Event = { kind: 'proposed', proposal: 1, command: Buffer.from(`${commands}`) }
       if (commands > 0) yield after(consensus, { ...world, commands: commands - 1 }, id, event, `${id} proposes`)
     } else if (candidates.includes(id)) {
-      const event: Event = { kind: 'tick', elapsedMs: unheardMs, chance: 0 }
+      const event: Event = { kind: 'tick', elapsedMs: silenceMs, chance: 0 }
       yield after(
         consensus,
         { ...world, candidates: candidates.filter((other) => other !== id) },
@@ -109,8 +109,8 @@ function* successors(consensus: Consensus, world: World): Iterable<World> {
       )
     }
   }
-  for (const [text, { from, to, message }] of mail) {
-    const rest = { ...world, mail: new Map([...mail].filter(([other]) => other !== text)) }
+  for (const [text, { from, to, message }] of inFlight) {
+    const rest = { ...world, inFlight: new Map([...inFlight].filter(([other]) => other !== text)) }
     yield after(consensus, rest, to, { kind: 'received', from, message }, `${from} → ${to} ${message.kind}`)
   }
 }
@@ -118,29 +118,29 @@ function* successors(consensus: Consensus, world: World): Iterable<World> {
 /** Returns the world after an event at one replica, whose disk flushes at once. Pre-votes change no state, and arrive at once. */
 function after(consensus: Consensus, world: World, at: ReplicaId, event: Event, step: string): World {
   const replicas = [...world.replicas]
-  const mail = new Map(world.mail)
+  const inFlight = new Map(world.inFlight)
   const waiting: { readonly to: ReplicaId; readonly event: Event }[] = [{ to: at, event }]
   for (let turn = waiting.shift(); turn !== undefined; turn = waiting.shift()) {
     const { to: id } = turn
-    const place = voters.indexOf(id)
-    const before = replicas[place] as RaftState
-    const state = before === world.replicas[place] ? structuredClone(before) : before
-    replicas[place] = state
+    const position = voters.indexOf(id)
+    const before = replicas[position] as RaftState
+    const state = before === world.replicas[position] ? structuredClone(before) : before
+    replicas[position] = state
     for (const effect of consensus.step(state, [turn.event])) {
       if (effect.kind === 'persist') waiting.unshift({ to: id, event: { kind: 'persisted', write: effect.write } })
       if (effect.kind !== 'send') continue
       const { to, message } = effect
       const isPreVote = message.kind === 'requestPreVote' || message.kind === 'preVoteReply'
       if (isPreVote) waiting.push({ to, event: { kind: 'received', from: id, message } })
-      else mail.set(JSON.stringify([id, to, message], plain), { from: id, to, message })
+      else inFlight.set(JSON.stringify([id, to, message], plain), { from: id, to, message })
     }
     expireTimers(state)
   }
   // A message of an older term than its receiver's changes nothing, but for the refusal that its sender may get. That is always lost.
-  for (const [text, { to, message }] of mail) {
-    if (message.term < (replicas[voters.indexOf(to)]?.hardState.term ?? 0)) mail.delete(text)
+  for (const [text, { to, message }] of inFlight) {
+    if (message.term < (replicas[voters.indexOf(to)]?.hardState.term ?? 0)) inFlight.delete(text)
   }
-  return { ...world, replicas, mail, before: world, step }
+  return { ...world, replicas, inFlight, before: world, step }
 }
 
 /**
@@ -148,13 +148,13 @@ function after(consensus: Consensus, world: World, at: ReplicaId, event: Event, 
  * includes elections that interrupt a takeover.
  */
 function expireTimers(state: RaftState): void {
-  Object.assign(state, { electionElapsedMs: 0, sinceLeaderMs: unheardMs, writes: 0, promising: undefined })
+  Object.assign(state, { electionElapsedMs: 0, sinceLeaderMs: silenceMs, writes: 0, promising: undefined })
   if (state.role.kind === 'preparing') state.role.isStalled = true
 }
 
 /** Two worlds with the same key go on in the same ways. */
-function keyOf({ replicas, mail, candidates, commands }: World): string {
-  const text = JSON.stringify([replicas.map(textOfReplica), [...mail.keys()].toSorted(), candidates, commands])
+function keyOf({ replicas, inFlight, candidates, commands }: World): string {
+  const text = JSON.stringify([replicas.map(textOfReplica), [...inFlight.keys()].toSorted(), candidates, commands])
   return createHash('sha256').update(text).digest('base64')
 }
 

@@ -24,13 +24,13 @@ export class Administrator {
   }
 
   start(): void {
-    const { transfer, membershipChange } = this.#group.circumstances.weather
+    const { transfer, membershipChange } = this.#group.config.faultRates
     this.#group.simulation.plan(tickMs, () => {
       if (this.#stopped) return
       const replica = this.#group.leader?.replica
       const isDue = (rate: number): boolean => replica !== undefined && this.#random.chance((rate * tickMs) / 1_000)
-      if (isDue(transfer)) this.#ask(this.#transfer(replica as RunningReplica<string>))
-      if (isDue(membershipChange)) this.#ask(this.#change(replica as RunningReplica<string>))
+      if (isDue(transfer)) this.#track(this.#transfer(replica as RunningReplica<string>))
+      if (isDue(membershipChange)) this.#track(this.#change(replica as RunningReplica<string>))
       this.start()
     })
   }
@@ -47,8 +47,8 @@ export class Administrator {
 
   #change(replica: RunningReplica<string>): Promise<unknown> {
     const { voters, learners } = replica.membership()
-    const { circumstances, simulation } = this.#group
-    const isFull = voters.length + learners.length >= circumstances.size + mostNew
+    const { config, simulation } = this.#group
+    const isFull = voters.length + learners.length >= config.size + mostNew
     const isSmall = voters.length <= fewestVoters
     if (isSmall || (!isFull && this.#random.chance(0.5))) {
       const id = this.#newcomer(learners)
@@ -70,7 +70,7 @@ export class Administrator {
     return this.#group.join().id
   }
 
-  #ask(request: Promise<unknown>): void {
+  #track(request: Promise<unknown>): void {
     request.catch((error: unknown) => {
       const isExpected = [MembershipError, NotLeaderError, ProposalUncertainError, TransferError].some(
         (kind) => error instanceof kind,

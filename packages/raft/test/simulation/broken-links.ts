@@ -18,8 +18,8 @@ const electionTimeouts = 60
  * @throws Error when there is none.
  */
 export async function checkBrokenLinks(group: Group): Promise<void> {
-  const { simulation, circumstances } = group
-  const { timeoutMs, mayRest, settings } = circumstances
+  const { simulation, config } = group
+  const { timeoutMs, mayRest, settings } = config
   const restMs = mayRest ? (settings.maxRestMs ?? 0) : 0
   const random = simulation.random.fork('standoff')
   const broken = random.fork('hub').chance(0.3) ? await leaveHub(group, random) : breakLinks(group, random)
@@ -53,7 +53,7 @@ function breakLinks({ simulation, members }: Group, random: SeededRandom): Reado
 
 /** Stops the leader, and leaves the others connected by way of one alone, which lacks the last entries. Returns the broken directions. */
 async function leaveHub(
-  { simulation, members, running, circumstances }: Group,
+  { simulation, members, running, config }: Group,
   random: SeededRandom,
 ): Promise<ReadonlySet<string>> {
   const leader = running.find(({ replica }) => replica?.state.role.kind === 'leader')
@@ -64,7 +64,7 @@ async function leaveHub(
     broken.add([from, to].join())
   }
   if (leader !== undefined) cut(leader.id, hub.id)
-  await simulation.run({ untilMs: simulation.nowMs + circumstances.timeoutMs / 2 })
+  await simulation.run({ untilMs: simulation.nowMs + config.timeoutMs / 2 })
   const others = members.filter((member) => member !== hub)
   for (const one of others) for (const other of others) if (one !== other) cut(one.id, other.id)
   leader?.process.crash()

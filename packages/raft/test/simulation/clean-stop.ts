@@ -14,15 +14,15 @@ const stopTimeouts = 6
  * @throws Error when it does not
  */
 export async function restoreAfterStop(group: Group): Promise<void> {
-  const { simulation, circumstances, leader } = group
-  const { timeoutMs, mayRest, settings } = circumstances
+  const { simulation, config, leader } = group
+  const { timeoutMs, mayRest, settings } = config
   const withinMs = stopTimeouts * timeoutMs + (mayRest ? (settings.maxRestMs ?? 0) : 0)
   simulation.network.set({ maxDelayMs: timeoutMs / 10 }) // some receive an entry long after others
   let stores: readonly Member[] | undefined
   let stopped = 0
   const isLeaderFirst = simulation.random.fork('order of stops').chance(0.5)
-  const told = leader?.replica?.propose(encodeCommand({ id: key, call: { kind: 'write', key, value: 'told' } }))
-  const stopping = told?.then(async () => {
+  const proposal = leader?.replica?.propose(encodeCommand({ id: key, call: { kind: 'write', key, value: 'last' } }))
+  const stopping = proposal?.then(async () => {
     const members = leader?.replica?.membership()
     stores = group.running.filter(({ id }) => members !== undefined && isMember(members, id))
     const stop = async ({ replica }: Member): Promise<void> => {
@@ -44,5 +44,5 @@ export async function restoreAfterStop(group: Group): Promise<void> {
   machine.disk.restore(source.process.disk.snapshot())
   machine.start()
   await simulation.runUntil(() => found !== undefined, { withinMs })
-  if (found !== 'told') throw new Error(`A group restored from ${source.id} lacks a write that a client had a reply to`)
+  if (found !== 'last') throw new Error(`A group restored from ${source.id} lacks a write that a client had a reply to`)
 }

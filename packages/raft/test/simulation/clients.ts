@@ -13,7 +13,7 @@ const maxAttempts = 8
 const maxTravelMs = 2
 
 /** An operation in progress. */
-interface Entered extends ObservedOperation<Call, string> {
+interface RecordedOperation extends ObservedOperation<Call, string> {
   output: string | undefined
   returnedAt: number
   /** The operation certainly had no effect. */
@@ -26,7 +26,7 @@ type Outcome = 'answered' | 'refused' | 'uncertain' | 'silent'
 export class Clients {
   readonly #group: Group
   readonly #random: SeededRandom
-  readonly #entered: Entered[] = []
+  readonly #recorded: RecordedOperation[] = []
   #moment = 0
   #busy = 0
   #stopped = false
@@ -39,7 +39,7 @@ export class Clients {
 
   /** All operations that may have had an effect. */
   get operations(): readonly ObservedOperation<Call, string>[] {
-    return this.#entered.filter(({ refused }) => !refused)
+    return this.#recorded.filter(({ refused }) => !refused)
   }
 
   /** Number of operations whose result no client knows. */
@@ -53,7 +53,7 @@ export class Clients {
   }
 
   start(): void {
-    for (let client = 0; client < this.#group.circumstances.clients; client++) void this.#live()
+    for (let client = 0; client < this.#group.config.clients; client++) void this.#live()
   }
 
   /** Lets clients begin no new operations. */
@@ -62,12 +62,12 @@ export class Clients {
   }
 
   /** Changes and reads each register once more, until that succeeds. */
-  finish(): void {
-    for (const key of keys) void this.#finish(key)
+  runFinalOperations(): void {
+    for (const key of keys) void this.#runFinalOperationsOn(key)
   }
 
   async #live(): Promise<void> {
-    const { maxPauseMs } = this.#group.circumstances
+    const { maxPauseMs } = this.#group.config
     let at: Member | undefined
     this.#busy++
     while (!this.#stopped) {
@@ -77,16 +77,16 @@ export class Clients {
     this.#busy--
   }
 
-  async #finish(key: string): Promise<void> {
+  async #runFinalOperationsOn(key: string): Promise<void> {
     this.#busy++
-    await this.#insist({ kind: 'append', key, value: 'end' })
-    await this.#insist({ kind: 'read', key })
+    await this.#retryUntilDone({ kind: 'append', key, value: 'end' })
+    await this.#retryUntilDone({ kind: 'read', key })
     this.#busy--
   }
 
-  async #insist(call: Call): Promise<void> {
-    const isDone = ({ input, output }: Entered): boolean => input === call && output !== undefined
-    while (!this.#entered.some(isDone)) {
+  async #retryUntilDone(call: Call): Promise<void> {
+    const isDone = ({ input, output }: RecordedOperation): boolean => input === call && output !== undefined
+    while (!this.#recorded.some(isDone)) {
       await this.#perform(call, undefined)
       await this.#pause(this.#random.between(1, 10))
     }
@@ -94,24 +94,24 @@ export class Clients {
 
   /** Tries one replica after the other. An operation that may have had an effect is not repeated. */
   async #perform(call: Call, firstAt: Member | undefined): Promise<Member | undefined> {
-    const entered: Entered = {
+    const recorded: RecordedOperation = {
       input: call,
       output: undefined,
       calledAt: ++this.#moment,
       returnedAt: Number.POSITIVE_INFINITY,
       refused: false,
     }
-    this.#entered.push(entered)
+    this.#recorded.push(recorded)
     let at = firstAt
     for (let attempt = 0; attempt < maxAttempts; attempt++) {
       at = at?.process.running === true ? at : this.#anyReplica()
-      const outcome = at === undefined ? 'refused' : await this.#ask(at, entered)
+      const outcome = at === undefined ? 'refused' : await this.#request(at, recorded)
       if (outcome === 'answered') return at
       at = this.#anyReplica()
       if (outcome !== 'refused') return at
       await this.#pause(this.#random.between(0, 10))
     }
-    entered.refused = true
+    recorded.refused = true
     return at
   }
 
@@ -124,24 +124,24 @@ export class Clients {
   }
 
   /** Sends a request. It waits while the process is paused, and is lost if the process dies; so is the reply. */
-  #ask(member: Member, entered: Entered): Promise<Outcome> {
-    const { simulation, circumstances } = this.#group
+  #request(member: Member, recorded: RecordedOperation): Promise<Outcome> {
+    const { simulation, config } = this.#group
     return new Promise((resolve) => {
-      const giveUp = simulation.plan(circumstances.patienceMs, () => resolve('silent'))
+      const giveUp = simulation.plan(config.patienceMs, () => resolve('silent'))
       const end = (outcome: Outcome): void => {
         giveUp()
         resolve(outcome)
       }
       member.process.world.clock.after(this.#random.between(0, maxTravelMs), () => {
         if (member.replica === undefined) return
-        this.#call(member.replica, entered.input).then(
+        this.#call(member.replica, recorded.input).then(
           (output) =>
             simulation.plan(this.#random.between(0, maxTravelMs), () => {
-              entered.output = output
-              entered.returnedAt = ++this.#moment
+              recorded.output = output
+              recorded.returnedAt = ++this.#moment
               end('answered')
             }),
-          (error: unknown) => end(this.#refusal(error, entered)),
+          (error: unknown) => end(this.#refusal(error, recorded)),
         )
       })
     })
@@ -153,15 +153,15 @@ export class Clients {
     return registerValue(replica.space, call.key)
   }
 
-  #refusal(error: unknown, entered: Entered): Outcome {
+  #refusal(error: unknown, recorded: RecordedOperation): Outcome {
     if (error instanceof NotLeaderError || error instanceof OverloadedError) return 'refused'
     if (!(error instanceof ProposalUncertainError)) this.#group.fail(error)
-    return entered.input.kind === 'read' ? 'refused' : 'uncertain'
+    return recorded.input.kind === 'read' ? 'refused' : 'uncertain'
   }
 
   #drawCall(): Call {
     const key = this.#random.pick(keys)
-    const value = String(this.#entered.length)
+    const value = String(this.#recorded.length)
     const kind = this.#random.pick(['read', 'read', 'read', 'write', 'append', 'swap'] as const)
     if (kind === 'read') return { kind, key }
     return kind === 'swap' ? { kind, key, expected: this.#lastSeen(key), value } : { kind, key, value }
@@ -169,7 +169,7 @@ export class Clients {
 
   /** The probable value of the register, without which no swap would succeed. */
   #lastSeen(key: string): string {
-    const last = this.#entered.findLast(({ input, output }) => input.key === key && output !== undefined)
+    const last = this.#recorded.findLast(({ input, output }) => input.key === key && output !== undefined)
     return last?.output === undefined ? '' : stateAfter(last.output, last.input)
   }
 

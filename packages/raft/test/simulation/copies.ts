@@ -7,7 +7,7 @@ const bytesAtOnce = 2_000
 /** Reads stores of running replicas, as backups do. Some are read completely, and some readers hang. */
 export class Copies {
   /** How often each happened. */
-  readonly made = new Map<'copy' | 'hangingReader', number>()
+  readonly counts = new Map<'copy' | 'hangingReader', number>()
   readonly #group: Group
   readonly #random: SeededRandom
   #stopped = false
@@ -18,7 +18,7 @@ export class Copies {
   }
 
   start(): void {
-    const { copies, hangingReaders } = this.#group.circumstances.reading
+    const { copies, hangingReaders } = this.#group.config.reading
     this.#group.simulation.plan(tickMs, () => {
       if (this.#stopped) return
       const isDue = (rate: number): boolean => this.#random.chance((rate * tickMs) / 1_000)
@@ -61,7 +61,7 @@ export class Copies {
     if (store === undefined) return
     const reader = store.openSnapshot()
     this.#count('hangingReader')
-    process.world.clock.after(this.#group.circumstances.reading.maxReaderMs + 1, () => {
+    process.world.clock.after(this.#group.config.reading.maxReaderMs + 1, () => {
       try {
         reader.read('', 1)
       } catch {
@@ -72,6 +72,6 @@ export class Copies {
   }
 
   #count(what: 'copy' | 'hangingReader'): void {
-    this.made.set(what, (this.made.get(what) ?? 0) + 1)
+    this.counts.set(what, (this.counts.get(what) ?? 0) + 1)
   }
 }

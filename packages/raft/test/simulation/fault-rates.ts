@@ -22,7 +22,7 @@ export interface FaultRates {
   /** Probability that a fault of one replica hits the leader. */
   readonly aimAtLeader: number
   /** Probability that a replica is hit when it is elected: before its first message, or between its first ones. */
-  readonly strikeElected: number
+  readonly faultAtElection: number
   /** Probability for each message that its sender dies while sending. */
   readonly dieSending: number
   readonly loss: number
@@ -36,13 +36,13 @@ export interface FaultRates {
   readonly membershipChange: number
 }
 
-/** The circumstances of one history, drawn from its seed: swarm testing (Groce and others, 2012). */
-export interface Circumstances {
+/** The configuration of one history, drawn from its seed: swarm testing (Groce and others, 2012). */
+export interface HistoryConfig {
   readonly size: 3 | 5 | 7
   /** The shortest election time-out, from which all other times are derived. */
   readonly timeoutMs: number
   readonly settings: Partial<RaftSettings>
-  readonly weather: FaultRates
+  readonly faultRates: FaultRates
   readonly clients: number
   readonly maxPauseMs: number
   readonly patienceMs: number
@@ -62,21 +62,21 @@ export interface Reading {
   readonly maxReaderMs: number
 }
 
-/** Draws the circumstances of a history. The members of a group on Paxos do not change. */
-export function drawCircumstances(random: SeededRandom, consensus: ConsensusName): Circumstances {
+/** Draws the configuration of a history. The members of a group on Paxos do not change. */
+export function drawHistoryConfig(random: SeededRandom, consensus: ConsensusName): HistoryConfig {
   const drawn = drawAny(random)
-  return consensus === 'raft' ? drawn : { ...drawn, weather: { ...drawn.weather, membershipChange: 0 } }
+  return consensus === 'raft' ? drawn : { ...drawn, faultRates: { ...drawn.faultRates, membershipChange: 0 } }
 }
 
-function drawAny(random: SeededRandom): Circumstances {
+function drawAny(random: SeededRandom): HistoryConfig {
   const timeoutMs = random.pick([60, 150, 500])
-  const drawn: Omit<Circumstances, 'mayRest'> = {
+  const drawn: Omit<HistoryConfig, 'mayRest'> = {
     reading: drawReading(random.fork('reading'), timeoutMs),
     restarts: random.fork('restarts').pick([0, 1, 4]),
     size: random.pick([3, 3, 3, 5, 5, 7]),
     timeoutMs,
     settings: drawSettings(random, timeoutMs),
-    weather: drawWeather(random, timeoutMs),
+    faultRates: drawFaultRates(random, timeoutMs),
     clients: random.integer(2, 4),
     maxPauseMs: random.pick([0.1, 0.3, 0.6]) * timeoutMs,
     patienceMs: random.pick([0.2, 1, 4]) * timeoutMs,
@@ -97,7 +97,7 @@ function drawReading(random: SeededRandom, timeoutMs: number): Reading {
 }
 
 /** Draws which faults there are, each with its own rate, because a frequent one hides others. */
-function drawWeather(random: SeededRandom, timeoutMs: number): FaultRates {
+function drawFaultRates(random: SeededRandom, timeoutMs: number): FaultRates {
   const some = (most: number): number => (random.chance(0.5) ? random.between(0, most) : 0)
   return {
     crash: some(3),
@@ -109,7 +109,7 @@ function drawWeather(random: SeededRandom, timeoutMs: number): FaultRates {
     slowDisk: some(2),
     clockRate: some(1),
     aimAtLeader: random.fraction(),
-    strikeElected: random.pick([0, 0.3, 0.95]),
+    faultAtElection: random.pick([0, 0.3, 0.95]),
     dieSending: some(0.001),
     loss: some(0.1),
     duplication: some(0.2),

@@ -8,12 +8,12 @@ const tickMs = 10
 const calmDisk = { minFlushMs: 0.1, maxFlushMs: 0.5 }
 const calmNetwork = { lossProbability: 0, duplicateProbability: 0, reorderProbability: 0, maxDelayMs: 0.6 }
 /** Upper limit for the first entries of a leader, in transfer times of a message. */
-const firstWords = 8
+const firstEntriesTransfers = 8
 /** So different that a leader without a connection leads on long after the others have elected another. */
 const clockRates = { slowest: 0.4, fastest: 2 }
 
 /** Faults that happen at random times. */
-const strikes = [
+const timedFaults = [
   'crash',
   'powerCut',
   'blackout',
@@ -26,21 +26,21 @@ const strikes = [
   'oldCopy',
 ] as const
 /** Faults that happen at certain events. */
-const ambushes = ['strikeElected', 'dieSending', 'lateWord'] as const
+const triggeredFaults = ['faultAtElection', 'dieSending', 'lateProbe'] as const
 /** Faults of the network during the whole history, if at all. */
-const nuisances = ['loss', 'duplication', 'reordering'] as const
+const networkFaults = ['loss', 'duplication', 'reordering'] as const
 
 /** Each fault is counted under its name: when it happens, or once in a history. */
-export const faultNames = [...strikes, ...ambushes, ...nuisances] as const
+export const faultNames = [...timedFaults, ...triggeredFaults, ...networkFaults] as const
 
-type Strike = (typeof strikes)[number]
+type TimedFault = (typeof timedFaults)[number]
 type FaultName = (typeof faultNames)[number]
 
 /** Injects faults into a group until it is stopped, and counts them. */
 export class Faults {
-  readonly struck = new Map<string, number>()
+  readonly counts = new Map<string, number>()
   readonly #group: Group
-  readonly #weather: FaultRates
+  readonly #faultRates: FaultRates
   readonly #random: SeededRandom
   readonly #oldCopies: OldCopies
   /** The last message of each replica to itself. */
@@ -51,13 +51,13 @@ export class Faults {
   constructor(group: Group) {
     this.#oldCopies = new OldCopies(group)
     this.#group = group
-    this.#weather = group.circumstances.weather
+    this.#faultRates = group.config.faultRates
     this.#random = group.simulation.random.fork('faults')
     this.#wire = group.simulation.process(wire)
   }
 
   start(): void {
-    const { clockRate, loss, duplication, reordering, maxDelayMs, strikeElected, dieSending } = this.#weather
+    const { clockRate, loss, duplication, reordering, maxDelayMs, faultAtElection, dieSending } = this.#faultRates
     const { network } = this.#group.simulation
     network.set({
       lossProbability: loss,
@@ -65,10 +65,10 @@ export class Faults {
       reorderProbability: reordering,
       maxDelayMs,
     })
-    for (const name of nuisances) if (this.#weather[name] > 0) this.#count(name)
+    for (const name of networkFaults) if (this.#faultRates[name] > 0) this.#count(name)
     if (clockRate > 0) for (const { process } of this.#group.members) this.#setClock(process)
     this.#group.onElected((member) => {
-      if (!this.#stopped && this.#random.chance(strikeElected)) this.#strikeElected(member)
+      if (!this.#stopped && this.#random.chance(faultAtElection)) this.#faultAtElection(member)
     })
     this.#wire.start()
     network.observe(({ from, subject, payload }) => {
@@ -97,12 +97,13 @@ export class Faults {
   #tick(): void {
     this.#group.simulation.plan(tickMs, () => {
       if (this.#stopped) return
-      for (const name of strikes) if (this.#random.chance((this.#weather[name] * tickMs) / 1_000)) this.#strike(name)
+      for (const name of timedFaults)
+        if (this.#random.chance((this.#faultRates[name] * tickMs) / 1_000)) this.#inject(name)
       this.#tick()
     })
   }
 
-  #strike(name: Strike): void {
+  #inject(name: TimedFault): void {
     const victim = this.#victim()
     const { process } = victim
     switch (name) {
@@ -141,18 +142,21 @@ export class Faults {
   }
 
   /** Keeps the first entries of a new leader from all disks but a few, or its own: the case of figure 8. */
-  #strikeElected({ process }: Member): void {
-    this.#count('strikeElected')
+  #faultAtElection({ process }: Member): void {
+    this.#count('faultAtElection')
     const { simulation } = this.#group
-    const strike = this.#random.chance(0.5) ? () => this.#isolate(process.name) : () => this.#kill(process, 'crash')
+    const inject = this.#random.chance(0.5) ? () => this.#isolate(process.name) : () => this.#kill(process, 'crash')
     if (this.#random.chance(0.5)) this.#isolate(process.name)
     else
-      simulation.plan(this.#random.between(0, firstWords * this.#weather.maxDelayMs), () => this.#stopped || strike())
+      simulation.plan(
+        this.#random.between(0, firstEntriesTransfers * this.#faultRates.maxDelayMs),
+        () => this.#stopped || inject(),
+      )
   }
 
   #victim(): Member {
     const { leader, members } = this.#group
-    if (leader !== undefined && this.#random.chance(this.#weather.aimAtLeader)) return leader
+    if (leader !== undefined && this.#random.chance(this.#faultRates.aimAtLeader)) return leader
     return this.#random.pick(members)
   }
 
@@ -167,12 +171,12 @@ export class Faults {
   #start(process: SimulatedProcess): void {
     const isRetired = this.#group.members.some((member) => member.process === process && member.retired)
     if (process.running || isRetired) return
-    const word = this.#probes.get(process.name)
+    const probe = this.#probes.get(process.name)
     process.start()
-    if (word === undefined) return
+    if (probe === undefined) return
     // It had waited in the connection of the earlier process.
-    this.#count('lateWord')
-    this.#group.simulation.plan(1, () => this.#wire.world.bus.publish(`raft.${process.name}.${process.name}`, word))
+    this.#count('lateProbe')
+    this.#group.simulation.plan(1, () => this.#wire.world.bus.publish(`raft.${process.name}.${process.name}`, probe))
   }
 
   /** Pauses a process. Half of the time it is disconnected when it continues, so that an old leader does not learn of the new one. */
@@ -246,14 +250,14 @@ export class Faults {
     })
   }
 
-  #later(mend: () => unknown): void {
-    this.#group.simulation.plan(this.#random.between(1, this.#weather.maxDownMs), () => {
-      if (!this.#stopped) mend()
+  #later(repair: () => unknown): void {
+    this.#group.simulation.plan(this.#random.between(1, this.#faultRates.maxDownMs), () => {
+      if (!this.#stopped) repair()
     })
   }
 
   #count(name: FaultName): void {
-    this.struck.set(name, (this.struck.get(name) ?? 0) + 1)
+    this.counts.set(name, (this.counts.get(name) ?? 0) + 1)
     this.#group.simulation.note('fault', name)
   }
 }

@@ -8,7 +8,7 @@ import { RunningReplica } from '../../src/replica/replica.ts'
 import { initSimulatedStore, openSimulatedStore } from '../../src/store/simulated-store.ts'
 import type { LogStore } from '../../src/store/store.ts'
 import { describePayload } from './describe-payload.ts'
-import type { Circumstances } from './fault-rates.ts'
+import type { HistoryConfig } from './fault-rates.ts'
 import type { Invariants } from './invariants.ts'
 import { PaxosInvariants } from './paxos-invariants.ts'
 import { RaftInvariants } from './raft-invariants.ts'
@@ -18,7 +18,7 @@ import { registerMachine } from './register-machine.ts'
 export const wire = 'wire'
 
 /** Longest time that a removed replica stays and interferes. */
-const maxAfterlifeMs = 1_000
+const maxLingerMs = 1_000
 
 /** One replica: a process that is restarted whenever it died, and the replica in it. */
 export interface Member {
@@ -41,7 +41,7 @@ export class Group {
   readonly simulation: Simulation
   readonly consensus: ConsensusName
   readonly invariants: Invariants
-  readonly circumstances: Circumstances
+  readonly config: HistoryConfig
   readonly members: Member[] = []
   /** Number of events, by kind. */
   readonly events = new Map<RaftEvent['kind'], number>()
@@ -50,12 +50,12 @@ export class Group {
   #membership: PlacedMembership
   #failure: Error | undefined
 
-  constructor(simulation: Simulation, circumstances: Circumstances, consensus: ConsensusName) {
+  constructor(simulation: Simulation, config: HistoryConfig, consensus: ConsensusName) {
     this.simulation = simulation
-    this.circumstances = circumstances
+    this.config = config
     this.consensus = consensus
-    this.invariants = consensus === 'paxos' ? new PaxosInvariants(circumstances.size) : new RaftInvariants()
-    const founders = Array.from({ length: circumstances.size }, (_, index) => `n${index + 1}` as ReplicaId)
+    this.invariants = consensus === 'paxos' ? new PaxosInvariants(config.size) : new RaftInvariants()
+    const founders = Array.from({ length: config.size }, (_, index) => `n${index + 1}` as ReplicaId)
     this.#membership = { index: 0 as LogIndex, voters: founders, learners: [] }
     for (const id of founders) this.#add(id, founders)
     this.simulation.network.observe((message) => {
@@ -85,14 +85,14 @@ export class Group {
     if (leading === undefined) return false
     const { voters, learners } = leading.membership()
     const { appliedIndex } = leading.status()
-    const isThere = (id: ReplicaId): boolean =>
+    const hasApplied = (id: ReplicaId): boolean =>
       this.running.some((member) => member.id === id && member.replica?.status().appliedIndex === appliedIndex)
-    return [...voters, ...learners].every(isThere) && membershipOf(leading.state).index <= appliedIndex
+    return [...voters, ...learners].every(hasApplied) && membershipOf(leading.state).index <= appliedIndex
   }
 
-  /** Calls `strike` when a replica is elected, before it sends a message. */
-  onElected(strike: (member: Member) => void): void {
-    this.#elected.push(strike)
+  /** Calls `listener` when a replica is elected, before it sends a message. */
+  onElected(listener: (member: Member) => void): void {
+    this.#elected.push(listener)
   }
 
   /** Starts a replica with an empty store, to be added later. */
@@ -152,7 +152,7 @@ export class Group {
 
   #live(member: Member, members: readonly ReplicaId[], world: SimulatedWorld): void {
     const { id } = member
-    const { maxReaderMs } = this.circumstances.reading
+    const { maxReaderMs } = this.config.reading
     const reading = { clock: world.clock, maxReaderMs }
     const identity = { group: 'g', replica: id, members }
     const store = openSimulatedStore({ disk: world.disk, run: world.incarnation, reading, ...identity })
@@ -161,17 +161,17 @@ export class Group {
       store,
       machine: registerMachine((applied) => this.invariants.apply(id, applied)),
       world,
-      settings: this.circumstances.settings,
+      settings: this.config.settings,
       subject: (from, to) => `raft.${from}.${to}`,
-      mayRest: () => this.circumstances.mayRest,
-      onEvent: (event) => this.#hear(member, event),
+      mayRest: () => this.config.mayRest,
+      onEvent: (event) => this.#handleEvent(member, event),
     })
     member.replica = replica
     member.store = store
     member.incarnation = world.incarnation
   }
 
-  #hear(member: Member, event: RaftEvent): void {
+  #handleEvent(member: Member, event: RaftEvent): void {
     const { kind, ...rest } = event
     this.events.set(kind, (this.events.get(kind) ?? 0) + 1)
     if (event.kind === 'failed') {
@@ -183,18 +183,18 @@ export class Group {
       this.fail(new Error(`${member.id} does not believe ${event.replica}: ${event.why}`))
     if (kind !== 'appended') this.simulation.note(member.id, `${kind} ${JSON.stringify(rest)}`)
     if (event.kind === 'leaderChanged' && event.leader === member.id) {
-      for (const strike of this.#elected) strike(member)
+      for (const listener of this.#elected) listener(member)
     }
-    if (event.kind === 'membershipChanged' && event.index > this.#membership.index) this.#settle(event)
+    if (event.kind === 'membershipChanged' && event.index > this.#membership.index) this.#retireRemoved(event)
   }
 
   /** Stops removed replicas for good some time later, because their ids must not be reused. */
-  #settle(membership: PlacedMembership): void {
+  #retireRemoved(membership: PlacedMembership): void {
     const before = this.#membership
     this.#membership = membership
     for (const member of this.members) {
       if (!isMember(before, member.id) || isMember(membership, member.id)) continue
-      this.simulation.plan(this.simulation.random.between(0, maxAfterlifeMs), () => {
+      this.simulation.plan(this.simulation.random.between(0, maxLingerMs), () => {
         member.process.crash()
         member.retired = true
       })
@@ -203,7 +203,8 @@ export class Group {
 
   #check(): void {
     if (this.#failure !== undefined) throw this.#failure
-    for (const { id, replica } of this.running) if (replica !== undefined) this.invariants.look(id, replica.state)
+    for (const { id, replica } of this.running)
+      if (replica !== undefined) this.invariants.checkReplica(id, replica.state)
   }
 }
 

@@ -19,7 +19,7 @@ const events = [
 ] as const
 
 /** Other disturbances of stores and links. */
-const strains = ['copy', 'hangingReader', 'thinLink', 'restart'] as const
+const disturbances = ['copy', 'hangingReader', 'thinLink', 'restart'] as const
 
 describe('groups of replicas, each from one seed', () => {
   const seen = new Set<string>()
@@ -38,8 +38,8 @@ describe('groups of replicas, each from one seed', () => {
     }
   })
 
-  test('and every fault occurred, with successful operations between them', () => {
-    expect([...seen]).toEqual(expect.arrayContaining([...faultNames, ...strains, ...takeoverNames, ...events]))
+  test('include every fault, with successful operations between them', () => {
+    expect([...seen]).toEqual(expect.arrayContaining([...faultNames, ...disturbances, ...takeoverNames, ...events]))
     expect(operations / testedSeeds).toBeGreaterThan(100)
     expect(uncertain / testedSeeds).toBeGreaterThan(3)
     expect(terms / testedSeeds).toBeGreaterThan(3)

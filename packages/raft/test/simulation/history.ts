@@ -5,7 +5,7 @@ import { checkBrokenLinks } from './broken-links.ts'
 import { restoreAfterStop } from './clean-stop.ts'
 import { Clients } from './clients.ts'
 import { Copies } from './copies.ts'
-import { drawCircumstances } from './fault-rates.ts'
+import { drawHistoryConfig } from './fault-rates.ts'
 import { Faults } from './faults.ts'
 import { Group, simulationOf } from './group.ts'
 import { type Call, register, withoutUnseen } from './register.ts'
@@ -18,7 +18,7 @@ const faultyTimeouts = 30
 /** Upper limit until everything is decided and replicated afterwards, in shortest election time-outs. */
 const recoveryTimeouts = 120
 
-/** What a history came to. One in which nothing happens proves nothing. */
+/** The result of a history. One in which nothing happens proves nothing. */
 export interface History {
   readonly replicas: number
   readonly virtualMs: number
@@ -32,7 +32,7 @@ export interface History {
 
 /**
  * Runs one history of a group, which its seed determines: first faults, then a time without, in which everything is decided.
- * @throws Error when a promise of Raft was broken; its text says how to repeat the history.
+ * @throws Error when a promise of Raft was broken; its message explains how to repeat the history.
  */
 export async function runHistory(
   seed: number,
@@ -50,15 +50,15 @@ export async function runHistory(
 
 async function run(seed: number, consensus: ConsensusName, print?: (line: string) => void): Promise<History> {
   const simulation = simulationOf(seed, print)
-  const circumstances = drawCircumstances(simulation.random.fork('circumstances'), consensus)
-  simulation.note('circumstances', JSON.stringify(circumstances))
-  const group = new Group(simulation, circumstances, consensus)
+  const config = drawHistoryConfig(simulation.random.fork('circumstances'), consensus)
+  simulation.note('circumstances', JSON.stringify(config))
+  const group = new Group(simulation, config, consensus)
   const clients = new Clients(group)
   const faults = new Faults(group)
   const administrator = new Administrator(group)
   const copies = new Copies(group)
   const restarts = new Restarts(group)
-  const { timeoutMs } = circumstances
+  const { timeoutMs } = config
   const withinMs = recoveryTimeouts * timeoutMs
 
   group.revive()
@@ -78,14 +78,14 @@ async function run(seed: number, consensus: ConsensusName, print?: (line: string
   const isThinLinkTried = await joinOverThinLink(group)
   clients.stop()
   await simulation.runUntil(() => clients.idle && group.isCaughtUp, { withinMs })
-  clients.finish()
+  clients.runFinalOperations()
   await simulation.runUntil(() => clients.idle && group.isCaughtUp, { withinMs })
 
   const { operations } = clients
   checkLinearizable(operations)
   group.checkSpaces()
   await restoreAfterStop(group)
-  const takeover = await checkSlowTakeover(seed, circumstances, consensus, print)
+  const takeover = await checkSlowTakeover(seed, config, consensus, print)
   return {
     replicas: group.members.length,
     virtualMs: simulation.nowMs,
@@ -93,9 +93,9 @@ async function run(seed: number, consensus: ConsensusName, print?: (line: string
     uncertain: clients.uncertain,
     terms: group.invariants.terms,
     faults: new Map([
-      ...faults.struck,
-      ...copies.made,
-      ...restarts.made,
+      ...faults.counts,
+      ...copies.counts,
+      ...restarts.counts,
       ...(isThinLinkTried ? [['thinLink', 1] as const] : []),
       ...(takeover?.situations ?? []).map((name) => [name, 1] as const),
     ]),
@@ -112,7 +112,7 @@ function checkLinearizable(operations: readonly ObservedOperation<Call, string>[
     const placed = new Set(order)
     const left = ofKey.filter((operation) => !placed.has(operation))
     const lines = [...order.slice(-5), ...left.slice(0, 5)].map(
-      (operation) => `  ${placed.has(operation) ? 'in order' : 'no place'} ${JSON.stringify(operation)}`,
+      (operation) => `  ${placed.has(operation) ? 'in order' : 'not placed'} ${JSON.stringify(operation)}`,
     )
     throw new Error(`Whether the operations of ${key} are linearizable: ${outcome}:\n${lines.join('\n')}`)
   }

@@ -51,7 +51,7 @@ export abstract class Invariants {
   protected abstract checkCommit(id: ReplicaId, state: RaftState, index: number): void
 
   /** Checks a running replica after an event. */
-  look(id: ReplicaId, state: RaftState): void {
+  checkReplica(id: ReplicaId, state: RaftState): void {
     const before = this.#seen.get(id)
     const { hardState, commitIndex } = state
     const seen = before?.state === state ? before : { state, term: 0, commitIndex, extent: '' }
@@ -132,8 +132,8 @@ export abstract class Invariants {
     if (before === undefined) return
     const { term, votedFor } = hardState
     check(term >= before.term, () => `the disk of ${id} goes back from term ${before.term} to ${term}`)
-    const isKept = term > before.term || before.votedFor === undefined || before.votedFor === votedFor
-    check(isKept, () => `the disk of ${id} forgets its vote for ${before.votedFor} in term ${term}`)
+    const isVoteRetained = term > before.term || before.votedFor === undefined || before.votedFor === votedFor
+    check(isVoteRetained, () => `the disk of ${id} forgets its vote for ${before.votedFor} in term ${term}`)
   }
 
   /**

@@ -20,10 +20,10 @@ export class OldCopies {
    * copy, since none is certain to run later.
    */
   start(member: Member, copy: Contents): boolean {
-    const { members, circumstances, invariants } = this.#group
+    const { members, config, invariants } = this.#group
     const others = members.filter((other) => other !== member)
-    const isKnown = others.every((other) => heardAge(other, member) > ageOf(copy) + 1)
-    if (circumstances.weather.membershipChange > 0 || this.#trueDisks.size > 0 || !isKnown) return false
+    const isKnown = others.every((other) => knownAge(other, member) > ageOf(copy) + 1)
+    if (config.faultRates.membershipChange > 0 || this.#trueDisks.size > 0 || !isKnown) return false
     const { process, id } = member
     process.crash()
     const contents = process.disk.snapshot()
@@ -54,6 +54,6 @@ function ageOf(contents: Contents): number {
   return decodeRuns(contents.get('raft/runs'), 'the disk').starts
 }
 
-function heardAge({ process }: Member, { id }: Member): number {
+function knownAge({ process }: Member, { id }: Member): number {
   return decodeRuns(process.disk.contents.get('raft/runs'), 'the disk').peerStarts.get(id) ?? 0
 }

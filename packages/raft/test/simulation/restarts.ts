@@ -6,7 +6,7 @@ const tickMs = 20
 /** Stops single replicas properly during any faults, as an update does, and starts them again. */
 export class Restarts {
   /** Number of replicas that were stopped and started again. */
-  readonly made = new Map<'restart', number>()
+  readonly counts = new Map<'restart', number>()
   readonly #group: Group
   readonly #random: SeededRandom
   /** Replicas that are to stop, each with the run in which that was requested. */
@@ -19,7 +19,7 @@ export class Restarts {
   }
 
   start(): void {
-    const { restarts } = this.#group.circumstances
+    const { restarts } = this.#group.config
     this.#group.simulation.plan(tickMs, () => {
       if (this.#stopped) return
       const { running } = this.#group
@@ -53,7 +53,7 @@ export class Restarts {
           this.#group.fail(
             new Error(`${id} has stopped, and its store lacks some of what was applied up to ${appliedIndex}`),
           )
-        this.made.set('restart', (this.made.get('restart') ?? 0) + 1)
+        this.counts.set('restart', (this.counts.get('restart') ?? 0) + 1)
         process.crash()
         if (!member.retired) process.start()
       },

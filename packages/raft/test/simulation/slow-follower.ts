@@ -21,8 +21,8 @@ const leastBytes = 8_192
  * @throws SimulationError when the follower does not get the snapshot
  */
 export async function joinOverThinLink(group: Group): Promise<boolean> {
-  const { simulation, circumstances } = group
-  const { timeoutMs, settings } = circumstances
+  const { simulation, config } = group
+  const { timeoutMs, settings } = config
   const random = simulation.random.fork('thin link')
   const { leader } = group
   const voters = group.running.filter(({ id }) => leader?.replica && isVoter(leader.replica.membership(), id))

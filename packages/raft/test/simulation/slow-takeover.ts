@@ -2,7 +2,7 @@ import type { SeededRandom } from '@verdict/runtime/simulated'
 import { majorityOf } from '../../src/core/leader/quorum.ts'
 import type { RaftSettings } from '../../src/core/leader/settings.ts'
 import type { ConsensusName } from '../../src/core/log/entry.ts'
-import type { Circumstances } from './fault-rates.ts'
+import type { HistoryConfig } from './fault-rates.ts'
 import { Group, type Member, simulationOf } from './group.ts'
 import { type Directions, limitBandwidth } from './links.ts'
 import { encodeCommand } from './register-machine.ts'
@@ -73,7 +73,7 @@ export interface Takeover {
  */
 export async function checkSlowTakeover(
   seed: number,
-  drawn: Circumstances,
+  drawn: HistoryConfig,
   consensus: ConsensusName,
   print?: (line: string) => void,
 ): Promise<Takeover | undefined> {
@@ -160,9 +160,9 @@ function hasFastMajority({ size, links }: Plan): boolean {
 
 /** Creates the lag and the tail, slows the links, and lets the leader fail. Returns a function that makes the links fast again. */
 async function failLeader(group: Group, plan: Plan, random: SeededRandom): Promise<() => void> {
-  const { simulation, members, circumstances, leader } = group
+  const { simulation, members, config, leader } = group
   const { network } = simulation
-  const { timeoutMs } = circumstances
+  const { timeoutMs } = config
   if (leader === undefined) throw new Error('The group has lost its leader without a fault')
   const followers = members.filter((member) => member !== leader).map(({ id }) => id)
   const first = random.integer(0, followers.length - 1)
@@ -211,7 +211,7 @@ function propose({ replica }: Member, name: string, { commands, bytes }: Burst):
 
 /** Proposes one small command to each new leader, and returns whether one of them is committed in time. */
 async function commitsWithin(group: Group, withinMs: number): Promise<boolean> {
-  const { simulation, circumstances } = group
+  const { simulation, config } = group
   const untilMs = simulation.nowMs + withinMs
   const outcome = { isCommitted: false }
   const tried = new Set<number>()
@@ -225,7 +225,7 @@ async function commitsWithin(group: Group, withinMs: number): Promise<boolean> {
         () => {}, // the leader was replaced, and the next one gets a command too
       )
     }
-    await simulation.run({ untilMs: Math.min(untilMs, simulation.nowMs + circumstances.timeoutMs / 4) })
+    await simulation.run({ untilMs: Math.min(untilMs, simulation.nowMs + config.timeoutMs / 4) })
   }
   return outcome.isCommitted
 }

@@ -11,7 +11,7 @@ import {
 import { envText } from '../env-text.ts'
 import { type Content, contentIn, looksSecret, pem, readContent } from '../secret.ts'
 
-/** Who logs in to NATS: a user with a password, a token, an nkey, or the credentials that `nsc` writes. */
+/** The login for NATS: a user with a password, a token, an nkey, or the credentials that `nsc` writes. */
 export interface NatsCredentials {
   readonly user?: string | undefined
   readonly pass?: string | undefined
@@ -24,7 +24,7 @@ export interface NatsCredentials {
   readonly authenticator?: ConnectionOptions['authenticator'] | undefined
 }
 
-/** How NATS is reached, and as whom. What is not said here is taken from the environment: `natsVariables`. */
+/** The addresses of NATS, and the login. Missing settings are taken from the environment: `natsVariables`. */
 export interface NatsAccess {
   /**
    * The addresses of NATS servers, as an array or a comma-separated string. The other servers of a cluster are discovered automatically. `tls://`
@@ -93,13 +93,13 @@ export interface Access {
   /** Without logins, so that messages may contain them. */
   readonly addresses: readonly string[]
   /** The login that is used at the moment, for messages; undefined without one. */
-  readonly who: string | undefined
+  readonly loginName: string | undefined
   /** The same before a server has accepted the login. A user name without a password is left out, because it may be a token. */
-  readonly applicant: string | undefined
+  readonly attemptedLogin: string | undefined
   readonly options: Pick<ConnectionOptions, 'authenticator' | 'user' | 'pass' | 'token' | 'tls'>
 }
 
-/** For a service without the address of a server. On the first day mostly none runs yet. */
+/** Advice for a service without the address of a server. A new user has usually not started one yet. */
 export const howToNameServer: string =
   `set ${natsVariables.servers}, or servers, to an address such as nats://10.0.0.1:4222. ` +
   'For development, `npx verdict dev` starts one. In a test, call startInProcess() before you import code that connects'
@@ -109,25 +109,27 @@ export const howToNameServer: string =
  * the environment's.
  * @throws NatsOptionsError
  */
-export function readAccess(given: NatsAccess, environment: Readonly<Record<string, string | undefined>>): Access {
-  const around = natsAccess(
+export function readAccess(options: NatsAccess, environment: Readonly<Record<string, string | undefined>>): Access {
+  const fromEnv = natsAccess(
     Object.fromEntries(Object.entries(natsVariables).map(([setting, variable]) => [setting, environment[variable]])),
   )
-  const servers = given.servers ?? around.servers
+  const servers = options.servers ?? fromEnv.servers
   if (servers === undefined) {
     throw new NatsOptionsError(`no server is configured: ${howToNameServer}`)
   }
   const addresses = readAddresses(servers)
   const login =
-    loginOf(addresses) ?? withPassword(saying(given.credentials), around.credentials) ?? saying(around.credentials)
-  const tls = given.tls ?? around.tls ?? (addresses.some(({ isTls }) => isTls) ? {} : undefined)
+    loginOf(addresses) ??
+    withPassword(nonEmptyLogin(options.credentials), fromEnv.credentials) ??
+    nonEmptyLogin(fromEnv.credentials)
+  const tls = options.tls ?? fromEnv.tls ?? (addresses.some(({ isTls }) => isTls) ? {} : undefined)
   return {
     addresses: addresses.map(({ address }) => address),
-    get who() {
+    get loginName() {
       return login && nameOf(login)
     },
-    get applicant() {
-      return login?.user && !login.pass ? 'a user without a password' : this.who
+    get attemptedLogin() {
+      return login?.user && !login.pass ? 'a user without a password' : this.loginName
     },
     options: {
       ...(login && readLogin(login)),
@@ -251,12 +253,12 @@ function loginOf(addresses: readonly ServerAddress[]): NatsCredentials | undefin
 /** Completes a user name with the environment's password, since a name may be stored where the password must not. */
 function withPassword(
   login: NatsCredentials | undefined,
-  around: NatsCredentials | undefined,
+  fromEnv: NatsCredentials | undefined,
 ): NatsCredentials | undefined {
-  return login?.user && login.pass === undefined ? { ...login, pass: around?.pass } : login
+  return login?.user && login.pass === undefined ? { ...login, pass: fromEnv?.pass } : login
 }
 
-function saying(credentials: NatsCredentials | undefined): NatsCredentials | undefined {
+function nonEmptyLogin(credentials: NatsCredentials | undefined): NatsCredentials | undefined {
   return credentials && Object.values(credentials).some(Boolean) ? credentials : undefined
 }
 

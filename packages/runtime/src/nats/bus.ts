@@ -13,7 +13,7 @@ import {
 import { clearTimeout, nowMs, setImmediate, setTimeout } from '../timers.ts'
 import { type Access, type NatsAccess, readAccess } from './access.ts'
 import { isRefusal, NatsConnectionError } from './connection-error.ts'
-import { certificateEndsMs, endVainAttempt, keepAlive } from './connection-ref.ts'
+import { abortReconnectAttempt, certificateEndsMs, keepAlive } from './connection-ref.ts'
 import { decodeFrame, encodeFrame, frameHeaderBytes, messageHeaderBytes } from './frame.ts'
 import { Listeners } from './listeners.ts'
 import { NoResponders } from './no-responders.ts'
@@ -37,10 +37,7 @@ const sameErrorMs = 60_000
 /** Most errors that are remembered for that, since refused publishes differ by subject. */
 const maxErrors = 1_000
 
-/**
- * A NATS server sends its greeting at once. After this silence another program may be listening, or the server is gone for longer than a
- * restart.
- */
+/** A NATS server sends its greeting at once. After this silence another program may be listening, or the server is gone for longer than a restart. */
 const silentMs = 3_000
 
 /** Delay between attempts to connect: short after a restart of the server, and harmless if it stays away. */
@@ -84,7 +81,7 @@ export interface NatsCounters {
 /** A bus on a NATS connection. */
 export interface NatsBus extends Bus {
   readonly counters: Readonly<NatsCounters>
-  /** The missing permissions without which a role cannot work, as a sentence. */
+  /** The missing permissions without which a role cannot work, as an error message. */
   lacking(): string | undefined
 }
 
@@ -95,12 +92,12 @@ export interface NatsBus extends Bus {
 export async function connectNats(options: NatsOptions): Promise<NatsBus> {
   const { name, waitOnFirstConnect = false, onStatus = warnings(), permissions = [] } = options
   const access = accessOf(options)
-  let said: string | undefined
+  let lastReported: string | undefined
   while (true) {
     const silence = setTimeout(() => {
-      if (said !== undefined) return
+      if (lastReported !== undefined) return
       const error = new NatsConnectionError(access.addresses, new Error('no answer yet'))
-      said = error.message
+      lastReported = error.message
       onStatus({ kind: 'error', error })
     }, silentMs)
     try {
@@ -117,10 +114,10 @@ export async function connectNats(options: NatsOptions): Promise<NatsBus> {
       })
       return new ConnectedBus(connection, access, onStatus, permissions)
     } catch (cause) {
-      const error = new NatsConnectionError(access.addresses, cause, access.applicant)
+      const error = new NatsConnectionError(access.addresses, cause, access.attemptedLogin)
       if (!waitOnFirstConnect) throw error
-      if (error.message !== said) onStatus({ kind: 'error', error })
-      said = error.message
+      if (error.message !== lastReported) onStatus({ kind: 'error', error })
+      lastReported = error.message
       await new Promise((resolve) => setTimeout(resolve, reconnectWaitMs + Math.random() * reconnectJitterMs))
     } finally {
       clearTimeout(silence)
@@ -140,20 +137,20 @@ function accessOf(options: NatsAccess): Access {
 function warnings(): (status: NatsStatus) => void {
   const warn = (text: string): void => process.emitWarning(text, { code: 'VERDICT_NATS' })
   let loss: ReturnType<typeof setTimeout> | undefined
-  let isLossTold = false
+  let isLossReported = false
   return (status) => {
     if (status.kind === 'error') return warn(status.error.message)
     if (status.kind === 'restored') return warn(`NATS allows this process to use ${status.subject} again.`)
     clearTimeout(loss)
     if (status.kind === 'disconnected') {
       loss = setTimeout(() => {
-        isLossTold = true
+        isLossReported = true
         warn(
           `The connection to NATS at ${status.server} is lost. Check that a server is running there. Verdict keeps trying to reconnect.`,
         )
       }, silentMs).unref()
-    } else if (status.kind === 'reconnected' && isLossTold) {
-      isLossTold = false
+    } else if (status.kind === 'reconnected' && isLossReported) {
+      isLossReported = false
       warn(`The connection to NATS is restored, at ${status.server}.`)
     }
   }
@@ -171,14 +168,14 @@ class ConnectedBus implements NatsBus {
   readonly #connection: NatsConnection
   readonly #access: Access
   readonly #onStatus: (status: NatsStatus) => void
-  readonly #received = new ReceiveQueue(() => this.counters.shedIncoming++, surface)
+  readonly #received = new ReceiveQueue(() => this.counters.shedIncoming++, throwLater)
   readonly #outbox = new Outbox()
   readonly #flushes = new Set<() => void>()
   readonly #whenRegained = new Set<() => void>()
   readonly #listeners: Listeners
   readonly #permissions: PermissionCheck
   readonly #errors = new Map<string, number>()
-  readonly #noResponders = new NoResponders((filter) => this.#listenForNobody(filter))
+  readonly #noResponders = new NoResponders((filter) => this.#listenForNoResponders(filter))
   #maxFrameBytes: number
   #connected = true
   #keepsAlive = true
@@ -188,7 +185,7 @@ class ConnectedBus implements NatsBus {
   /** The last message that was refused. */
   #denied: { readonly subject: string; readonly error: Error; readonly atMs: number } | undefined
   /** Subjects of a `refusalOf` in progress, whose caller reports the errors. */
-  readonly #askedAbout = new Set<string>()
+  readonly #subjectsBeingChecked = new Set<string>()
   #isExamined = false
   #closing: Promise<void> | undefined
   #sendPlanned = false
@@ -196,8 +193,8 @@ class ConnectedBus implements NatsBus {
   #patience: ReturnType<typeof setTimeout> | undefined
   #unconfirmedBytes = 0
   #confirming = false
-  /** Messages of a process's last turn are sent when it ends: a client that is refused, and ends of it, releases its branches by them. */
-  readonly #silence = atExit(() => {
+  /** Messages of the last turn are sent when the process exits, so that a client that crashes on a refusal still releases its branches. */
+  readonly #cancelExitFlush = atExit(() => {
     this.#send()
     this.#connection.flush().catch(() => {}) // writes at once; the reply does not matter
   })
@@ -213,7 +210,7 @@ class ConnectedBus implements NatsBus {
     this.#access = access
     this.#onStatus = onStatus
     const restored = (subject: string): void => onStatus({ kind: 'restored', subject })
-    this.#permissions = new PermissionCheck(connection, permissions, () => access.who, {
+    this.#permissions = new PermissionCheck(connection, permissions, () => access.loginName, {
       missing: (error) => onStatus({ kind: 'error', error }),
       restored,
     })
@@ -222,8 +219,8 @@ class ConnectedBus implements NatsBus {
         const error = this.#permissions.refusal('subscription', subject, cause)
         // Several subscriptions may need the same permission.
         const isKnown = [...this.#listeners.refused.values()].some(({ message }) => message === error.message)
-        const isTold = isKnown || this.#askedAbout.has(subject) || this.#permissions.isReported(subject)
-        if (!isTold) onStatus({ kind: 'error', error })
+        const isReported = isKnown || this.#subjectsBeingChecked.has(subject) || this.#permissions.isReported(subject)
+        if (!isReported) onStatus({ kind: 'error', error })
         return error
       },
       restored,
@@ -253,29 +250,29 @@ class ConnectedBus implements NatsBus {
   }
 
   async refusalOf(subjects: readonly string[]): Promise<Error | undefined> {
-    for (const subject of subjects) this.#askedAbout.add(subject)
+    for (const subject of subjects) this.#subjectsBeingChecked.add(subject)
     try {
       await this.flush()
       await new Promise((resolve) => setImmediate(resolve)) // a refusal is emitted in the turn of the confirmation
     } catch {
       return undefined // closed
     } finally {
-      for (const subject of subjects) this.#askedAbout.delete(subject)
+      for (const subject of subjects) this.#subjectsBeingChecked.delete(subject)
     }
     const refused = subjects.find((subject) => this.#listeners.refused.has(subject))
     if (refused !== undefined) return this.#listeners.refused.get(refused)
     return this.#denied && subjects.includes(this.#denied.subject) ? this.#denied.error : undefined
   }
 
-  whenRegained(tell: () => void): Subscription {
-    const told = (): void => tell() // one function for each call, so that the same `tell` can be added twice
-    this.#whenRegained.add(told)
-    return { unsubscribe: () => void this.#whenRegained.delete(told) }
+  whenRegained(listener: () => void): Subscription {
+    const callback = (): void => listener() // one function for each call, so that the same `listener` can be added twice
+    this.#whenRegained.add(callback)
+    return { unsubscribe: () => void this.#whenRegained.delete(callback) }
   }
 
   examine(): Promise<void> {
     this.#isExamined = true
-    return this.#permissions.ask()
+    return this.#permissions.check()
   }
 
   lacking(): string | undefined {
@@ -361,7 +358,7 @@ class ConnectedBus implements NatsBus {
     this.#send()
     if (this.#connected) await this.#drain()
     await this.#connection.close()
-    this.#silence()
+    this.#cancelExitFlush()
   }
 
   /** Waits until messages have reached the server, but not for a server that hangs. */
@@ -379,7 +376,7 @@ class ConnectedBus implements NatsBus {
     for await (const status of this.#connection.status()) {
       if (status.type === 'disconnect') {
         this.#lose(status.server)
-        const why = endVainAttempt(this.#connection)
+        const why = abortReconnectAttempt(this.#connection)
         if (isRefusal(why)) this.#fail(why)
       } else if (status.type === 'reconnect') this.#regain(status.server)
       else if (status.type === 'error') this.#fail(status.error)
@@ -387,7 +384,7 @@ class ConnectedBus implements NatsBus {
     }
     stopChecking()
     this.#connected = false
-    this.#silence()
+    this.#cancelExitFlush()
     this.#closing ??= Promise.resolve()
     this.#attemptFlushes()
     this.#onStatus({ kind: 'closed' })
@@ -396,11 +393,11 @@ class ConnectedBus implements NatsBus {
   /** Reports an error, but the same one only once in a while: the server may repeat it for each message or attempt. */
   #fail(cause: Error): void {
     const isDenied = cause instanceof errors.PermissionViolationError
-    if ((isDenied && this.#permissions.heard(cause)) || this.#listeners.heard(cause)) return
+    if ((isDenied && this.#permissions.handleRefusal(cause)) || this.#listeners.handleError(cause)) return
     const now = nowMs()
     let error = cause
     if (isRefusal(cause)) {
-      error = new NatsConnectionError(this.address, cause, this.#access.applicant)
+      error = new NatsConnectionError(this.address, cause, this.#access.attemptedLogin)
       this.#refusal = error.message
     } else if (isDenied) {
       const { subject } = cause
@@ -409,10 +406,10 @@ class ConnectedBus implements NatsBus {
       this.#denied = { subject, error, atMs: now }
       for (const { onRefused } of this.#noResponders.refused(subject))
         this.#received.accept(0, () => this.#closing === undefined && onRefused?.(refusal))
-      if (this.#askedAbout.has(subject)) return
+      if (this.#subjectsBeingChecked.has(subject)) return
     }
-    const toldAtMs = this.#errors.get(error.message) ?? Number.NEGATIVE_INFINITY
-    if (now - toldAtMs < sameErrorMs) return
+    const reportedAtMs = this.#errors.get(error.message) ?? Number.NEGATIVE_INFINITY
+    if (now - reportedAtMs < sameErrorMs) return
     if (this.#errors.size >= maxErrors) this.#errors.clear()
     this.#errors.set(error.message, now)
     this.#onStatus({ kind: 'error', error })
@@ -436,8 +433,8 @@ class ConnectedBus implements NatsBus {
     this.counters.reconnects++
     this.#attemptFlushes()
     this.#onStatus({ kind: 'reconnected', server })
-    if (this.#isExamined) void this.#permissions.ask()
-    for (const tell of this.#whenRegained) this.#received.accept(0, () => this.#closing === undefined && tell())
+    if (this.#isExamined) void this.#permissions.check()
+    for (const listener of this.#whenRegained) this.#received.accept(0, () => this.#closing === undefined && listener())
   }
 
   #attemptFlushes(): void {
@@ -449,11 +446,11 @@ class ConnectedBus implements NatsBus {
     this.#sendPlanned = false
     clearTimeout(this.#patience)
     this.#patience = undefined
-    for (const batch of this.#outbox.take()) this.#sendParcel(batch)
+    for (const batch of this.#outbox.take()) this.#sendBatch(batch)
     if (this.#unconfirmedBytes > confirmAfterBytes) void this.#confirm()
   }
 
-  #sendParcel({ subject, replyTo, messages, callbacks, bytes }: MessageBatch): void {
+  #sendBatch({ subject, replyTo, messages, callbacks, bytes }: MessageBatch): void {
     const countedReply = replyTo !== undefined && callbacks.length > 0
     const reply = countedReply ? this.#noResponders.expect(replyTo, subject, callbacks) : replyTo
     const frame = encodeFrame({ messages, countedReply })
@@ -483,7 +480,7 @@ class ConnectedBus implements NatsBus {
 
   /** Returns whether the message was valid. */
   #receive(message: Msg, handler: (message: BusMessage) => void): boolean {
-    if (saysNoResponders(message)) {
+    if (isNoRespondersStatus(message)) {
       this.#callNoResponders(message.subject)
       return true
     }
@@ -501,9 +498,9 @@ class ConnectedBus implements NatsBus {
     return true
   }
 
-  #listenForNobody(filter: string): () => void {
+  #listenForNoResponders(filter: string): () => void {
     const take = (message: Msg): void => {
-      if (saysNoResponders(message)) this.#callNoResponders(message.subject)
+      if (isNoRespondersStatus(message)) this.#callNoResponders(message.subject)
     }
     return this.#listeners.listen(filter, take, {})
   }
@@ -517,7 +514,7 @@ class ConnectedBus implements NatsBus {
 }
 
 /** Whether the server itself sent this, not a client. */
-function saysNoResponders(message: Msg): boolean {
+function isNoRespondersStatus(message: Msg): boolean {
   if (message.data.length > 0) return false
   try {
     return message.headers?.code === 503
@@ -531,27 +528,27 @@ function withoutLastToken(subject: string | undefined): string | undefined {
   return end > 0 ? subject?.slice(0, end) : undefined
 }
 
-/** Throws in a turn of its own, because a handler's error has to stop the process, not the connection's reader in the middle of a read. */
-function surface(error: unknown): void {
+/** Throws in a later turn, because a handler's error has to stop the process, not the connection's reader in the middle of a read. */
+function throwLater(error: unknown): void {
   setImmediate(() => {
     throw error
   })
 }
 
-const speakers = new Set<() => void>()
+const exitCallbacks = new Set<() => void>()
 
-function speak(): void {
-  for (const say of speakers) say()
+function runExitCallbacks(): void {
+  for (const callback of exitCallbacks) callback()
 }
 
 /**
- * Calls `say` when this process ends by itself, also after an uncaught error. Nothing can be awaited then. Returns a function that cancels
+ * Calls `callback` when this process ends by itself, also after an uncaught error. Nothing can be awaited then. Returns a function that cancels
  * this. All callers share one listener, because Node warns of many.
  */
-function atExit(say: () => void): () => void {
-  if (speakers.size === 0) process.on('exit', speak)
-  speakers.add(say)
+function atExit(callback: () => void): () => void {
+  if (exitCallbacks.size === 0) process.on('exit', runExitCallbacks)
+  exitCallbacks.add(callback)
   return () => {
-    if (speakers.delete(say) && speakers.size === 0) process.off('exit', speak)
+    if (exitCallbacks.delete(callback) && exitCallbacks.size === 0) process.off('exit', runExitCallbacks)
   }
 }

@@ -11,28 +11,28 @@ export class NatsConnectionError extends Error {
   override readonly name = 'NatsConnectionError'
   readonly code = 'no-nats'
 
-  /** @param who the login that was tried, if there was one */
-  constructor(servers: string | readonly string[], cause: unknown, who?: string) {
+  /** @param login the login that was tried, if there was one */
+  constructor(servers: string | readonly string[], cause: unknown, login?: string) {
     const named = withoutLogins(servers)
-    const place = cause instanceof NatsOptionsError ? '' : ` at ${named}`
+    const location = cause instanceof NatsOptionsError ? '' : ` at ${named}`
     const start = isRefusedHere(cause, named) ? ' For development, `npx verdict dev` starts one.' : ''
-    super(`No connection to NATS${place}: ${explain(cause, who)}${start}`, { cause })
+    super(`No connection to NATS${location}: ${explain(cause, login)}${start}`, { cause })
   }
 }
 
-/** Whether no process listens on this machine. On the first days it mostly was not started. */
+/** Whether no process listens on this machine. Usually a new user has not started the server yet. */
 function isRefusedHere(cause: unknown, servers: string): boolean {
   return cause instanceof Error && /refused/i.test(cause.message) && /\/\/(127\.|localhost|\[::1\])/.test(servers)
 }
 
 /** Returns the reason, and what to do. */
-function explain(cause: unknown, who: string | undefined): string {
+function explain(cause: unknown, login: string | undefined): string {
   const reason = cause instanceof Error ? cause.message : String(cause)
   if (cause instanceof NatsOptionsError) return `${reason}.`
   if (isRefusedLogin(cause)) {
-    return who === undefined
+    return login === undefined
       ? `the server requires a login, but none was given (${reason}). ${howToLogIn}`
-      : `the server rejected ${who} (${reason}). Check the secret, and that the server knows it. ${howToLogIn}`
+      : `the server rejected ${login} (${reason}). Check the secret, and that the server knows it. ${howToLogIn}`
   }
   const code = codeOf(cause)
   if (isAlert(code)) {

@@ -22,10 +22,7 @@ interface Handles {
   }
 }
 
-/**
- * Sets whether a connection keeps the process alive. It affects the present socket and timer, so repeat it after each reconnection and each
- * ping.
- */
+/** Sets whether a connection keeps the process alive. It affects the present socket and timer, so repeat it after each reconnection and each ping. */
 export function keepAlive(connection: NatsConnection, isNeeded: boolean): void {
   const { protocol } = connection as Handles
   const { socket } = protocol?.transport ?? {}
@@ -40,7 +37,7 @@ export function keepAlive(connection: NatsConnection, isNeeded: boolean): void {
  * Ends an attempt to reconnect if the server has closed the connection, for example because it refuses our certificate. The client library
  * would wait for 20 seconds. Returns the reason, if it is known.
  */
-export function endVainAttempt(connection: NatsConnection): Error | undefined {
+export function abortReconnectAttempt(connection: NatsConnection): Error | undefined {
   const { protocol } = connection as Handles
   const { isClosed = false, closeError } = protocol?.transport ?? {}
   if (!isClosed || protocol?.connectError === undefined) return undefined
@@ -48,7 +45,7 @@ export function endVainAttempt(connection: NatsConnection): Error | undefined {
   return closeError
 }
 
-/** When the first certificate of a connection ends, in ms since 1970: the server's or the own one. Undefined without TLS. */
+/** When the first certificate of a connection ends, in ms since 1970: the server's or the client's. Undefined without TLS. */
 export function certificateEndsMs(connection: NatsConnection): number | undefined {
   const { socket } = (connection as Handles).protocol?.transport ?? {}
   const certificates = [socket?.getPeerCertificate?.(), socket?.getCertificate?.()]

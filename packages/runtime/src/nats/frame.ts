@@ -23,11 +23,11 @@ export function encodeFrame({ messages, countedReply }: Frame): Uint8Array {
   const frame = Buffer.allocUnsafe(size)
   frame[0] = version
   frame[1] = countedReply ? countedReplyFlag : 0
-  let place = frameHeaderBytes
+  let offset = frameHeaderBytes
   for (const message of messages) {
-    place = frame.writeUInt32BE(message.length, place)
-    frame.set(message, place)
-    place += message.length
+    offset = frame.writeUInt32BE(message.length, offset)
+    frame.set(message, offset)
+    offset += message.length
   }
   return frame
 }
@@ -38,14 +38,14 @@ export function decodeFrame(bytes: Uint8Array): Frame | undefined {
   if (bytes[0] !== version || flags === undefined || flags > countedReplyFlag) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const messages: Uint8Array[] = []
-  let place = frameHeaderBytes
-  while (place < bytes.length) {
-    const begin = place + messageHeaderBytes
+  let offset = frameHeaderBytes
+  while (offset < bytes.length) {
+    const begin = offset + messageHeaderBytes
     if (begin > bytes.length || messages.length === maxMessagesPerFrame) return undefined
-    const end = begin + view.getUint32(place)
+    const end = begin + view.getUint32(offset)
     if (end > bytes.length) return undefined
     messages.push(bytes.subarray(begin, end))
-    place = end
+    offset = end
   }
   return messages.length === 0 ? undefined : { countedReply: flags === countedReplyFlag, messages }
 }

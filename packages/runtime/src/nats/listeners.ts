@@ -78,7 +78,7 @@ export class Listeners {
   }
 
   /** Processes an error of the connection. Returns whether it concerned a subscription. */
-  heard(error: Error): boolean {
+  handleError(error: Error): boolean {
     if (!(error instanceof errors.PermissionViolationError) || error.operation !== 'subscription') return false
     for (const listener of this.#listeners) {
       // If the server ends a subscription, its error has only the subject.

@@ -19,7 +19,7 @@ interface SentBatch {
 
 /**
  * Senders that want to know that a subject had no subscriber. The server reports that on the reply subject, without naming the message. So
- * each batch has a reply subject of its own: the plain one with a counter appended.
+ * each batch has a unique reply subject: the plain one with a counter appended.
  */
 export class NoResponders {
   readonly #listen: (filter: string) => () => void
@@ -28,7 +28,7 @@ export class NoResponders {
   readonly #batches = new Map<number, SentBatch>()
   readonly #subscriptions = new Map<string, () => void>()
   #count = 0
-  /** No batch before this one is kept. */
+  /** All batches before this one have been dropped. */
   #oldest = 1
 
   /** @param listen subscribes to a filter, passes its messages to `notice`, and returns a function that ends this */
@@ -62,7 +62,7 @@ export class NoResponders {
     return batch.callbacks
   }
 
-  /** Returns the callbacks of all batches for `subject`, because the server does not tell which one it refused. */
+  /** Returns the callbacks of all batches for `subject`, because the server does not report which one it refused. */
   refused(subject: string): readonly FailureCallbacks[] {
     const batches = [...this.#batches].filter(([, batch]) => batch.subject === subject)
     return batches.flatMap(([count, { replyTo }]) => this.notice(`${replyTo}.${count}`))

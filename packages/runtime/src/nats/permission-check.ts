@@ -23,19 +23,16 @@ interface Need {
 }
 
 /** Least time between two checks while a permission is missing, because the server logs each refusal. */
-const askAgainMs = 1_000
+const recheckMs = 1_000
 
-/**
- * Interval of the checks after `lacking` has reported something, so that a granted permission is noticed even if `lacking` is seldom
- * called.
- */
+/** Interval of the checks after `lacking` has reported something, so that a granted permission is noticed even if `lacking` is seldom called. */
 const watchMs = 5_000
 
 /** Replaces wildcards when a permission is tested. No name is equal to it, so the subject has no other user. */
 const placeholder = '_'
 
 /** Marks test messages as the server marks subjects without a subscriber. Buses of every version then ignore them. */
-const unheard = headers(503, 'Unheard')
+const noRespondersHeaders = headers(503, 'Unheard')
 
 type RefusedUse =
   /**
@@ -51,23 +48,25 @@ export class NatsPermissionError extends Error {
   override readonly name = 'NatsPermissionError'
   readonly code: RefusedUse
 
-  /** @param who the login, if there is one */
+  /** @param login the login, if there is one */
   constructor(
     needs: readonly Pick<Need, 'act' | 'subject'>[],
-    who = 'this connection',
+    login = 'this connection',
     holder?: string,
     cause?: unknown,
   ) {
     const subjects = (wanted: Act): string =>
       needs.flatMap(({ act, subject }) => (act === wanted ? subject : [])).join(', ')
-    const [spoken, heard] = [subjects('publish'), subjects('subscription')]
-    const acts = [spoken && `publish on ${spoken}`, heard && `subscribe to ${heard}`].filter(Boolean).join(', nor ')
-    const cure =
+    const [published, subscribed] = [subjects('publish'), subjects('subscription')]
+    const acts = [published && `publish on ${published}`, subscribed && `subscribe to ${subscribed}`]
+      .filter(Boolean)
+      .join(', nor ')
+    const remedy =
       holder === undefined
         ? '. Give it this permission'
         : `, which ${holder} needs to do. \`verdict group permissions\` prints what each user needs`
-    super(`NATS does not let ${who} ${acts}${cure}.`, { cause })
-    this.code = spoken ? 'may-not-publish' : 'may-not-listen'
+    super(`NATS does not let ${login} ${acts}${remedy}.`, { cause })
+    this.code = published ? 'may-not-publish' : 'may-not-listen'
   }
 }
 
@@ -84,18 +83,18 @@ export interface PermissionReports {
 export class PermissionCheck {
   readonly #connection: NatsConnection
   readonly #needs: readonly Need[]
-  readonly #who: () => string | undefined
+  readonly #login: () => string | undefined
   readonly #reports: PermissionReports
   #missing: readonly Need[] = []
   /** Needs that were refused during the present check; undefined without one. */
   #refused: Set<Need> | undefined
-  #askedAtMs = Number.NEGATIVE_INFINITY
+  #checkedAtMs = Number.NEGATIVE_INFINITY
   #isWatched = false
 
   constructor(
     connection: NatsConnection,
     permissions: readonly NatsPermissions[],
-    who: () => string | undefined,
+    login: () => string | undefined,
     reports: PermissionReports,
   ) {
     this.#connection = connection
@@ -108,17 +107,17 @@ export class PermissionCheck {
       })
       return [...publish.map(need('publish')), ...subscribe.map(need('subscription'))]
     })
-    this.#who = who
+    this.#login = login
     this.#reports = reports
   }
 
   /** Checks all permissions, and reports the missing ones together, so that one change of the server's configuration is enough. */
-  async ask(): Promise<void> {
+  async check(): Promise<void> {
     // Servers before 2.2 close the connection after a message with headers.
     if (this.#refused !== undefined || !this.#connection.info?.headers) return
     const refused = new Set<Need>()
     this.#refused = refused
-    this.#askedAtMs = nowMs()
+    this.#checkedAtMs = nowMs()
     try {
       for (const need of this.#needs) this.#try(need)
       await this.#connection.flush()
@@ -132,15 +131,15 @@ export class PermissionCheck {
     const before = this.#missing
     this.#missing = [...refused]
     const found = this.#missing.filter((need) => !before.includes(need))
-    if (found.length > 0) this.#reports.missing(new NatsPermissionError(found, this.#who(), found[0]?.holder))
+    if (found.length > 0) this.#reports.missing(new NatsPermissionError(found, this.#login(), found[0]?.holder))
     for (const need of before) if (need.act === 'publish' && !refused.has(need)) this.#reports.restored(need.subject)
   }
 
   /** Processes a refusal. Returns whether it belongs to a check. */
-  heard({ operation, subject }: PermissionViolationError): boolean {
-    const asked = this.#needs.find((need) => need.act === operation && standIn(need) === subject)
-    if (asked === undefined || this.#refused === undefined) return false
-    this.#refused.add(asked)
+  handleRefusal({ operation, subject }: PermissionViolationError): boolean {
+    const tested = this.#needs.find((need) => need.act === operation && testSubject(need) === subject)
+    if (tested === undefined || this.#refused === undefined) return false
+    this.#refused.add(tested)
     return true
   }
 
@@ -150,7 +149,7 @@ export class PermissionCheck {
     if (act === 'publish' && need !== undefined && !this.#missing.includes(need))
       this.#missing = [...this.#missing, need]
     const named = act === 'publish' ? subject : (need?.subject ?? subject)
-    return new NatsPermissionError([{ act, subject: named }], this.#who(), need?.holder, cause)
+    return new NatsPermissionError([{ act, subject: named }], this.#login(), need?.holder, cause)
   }
 
   /** Whether a missing permission to subscribe was reported. */
@@ -159,27 +158,29 @@ export class PermissionCheck {
   }
 
   /**
-   * Returns the missing permissions without which a role cannot work, as a sentence, as far as they are known. Starts another check.
-   * @param unheard subjects that the server does not let us subscribe to at the moment
+   * Returns the missing permissions without which a role cannot work, as an error message, as far as they are known. Starts another check.
+   * @param refusedSubjects subjects that the server does not let us subscribe to at the moment
    */
-  lacking(unheard: readonly string[]): string | undefined {
-    const refused = unheard.flatMap((subject) => this.#needFor('subscription', subject) ?? [])
+  lacking(refusedSubjects: readonly string[]): string | undefined {
+    const refused = refusedSubjects.flatMap((subject) => this.#needFor('subscription', subject) ?? [])
     const lacking = [...new Set([...this.#missing, ...refused])].filter(({ isDispensable }) => !isDispensable)
-    if (this.#missing.length > 0 && nowMs() - this.#askedAtMs > askAgainMs) void this.ask()
+    if (this.#missing.length > 0 && nowMs() - this.#checkedAtMs > recheckMs) void this.check()
     if (lacking.length > 0) this.#watch()
-    return lacking.length === 0 ? undefined : new NatsPermissionError(lacking, this.#who(), lacking[0]?.holder).message
+    return lacking.length === 0
+      ? undefined
+      : new NatsPermissionError(lacking, this.#login(), lacking[0]?.holder).message
   }
 
   /** Repeats the check until no needed permission is missing. */
   #watch(): void {
     if (this.#isWatched || this.#connection.isClosed()) return
     this.#isWatched = true
-    const look = async (): Promise<void> => {
-      await this.ask()
+    const recheck = async (): Promise<void> => {
+      await this.check()
       this.#isWatched = false
       if (this.#missing.some(({ isDispensable }) => !isDispensable)) this.#watch()
     }
-    setTimeout(() => void look(), watchMs).unref()
+    setTimeout(() => void recheck(), watchMs).unref()
   }
 
   #needFor(act: Act, subject: string): Need | undefined {
@@ -188,14 +189,14 @@ export class PermissionCheck {
   }
 
   #try(need: Need): void {
-    const subject = standIn(need)
-    if (need.act === 'publish') this.#connection.publish(subject, Empty, { headers: unheard })
+    const subject = testSubject(need)
+    if (need.act === 'publish') this.#connection.publish(subject, Empty, { headers: noRespondersHeaders })
     // Without a wildcard the subject may be in use, and this test would count as a subscriber. Its role subscribes to it from the start
     // anyway.
     else if (subject !== need.subject) this.#connection.subscribe(subject, { callback: () => {} }).unsubscribe()
   }
 }
 
-function standIn({ subject }: Need): string {
+function testSubject({ subject }: Need): string {
   return subject.replace(/[*>]/g, placeholder)
 }

@@ -30,10 +30,7 @@ export class ReceiveQueue {
     this.#fail = fail
   }
 
-  /**
-   * Delivers a message now if this turn allows it and none waits, otherwise later in order. If the queue is full, the new message is
-   * dropped.
-   */
+  /** Delivers a message now if this turn allows it and none waits, otherwise later in order. If the queue is full, the new message is dropped. */
   accept(bytes: number, deliver: () => void): void {
     this.#planTurn()
     if (this.#deliveredThisTurn < maxMessagesPerTurn) {

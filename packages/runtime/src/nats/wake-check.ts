@@ -1,4 +1,4 @@
-// A serverless platform freezes a process between requests. A gateway may drop the connection meanwhile without telling either side, and the regular pings
+// A serverless platform freezes a process between requests. A gateway may drop the connection meanwhile without notifying either side, and the regular pings
 // would need half a minute to notice that.
 import type { NatsConnection } from '@nats-io/transport-node'
 import { clearInterval, nowMs, setInterval, setTimeout, wallMs } from '../timers.ts'

@@ -48,8 +48,8 @@ export class SimulatedBus implements Bus {
     return this.#network.subscribe(this.#endpoint, subject, AsyncResource.bind(handler), options)
   }
 
-  whenRegained(tell: () => void): Subscription {
-    return this.#network.whenRegained(this.#endpoint, () => this.#closed || tell())
+  whenRegained(listener: () => void): Subscription {
+    return this.#network.whenRegained(this.#endpoint, () => this.#closed || listener())
   }
 
   flush(): Promise<void> {

@@ -88,11 +88,11 @@ export class SimulatedNetwork {
   /** Processes without a connection to the broker. */
   readonly #offline = new Set<string>()
   /** Callbacks for a restored connection. */
-  readonly #regaining = new Set<{ readonly endpoint: Endpoint; readonly tell: () => void }>()
+  readonly #regaining = new Set<{ readonly endpoint: Endpoint; readonly listener: () => void }>()
   readonly #lastArrivals = new Map<string, Map<string, number>>()
   readonly #observers: ((message: DepartingMessage) => void)[] = []
   readonly #arrivalObservers: ((message: ArrivingMessage) => void)[] = []
-  readonly #judges: ((message: DepartingMessage) => Fate)[] = []
+  readonly #interceptors: ((message: DepartingMessage) => Fate)[] = []
   #interests: Interest[] = []
 
   constructor(
@@ -126,11 +126,11 @@ export class SimulatedNetwork {
   }
 
   /** Lets a test decide about single messages. The first result other than 'pass' counts. Returns a function that ends this. */
-  intercept(judge: (message: DepartingMessage) => Fate): () => void {
-    this.#judges.push(judge)
+  intercept(interceptor: (message: DepartingMessage) => Fate): () => void {
+    this.#interceptors.push(interceptor)
     return () => {
-      const index = this.#judges.indexOf(judge)
-      if (index >= 0) this.#judges.splice(index, 1)
+      const index = this.#interceptors.indexOf(interceptor)
+      if (index >= 0) this.#interceptors.splice(index, 1)
     }
   }
 
@@ -170,12 +170,12 @@ export class SimulatedNetwork {
     this.#offline.delete(name)
     this.#routes.clear()
     this.#record(name, 'reconnect')
-    for (const { endpoint, tell } of this.#regaining)
-      if (endpoint.name === name) this.#timeline.plan(0, endpoint.run, tell)
+    for (const { endpoint, listener } of this.#regaining)
+      if (endpoint.name === name) this.#timeline.plan(0, endpoint.run, listener)
   }
 
-  whenRegained(endpoint: Endpoint, tell: () => void): Subscription {
-    const regaining = { endpoint, tell }
+  whenRegained(endpoint: Endpoint, listener: () => void): Subscription {
+    const regaining = { endpoint, listener }
     this.#regaining.add(regaining)
     return { unsubscribe: () => void this.#regaining.delete(regaining) }
   }
@@ -204,7 +204,7 @@ export class SimulatedNetwork {
   carry(from: Endpoint, { subject, payload, replyTo, onNoResponders }: Departure): void {
     const message = { from: from.name, subject, payload, replyTo }
     for (const observer of this.#observers) observer(message)
-    const fate = this.#offline.has(from.name) ? 'lose' : this.#judge(message)
+    const fate = this.#offline.has(from.name) ? 'lose' : this.#decideFate(message)
     if (fate === 'lose' || (fate === 'pass' && this.#random.chance(this.conditions.lossProbability))) {
       this.#trace.record({ atMs: this.#timeline.nowMs, kind: 'lose', from: from.name, text: subject, payload })
       return
@@ -223,9 +223,9 @@ export class SimulatedNetwork {
     return this.#random.between(this.conditions.minDelayMs, this.conditions.maxDelayMs)
   }
 
-  #judge(message: DepartingMessage): Fate {
-    for (const judge of this.#judges) {
-      const fate = judge(message)
+  #decideFate(message: DepartingMessage): Fate {
+    for (const interceptor of this.#interceptors) {
+      const fate = interceptor(message)
       if (fate !== 'pass') return fate
     }
     return 'pass'
@@ -273,7 +273,7 @@ export class SimulatedNetwork {
         sentMs,
       })
       for (const observer of this.#arrivalObservers) observer({ ...message, to: endpoint.name })
-      // Each receiver gets bytes of its own, and may change them.
+      // Each receiver gets a copy of the bytes, and may change it.
       handler({ subject, payload: payload.slice(), replyTo })
     })
   }

@@ -19,9 +19,7 @@ export class SeededRandom implements Random {
     for (let round = 0; round < 12; round++) this.#next()
   }
 
-  /**
-   * Returns a separate generator for `name`. It depends only on the seed and the names, so that one role's numbers never affect another's.
-   */
+  /** Returns a separate generator for `name`. It depends only on the seed and the names, so that one role's numbers never affect another's. */
   fork(name: string): SeededRandom {
     return new SeededRandom(0, `${this.#name}/${name}`)
   }
@@ -68,7 +66,7 @@ export class SeededRandom implements Random {
 /** FNV-1a with a given start, and a final mix so that texts which differ at the end get entirely different hashes. */
 function hashText(text: string, start: number): number {
   let hash = start
-  for (let place = 0; place < text.length; place++) hash = Math.imul(hash ^ text.charCodeAt(place), 0x01000193)
+  for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193)
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
   return hash ^ (hash >>> 13)
 }

@@ -98,8 +98,8 @@ export class Simulation {
   }
 
   /** Writes a line of the test to the trace. */
-  note(who: string, text: string): void {
-    this.trace.record({ atMs: this.nowMs, kind: 'note', from: who, text })
+  note(source: string, text: string): void {
+    this.trace.record({ atMs: this.nowMs, kind: 'note', from: source, text })
   }
 
   /** Calls `check` after each event, when all promises have settled. If it throws, the run fails. */

@@ -17,13 +17,13 @@ export interface ScheduledEvent {
 }
 
 /** Most cancelled events in the queue before they are removed, since that costs one pass over all. */
-const maxDebris = 4096
+const maxCancelled = 4096
 
 /** The events to come, ordered by virtual time, and by creation if times are equal. A binary heap. */
 export class Timeline {
   #nowMs = 0
   #sequence = 0
-  #debris = 0
+  #cancelledCount = 0
   readonly #heap = new TimeHeap<ScheduledEvent>()
 
   /** Virtual milliseconds since the start of the simulation. */
@@ -48,9 +48,9 @@ export class Timeline {
   cancel(event: ScheduledEvent): void {
     if (event.action === undefined) return
     event.action = undefined
-    if (++this.#debris <= maxDebris || this.#debris <= this.#heap.size / 2) return
+    if (++this.#cancelledCount <= maxCancelled || this.#cancelledCount <= this.#heap.size / 2) return
     this.#heap.keep(({ action }) => action !== undefined)
-    this.#debris = 0
+    this.#cancelledCount = 0
   }
 
   /** Plans collected events for now, in their order. */
@@ -89,7 +89,7 @@ export class Timeline {
       const isDue = action !== undefined && !isDead && run?.held === undefined
       if (isDue) return
       this.#heap.pop()
-      if (action === undefined) this.#debris = Math.max(0, this.#debris - 1)
+      if (action === undefined) this.#cancelledCount = Math.max(0, this.#cancelledCount - 1)
       else if (!isDead) run?.held?.push(first)
     }
   }

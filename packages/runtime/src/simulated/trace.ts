@@ -33,7 +33,7 @@ export interface TraceOptions {
   readonly describe?: (payload: Uint8Array, subject: string) => string
   /** Called with each line at once, to print a whole run. */
   readonly print?: (line: string) => void
-  /** Number of lines kept for an error's text. Default: 2000, which is some megabytes with the protocol's largest payloads. */
+  /** Number of lines retained for an error's text. Default: 2000, which is some megabytes with the protocol's largest payloads. */
   readonly keep?: number
 }
 
@@ -99,8 +99,8 @@ export class Trace {
 
   #line(entry: TraceEntry): string {
     const { kind, from, to, text, payload, sentMs } = entry
-    const who = to === undefined ? from : `${from} → ${to}`
-    const line = `${entry.atMs.toFixed(3).padStart(12)} ${kind.padEnd(9)} ${who.padEnd(20)} ${text}`
+    const route = to === undefined ? from : `${from} → ${to}`
+    const line = `${entry.atMs.toFixed(3).padStart(12)} ${kind.padEnd(9)} ${route.padEnd(20)} ${text}`
     const sent = sentMs === undefined ? '' : ` left ${sentMs.toFixed(3)}`
     if (payload === undefined) return line
     const words = this.#options.describe?.(payload, text)
@@ -111,7 +111,7 @@ export class Trace {
     const known = this.#textHashes.get(text)
     if (known !== undefined) return known
     let hash = 0x811c9dc5
-    for (let place = 0; place < text.length; place++) hash = Math.imul(hash ^ text.charCodeAt(place), 0x01000193)
+    for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193)
     if (this.#textHashes.size >= maxHashedTexts) this.#textHashes.clear()
     this.#textHashes.set(text, hash)
     return hash
@@ -119,7 +119,7 @@ export class Trace {
 
   #mixBytes(bytes: Uint8Array): void {
     let hash = 0x811c9dc5 ^ bytes.length
-    for (let place = 0; place < bytes.length; place++) hash = Math.imul(hash ^ (bytes[place] as number), 0x01000193)
+    for (let index = 0; index < bytes.length; index++) hash = Math.imul(hash ^ (bytes[index] as number), 0x01000193)
     this.#mix(hash)
   }
 

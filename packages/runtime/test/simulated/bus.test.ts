@@ -13,7 +13,7 @@ describeBus('the simulated bus', async () => {
       process.start()
       return process.world.bus
     },
-    async settled(promise) {
+    async waitFor(promise) {
       let done = false
       void promise.finally(() => {
         done = true

@@ -6,7 +6,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 const text = (payload: Uint8Array): string => new TextDecoder().decode(payload)
 
 /** Processes that send each other messages at random times, on a bad network, and die now and then. */
-async function chatter(seed: number): Promise<Simulation> {
+async function runRandomTraffic(seed: number): Promise<Simulation> {
   const simulation = new Simulation({
     seed,
     network: { lossProbability: 0.05, duplicateProbability: 0.05, reorderProbability: 0.1, maxDelayMs: 5 },
@@ -37,7 +37,7 @@ async function chatter(seed: number): Promise<Simulation> {
 describe('a seed', () => {
   test('gives the same trace on every run', async () => {
     for (const seed of [1, 2, 3]) {
-      const [one, other] = [await chatter(seed), await chatter(seed)]
+      const [one, other] = [await runRandomTraffic(seed), await runRandomTraffic(seed)]
       expect(one.trace.count).toBeGreaterThan(300)
       expect(other.trace.lines()).toEqual(one.trace.lines())
       expect(other.trace.hash).toBe(one.trace.hash)
@@ -45,7 +45,7 @@ describe('a seed', () => {
   })
 
   test('gives another trace than the next seed', async () => {
-    expect((await chatter(1)).trace.hash).not.toBe((await chatter(2)).trace.hash)
+    expect((await runRandomTraffic(1)).trace.hash).not.toBe((await runRandomTraffic(2)).trace.hash)
   })
 })
 
@@ -142,26 +142,26 @@ describe('time', () => {
 describe('a process that dies', () => {
   test('gets no timer, message or flush any more, and its messages are dropped', async () => {
     const simulation = new Simulation({ seed: 1 })
-    const heard: string[] = []
+    const events: string[] = []
     const victim = simulation.process('victim', ({ bus, clock, disk }) => {
-      clock.after(10, () => heard.push('timer'))
-      bus.subscribe('to.victim', () => heard.push('message'))
-      void disk.commit(new Map([['key', bytes('value')]])).then(() => heard.push('flush'))
+      clock.after(10, () => events.push('timer'))
+      bus.subscribe('to.victim', () => events.push('message'))
+      void disk.commit(new Map([['key', bytes('value')]])).then(() => events.push('flush'))
       simulation.plan(0.05, () => {
         bus.publish('to.victim', bytes('before'))
         victim.crash()
         bus.publish('to.witness', bytes('after'))
-        clock.after(1, () => heard.push('late timer'))
-        void disk.commit(new Map()).then(() => heard.push('late flush'))
+        clock.after(1, () => events.push('late timer'))
+        void disk.commit(new Map()).then(() => events.push('late flush'))
       })
     })
     const witness = simulation.process('witness', ({ bus }) => {
-      bus.subscribe('to.witness', () => heard.push('words of the dead'))
+      bus.subscribe('to.witness', () => events.push('message from the dead process'))
     })
     witness.start()
     victim.start()
     await simulation.run({ untilMs: 100 })
-    expect(heard).toEqual([])
+    expect(events).toEqual([])
     expect(() => victim.world).toThrow('victim is dead')
   })
 
@@ -187,10 +187,10 @@ describe('a process that dies', () => {
 
 test('a paused process gets all events in order once it is resumed', async () => {
   const simulation = new Simulation({ seed: 1 })
-  const told: string[] = []
+  const events: string[] = []
   const process = simulation.process('a', ({ bus, clock }) => {
-    bus.subscribe('a', ({ payload }) => told.push(text(payload)))
-    clock.after(30, () => told.push('timer'))
+    bus.subscribe('a', ({ payload }) => events.push(text(payload)))
+    clock.after(30, () => events.push('timer'))
   })
   const other = simulation.process('b')
   process.start()
@@ -199,13 +199,13 @@ test('a paused process gets all events in order once it is resumed', async () =>
   process.pause()
   for (const word of ['one', 'two']) other.world.bus.publish('a', bytes(word))
   await simulation.run({ untilMs: 50 })
-  expect(told).toEqual([])
+  expect(events).toEqual([])
   process.resume()
   await simulation.run({ untilMs: 50 })
-  expect(told).toEqual(['one', 'two', 'timer'])
+  expect(events).toEqual(['one', 'two', 'timer'])
 })
 
-describe('a failure', () => {
+describe('a failure in a simulation', () => {
   const failing: Readonly<Record<string, (world: SimulatedWorld) => void | Promise<void>>> = {
     'in an event': ({ clock }) =>
       void clock.after(1, () => {
@@ -226,7 +226,7 @@ describe('a failure', () => {
     await expect(run).rejects.toBeInstanceOf(SimulationError)
   })
 
-  test('of an invariant ends the run at the step that broke it', async () => {
+  test('ends the run, if it is a broken invariant, at the step that broke it', async () => {
     const simulation = new Simulation({ seed: 1 })
     let count = 0
     simulation
@@ -238,7 +238,7 @@ describe('a failure', () => {
     await expect(simulation.run({ untilMs: 10 })).rejects.toThrow('Seed 1, at 2.000 ms')
   })
 
-  test('to fulfil a condition in time names the seed and the condition', async () => {
+  test('names the seed and the condition if a condition does not hold in time', async () => {
     const simulation = new Simulation({ seed: 7 })
     await expect(simulation.runUntil(() => simulation.nowMs < 0, { withinMs: 50 })).rejects.toThrow(
       'Seed 7, at 50.000 ms: What was waited for did not come within 50 ms, and nothing is left to happen: () => simulation.nowMs < 0',

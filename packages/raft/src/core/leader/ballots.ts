@@ -10,7 +10,7 @@ export function openBallots(state: RaftState): Map<ReplicaId, Ballot> {
 }
 
 /** Sends a request to all other voters. */
-export function askVoters(state: RaftState, message: Message, effects: Effect[]): void {
+export function sendToVoters(state: RaftState, message: Message, effects: Effect[]): void {
   for (const voter of membershipOf(state).voters) if (voter !== state.id) send(state, voter, message, effects)
 }
 

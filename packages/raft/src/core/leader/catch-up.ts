@@ -9,12 +9,12 @@ import type { CatchUp, Progress, RaftState } from './state.ts'
 const leastGain = 1 / 16
 
 export function startCatchUp({ log }: RaftState, { matchIndex }: Progress): CatchUp {
-  return { behind: lastIndexOf(log) - matchIndex, sinceNearerMs: 0 }
+  return { behind: lastIndexOf(log) - matchIndex, sinceGainMs: 0 }
 }
 
 /**
  * Advances the time since each follower last progressed, and gives up those for which `catchUpPatienceMs` is over: they have caught up, are
- * silent, or are too slow for the load. So the kept log exceeds that at the end of the snapshot by at most the load of that time.
+ * silent, or are too slow for the load. So the retained log exceeds that at the end of the snapshot by at most the load of that time.
  */
 export function waitForCatchUps(state: RaftState, elapsedMs: number): void {
   if (state.role.kind !== 'leader') return
@@ -22,11 +22,11 @@ export function waitForCatchUps(state: RaftState, elapsedMs: number): void {
     const { catchUp } = progress
     if (catchUp === undefined) continue
     const behind = lastIndexOf(state.log) - progress.matchIndex
-    catchUp.sinceNearerMs += elapsedMs
+    catchUp.sinceGainMs += elapsedMs
     if (behind < catchUp.behind * (1 - leastGain)) {
       catchUp.behind = behind
-      catchUp.sinceNearerMs = 0
-    } else if (catchUp.sinceNearerMs >= state.settings.catchUpPatienceMs) progress.catchUp = undefined
+      catchUp.sinceGainMs = 0
+    } else if (catchUp.sinceGainMs >= state.settings.catchUpPatienceMs) progress.catchUp = undefined
   }
 }
 

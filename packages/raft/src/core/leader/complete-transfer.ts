@@ -15,7 +15,7 @@ export function completeTransfer(state: RaftState, effects: Effect[]): void {
   if (state.appliedIndex !== lastIndexOf(log)) return
   const to = nextTarget(state, role, transfer)
   if (to === undefined) return
-  transfer.asked.push(to)
+  transfer.triedTargets.push(to)
   transfer.sinceSentMs = 0
   sendHeartbeats(state, role, effects)
   send(state, to, { kind: 'timeoutNow', term: role.term }, effects)

@@ -21,10 +21,7 @@ import { requestTransfer } from './transfer.ts'
 /** Requests to a leader, results of its store, and what the shell has learned. */
 export type CommonEvent = Exclude<Event, { readonly kind: 'tick' | 'received' | 'persisted' | 'changeProposed' }>
 
-/**
- * Ends the leader's pause if an event needs the leader. Every message except a reply to a heartbeat shows that its sender has work, or knows
- * no leader.
- */
+/** Ends the leader's pause if an event needs the leader. Every message except a reply to a heartbeat shows that its sender has work, or knows no leader. */
 export function wakeFor({ role }: RaftState, event: Event): void {
   const isWanted = event.kind === 'received' ? event.message.kind !== 'heartbeatReply' : leaderWanted.has(event.kind)
   if (role.kind === 'leader' && isWanted) wake(role)
@@ -32,10 +29,10 @@ export function wakeFor({ role }: RaftState, event: Event): void {
 
 const leaderWanted: ReadonlySet<Event['kind']> = new Set([
   'proposed',
-  'asked',
+  'readRequested',
   'changeProposed',
-  'transferAsked',
-  'shutdownAsked',
+  'transferRequested',
+  'shutdownRequested',
 ])
 
 /** Processes an event that does not depend on how leaders are elected. */
@@ -44,10 +41,10 @@ export function dispatchEvent(state: RaftState, event: CommonEvent, effects: Eff
     case 'proposed':
       propose(state, event, effects)
       return
-    case 'transferAsked':
+    case 'transferRequested':
       requestTransfer(state, event, effects)
       return
-    case 'asked':
+    case 'readRequested':
       requestRead(state, event, effects)
       return
     case 'loaded':
@@ -62,13 +59,13 @@ export function dispatchEvent(state: RaftState, event: CommonEvent, effects: Eff
     case 'leaderUnreachable':
       suspectLeader(state, event.leader, event.chance)
       return
-    case 'heardNews':
-      state.hasNews = true
+    case 'storeAgesChanged':
+      state.hasUnwrittenAges = true
       return
     case 'restPermitted':
       state.mayRest = true
       return
-    case 'shutdownAsked':
+    case 'shutdownRequested':
       requestShutdown(state, event.hasLed)
       return
   }

@@ -15,9 +15,9 @@ export type Event =
   /** A requested change of the membership. `proposal` identifies it in the effects that reply to it. */
   | { readonly kind: 'changeProposed'; readonly proposal: number; readonly change: MembershipChange }
   /** A request to hand over to another voter: `to`, or the one with the longest log. */
-  | { readonly kind: 'transferAsked'; readonly transfer: number; readonly to: ReplicaId | undefined }
+  | { readonly kind: 'transferRequested'; readonly transfer: number; readonly to: ReplicaId | undefined }
   /** A request to confirm that this replica still leads. */
-  | { readonly kind: 'asked'; readonly read: number }
+  | { readonly kind: 'readRequested'; readonly read: number }
   /** Result of the effect `load`: entries that directly follow a position. */
   | {
       readonly kind: 'loaded'
@@ -40,8 +40,8 @@ export type Event =
   /** The bus reports no subscriber on the leader's subject. This is a hint, no proof. `chance` as in `tick`. */
   | { readonly kind: 'leaderUnreachable'; readonly leader: ReplicaId; readonly chance: number }
   /** Store ages of others have changed: the next write includes them, and starts at once. */
-  | { readonly kind: 'heardNews' }
+  | { readonly kind: 'storeAgesChanged' }
   /** All members run a version that understands quiescence. */
   | { readonly kind: 'restPermitted' }
   /** The replica is to stop. If it has led until now, it has applied everything that it acknowledged. */
-  | { readonly kind: 'shutdownAsked'; readonly hasLed: boolean }
+  | { readonly kind: 'shutdownRequested'; readonly hasLed: boolean }

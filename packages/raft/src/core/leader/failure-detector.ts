@@ -5,7 +5,7 @@ import type { HeartbeatReply } from './message.ts'
 import { missedAfterHeartbeats, silenceAfterRest } from './quiescence.ts'
 import { reachedByVoters } from './quorum.ts'
 import { becomeFollower } from './role.ts'
-import { hearLeaderInShutdown } from './shutdown.ts'
+import { recordLeaderContactInShutdown } from './shutdown.ts'
 import { drawElectionTimeoutMs, type Follower, membershipOf, type Progress, type RaftState, send } from './state.ts'
 
 /** Whether this replica leads, or has recently received a leader's message (dissertation, section 4.2.3: leader stickiness). */
@@ -16,7 +16,7 @@ export function hasLiveLeader(state: RaftState): boolean {
 }
 
 /** Resets all timers and suspicions after a leader's message. */
-export function heardLeader(state: RaftState): void {
+export function recordLeaderContact(state: RaftState): void {
   state.electionElapsedMs = 0
   state.sinceLeaderMs = 0
   state.sinceProbeMs = 0
@@ -24,7 +24,7 @@ export function heardLeader(state: RaftState): void {
   state.suspicion = undefined
   state.promising = undefined
   state.patience = 1
-  hearLeaderInShutdown(state)
+  recordLeaderContactInShutdown(state)
 }
 
 /** Advances the timers of a replica that does not lead. Returns whether an election is due. */
@@ -44,10 +44,7 @@ export function restartElectionTimer(state: RaftState, chance: number): void {
   state.electionTimeoutMs = drawElectionTimeoutMs(state.settings, chance)
 }
 
-/**
- * Starts a pre-vote soon, because the bus reports no subscriber on the leader's subject. A random delay keeps the followers from starting
- * together.
- */
+/** Starts a pre-vote soon, because the bus reports no subscriber on the leader's subject. A random delay keeps the followers from starting together. */
 export function suspectLeader(state: RaftState, leader: ReplicaId, chance: number): void {
   if (state.role.kind !== 'follower' || state.role.leader !== leader || state.suspicion !== undefined) return
   state.suspicion = { dueMs: state.electionElapsedMs + chance * state.settings.heartbeatMs }
@@ -98,7 +95,12 @@ export function waitForFollowers(state: RaftState, elapsedMs: number, effects: E
 }
 
 /** Resets the silence of a follower that has sent a message. */
-export function heardFollower(state: RaftState, replica: ReplicaId, progress: Progress, effects: Effect[]): void {
+export function recordFollowerContact(
+  state: RaftState,
+  replica: ReplicaId,
+  progress: Progress,
+  effects: Effect[],
+): void {
   const { silentMs } = progress
   if (isSilent(state, progress)) {
     effects.push({ kind: 'notice', event: { kind: 'followerHeard', replica, silentMs } })

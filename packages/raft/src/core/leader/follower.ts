@@ -2,7 +2,7 @@ import type { LogIndex, ReplicaId } from '../log/entry.ts'
 import { StoreError } from '../log/errors.ts'
 import { invariant } from '../log/invariant.ts'
 import { dropContradiction, type Effect } from './effect.ts'
-import { heardLeader, heartbeatReply, matchIndexOf } from './failure-detector.ts'
+import { heartbeatReply, matchIndexOf, recordLeaderContact } from './failure-detector.ts'
 import type { Heartbeat, Rest } from './message.ts'
 import { acceptRest } from './quiescence.ts'
 import { becomeFollower } from './role.ts'
@@ -31,10 +31,7 @@ export function receiveHeartbeat(
   send(state, from, heartbeatReply(state, role, heartbeat.round, heartbeat.sentIndex), effects)
 }
 
-/**
- * Sends the leader the index up to which this disk has its log. No other message acknowledges entries, so none is acknowledged before its
- * flush.
- */
+/** Sends the leader the index up to which this disk has its log. No other message acknowledges entries, so none is acknowledged before its flush. */
 export function acknowledge(state: RaftState, effects: Effect[]): void {
   const { role } = state
   if (role.kind !== 'follower' || role.leader === undefined || !role.owesReply) return
@@ -61,7 +58,7 @@ export function follow(
     dropContradiction(leader, `it wants to lead in term ${state.hardState.term}, in which ${other} leads`, effects)
     return undefined
   }
-  heardLeader(state)
+  recordLeaderContact(state)
   if (state.role.kind !== 'follower' || state.role.leader === undefined) {
     becomeFollower(state, state.hardState.term, leader, 'another leads', effects)
     transferred(state, leader, effects)
@@ -71,9 +68,7 @@ export function follow(
   return state.role
 }
 
-/**
- * This disk has lost entries that the replica acknowledged in this very term, and on which a majority may rest (Raft paper, section 5.1).
- */
+/** This disk has lost entries that the replica acknowledged in this very term, and on which a majority may rest (Raft paper, section 5.1). */
 export function outdated(id: ReplicaId, what: string, leader: ReplicaId, matchIndex: LogIndex): StoreError {
   return new StoreError(
     'outdated',

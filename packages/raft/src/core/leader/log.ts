@@ -61,9 +61,9 @@ export function push(log: LogTail, entry: Entry): void {
 export function truncateFrom(log: LogTail, index: LogIndex): void {
   invariant(index > log.baseIndex, `entry ${index} is removed though entries up to ${log.baseIndex} are applied`)
   for (const entry of log.entries.splice(index - log.baseIndex - 1)) log.bytes -= entryBytes(entry)
-  const kept = plus(index, -1)
-  if (log.handedIndex > kept) log.handedIndex = kept
-  if (log.durableIndex > kept) log.durableIndex = kept
+  const lastRetained = plus(index, -1)
+  if (log.handedIndex > lastRetained) log.handedIndex = lastRetained
+  if (log.durableIndex > lastRetained) log.durableIndex = lastRetained
 }
 
 /** Returns the entries from `from` on, as many as the limits allow, but at least one if there is one. */

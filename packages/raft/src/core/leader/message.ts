@@ -23,7 +23,7 @@ export interface RequestVote {
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   /**
-   * The leader itself asked the sender to start an election, so replicas that still hear that leader may vote, too (dissertation, section
+   * The leader itself requested this election, so replicas that are still in contact with that leader may vote, too (dissertation, section
    * 4.2.3).
    */
   readonly isTransfer: boolean
@@ -64,7 +64,7 @@ export interface AppendRefusal {
   readonly term: Term
   /** `prevIndex` of the refused append. */
   readonly prevIndex: LogIndex
-  /** The last earlier position that may match, judged by its term. */
+  /** The last earlier position that may match, according to its term. */
   readonly hintIndex: LogIndex
   readonly hintTerm: Term
 }
@@ -90,10 +90,7 @@ export interface Heartbeat {
   readonly matchIndex: LogIndex
 }
 
-/**
- * A heartbeat that announces quiescence: the next one may come `restMs` later, and a follower that replies to it extends its election
- * time-out by as much.
- */
+/** A heartbeat that announces quiescence: the next one may come `restMs` later, and a follower that replies to it extends its election time-out by as much. */
 export interface Rest extends Omit<Heartbeat, 'kind'> {
   readonly kind: 'rest'
   readonly restMs: number

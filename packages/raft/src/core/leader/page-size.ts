@@ -11,7 +11,7 @@ const firstPageBytes = 16 * 1024
 /** Smaller pages cost more in round trips than they save the messages behind them. */
 const minPageBytes = 4 * 1024
 
-/** The most that a page grows in one step. The time of a small page says little about the link. */
+/** The most that a page grows in one step. The time of a small page reveals little about the link. */
 const maxGrowth = 4
 
 /** The share of the shortest election timeout that a page should take, without the latency. */

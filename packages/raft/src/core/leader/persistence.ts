@@ -4,7 +4,7 @@ import { neededIndexOf } from './catch-up.ts'
 import type { Effect } from './effect.ts'
 import { bytesOf, unwritten } from './log.ts'
 import { snapshotPersisted, takeChunk, takeComplete } from './snapshot-receive.ts'
-import { isHardStateDurable, type RaftState, settledMembershipOf } from './state.ts'
+import { appliedMembershipOf, isHardStateDurable, type RaftState } from './state.ts'
 
 /** From so many entries on, adding the applied changes hardly makes a write dearer. */
 const manyEntries = 256
@@ -20,7 +20,8 @@ export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): vo
   const entries = unwritten(log, upTo)
   const waiting = state.appliedIndex - state.appliedHandedIndex
   const isLast = state.role.kind === 'stopped'
-  const appliedDue = state.hasNews || (waiting > 0 && (isLast || state.sinceAppliedHandedMs >= settings.applyFlushMs))
+  const appliedDue =
+    state.hasUnwrittenAges || (waiting > 0 && (isLast || state.sinceAppliedHandedMs >= settings.applyFlushMs))
   const chunk = takeChunk(state)
   if (entries.length === 0 && isHardStateDurable(state) && !appliedDue && chunk === undefined) return
   const number = ++state.writes
@@ -32,9 +33,9 @@ export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): vo
   if (takesApplied) {
     state.appliedHandedIndex = state.appliedIndex
     state.sinceAppliedHandedMs = 0
-    state.hasNews = false
+    state.hasUnwrittenAges = false
   }
-  const membership = takesApplied ? settledMembershipOf(state) : undefined
+  const membership = takesApplied ? appliedMembershipOf(state) : undefined
   effects.push({
     kind: 'persist',
     write: number,

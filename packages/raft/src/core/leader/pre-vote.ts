@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../log/entry.ts'
-import { askVoters, nextTerm, openBallots } from './ballots.ts'
+import { nextTerm, openBallots, sendToVoters } from './ballots.ts'
 import type { Effect } from './effect.ts'
 import { hasLiveLeader, restartElectionTimer } from './failure-detector.ts'
 import { lastIndexOf, lastTermOf } from './log.ts'
@@ -7,17 +7,14 @@ import type { PreVoteReply, RequestPreVote } from './message.ts'
 import { changeRole } from './role.ts'
 import { type Candidate, type RaftState, send } from './state.ts'
 
-/**
- * Sends pre-vote requests, so that the term grows only if a majority would vote for this replica (Raft dissertation, section 9.6). Returns
- * the ballots.
- */
+/** Sends pre-vote requests, so that the term grows only if a majority would vote for this replica (Raft dissertation, section 9.6). Returns the ballots. */
 export function startPreVote(state: RaftState, chance: number, effects: Effect[]): Candidate {
   restartElectionTimer(state, chance)
   const role: Candidate = { kind: 'preCandidate', ballots: openBallots(state) }
   changeRole(state, role, 'an election begins', effects)
   const { log } = state
   const last = { lastIndex: lastIndexOf(log), lastTerm: lastTermOf(log) }
-  askVoters(state, { kind: 'requestPreVote', term: nextTerm(state), ...last }, effects)
+  sendToVoters(state, { kind: 'requestPreVote', term: nextTerm(state), ...last }, effects)
   return role
 }
 

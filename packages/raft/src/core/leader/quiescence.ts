@@ -25,13 +25,13 @@ export function trackIdleTime(state: RaftState, role: Leader, elapsedMs: number)
 function isFullyReplicated(state: RaftState, { ready, reads, followers }: Leader): boolean {
   const { log, appliedIndex, memberships, transfer, settings } = state
   const lastIndex = lastIndexOf(log)
-  const isAbreast = ({ mode, matchIndex, silentMs, leavingMs }: Progress): boolean =>
+  const isUpToDate = ({ mode, matchIndex, silentMs, leavingMs }: Progress): boolean =>
     mode === 'replicate' &&
     matchIndex === lastIndex &&
     silentMs < settings.electionTimeoutMinMs / 2 &&
     leavingMs === undefined
   const isDone = ready && appliedIndex === lastIndex && log.durableIndex === lastIndex && reads.length === 0
-  return isDone && transfer === undefined && memberships.length === 1 && [...followers.values()].every(isAbreast)
+  return isDone && transfer === undefined && memberships.length === 1 && [...followers.values()].every(isUpToDate)
 }
 
 /**

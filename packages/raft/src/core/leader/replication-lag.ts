@@ -1,10 +1,7 @@
 import type { LogIndex } from '../log/entry.ts'
 import type { RaftState } from './state.ts'
 
-/**
- * A follower is catching up while it lacks entries that were committed more than this time ago. Newer ones may be on their way, or wait for
- * the disk.
- */
+/** A follower is catching up while it lacks entries that were committed more than this time ago. Newer ones may be on their way, or wait for the disk. */
 const maxLagMs = 1_000
 
 /** Up to here this replica has the log on disk, and applied. */

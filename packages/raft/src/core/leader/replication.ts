@@ -1,14 +1,14 @@
 import { type Entry, entryBytes, type LogIndex, plus, type ReplicaId, type Term } from '../log/entry.ts'
 import { dropContradiction, type Effect } from './effect.ts'
 import type { Event } from './event.ts'
-import { heardFollower } from './failure-detector.ts'
+import { recordFollowerContact } from './failure-detector.ts'
 import { lastIndexOf, lastPossibleMatch, push, slice, termAt, within } from './log.ts'
 import type { AppendRefusal, AppendReply, HeartbeatReply, SnapshotReply } from './message.ts'
 import { adaptPageSize, takePage } from './page-size.ts'
 import { acknowledged, hasRoom, probeFrom, refused, sent, sentIndexOf } from './progress.ts'
 import { isQuiescent, noteRestReply, planQuiescence, trackIdleTime } from './quiescence.ts'
 import { reachedByVoters } from './quorum.ts'
-import { continueSnapshot, finishSnapshot, overtakeChunk, readNextChunk } from './snapshot-send.ts'
+import { completeSnapshot, continueSnapshot, overtakeChunk, readNextChunk } from './snapshot-send.ts'
 import { type Leader, type Progress, type RaftState, send } from './state.ts'
 import { resign } from './transfer.ts'
 
@@ -28,7 +28,7 @@ export function propose(state: RaftState, event: Event & { readonly kind: 'propo
     effects.push({ kind: 'proposalRefused', proposal, why: 'maxUncommittedBytes' })
     return
   }
-  // Uncommitted entries have a limit of their own, and do not show a slow disk here: the others may be as slow.
+  // Uncommitted entries have a separate limit, and do not show a slow disk here: the others may be as slow.
   if (role.unflushedBytes - role.uncommittedBytes >= settings.maxUnflushedBytes) {
     effects.push({ kind: 'proposalRefused', proposal, why: 'maxUnflushedBytes' })
     resign(state, 'its disk does not keep up', effects)
@@ -47,10 +47,7 @@ export function appendOwn({ log }: RaftState, role: Leader, kind: Entry['kind'],
   return entry
 }
 
-/**
- * Sends each follower all entries that wait for it in one append, if fewer than `maxAppendsInFlight` are in flight (Raft dissertation,
- * section 10.2.2).
- */
+/** Sends each follower all entries that wait for it in one append, if fewer than `maxAppendsInFlight` are in flight (Raft dissertation, section 10.2.2). */
 export function replicate(state: RaftState, effects: Effect[]): void {
   if (state.role.kind !== 'leader') return
   for (const [to, progress] of state.role.followers) {
@@ -113,14 +110,14 @@ export function sendLoaded(state: RaftState, event: Event & { readonly kind: 'lo
 }
 
 export function receiveAppendReply(state: RaftState, from: ReplicaId, reply: AppendReply, effects: Effect[]): void {
-  const progress = hear(state, from, effects)
+  const progress = recordReply(state, from, effects)
   if (progress === undefined || !isPossible(state, from, reply, effects)) return
   acknowledged(progress, reply.receivedIndex, reply.matchIndex)
-  if (progress.mode === 'snapshot') finishSnapshot(state, from, progress, effects)
+  if (progress.mode === 'snapshot') completeSnapshot(state, from, progress, effects)
 }
 
 export function receiveSnapshotReply(state: RaftState, from: ReplicaId, reply: SnapshotReply, effects: Effect[]): void {
-  const progress = hear(state, from, effects)
+  const progress = recordReply(state, from, effects)
   if (progress !== undefined) continueSnapshot(state, progress, reply)
 }
 
@@ -130,7 +127,7 @@ export function receiveAppendRefusal(
   refusal: AppendRefusal,
   effects: Effect[],
 ): void {
-  const progress = hear(state, from, effects)
+  const progress = recordReply(state, from, effects)
   if (progress === undefined) return
   const match = lastPossibleMatch(state.log, refusal.hintIndex, refusal.hintTerm)
   refused(progress, refusal.prevIndex, plus(match, 1))
@@ -142,13 +139,13 @@ export function receiveHeartbeatReply(
   reply: HeartbeatReply,
   effects: Effect[],
 ): void {
-  const progress = hear(state, from, effects)
+  const progress = recordReply(state, from, effects)
   if (progress === undefined || !isPossible(state, from, reply, effects)) return
   if (reply.round > progress.round) progress.round = reply.round
   acknowledged(progress, reply.receivedIndex, reply.matchIndex)
   if (progress.mode === 'snapshot') {
     overtakeChunk(progress, reply.round)
-    finishSnapshot(state, from, progress, effects)
+    completeSnapshot(state, from, progress, effects)
     return
   }
   if (reply.round === 0) return
@@ -179,18 +176,18 @@ export function sendHeartbeat(
   effects: Effect[],
 ): void {
   const { matchIndex } = progress
-  const said = { term, commitIndex: state.commitIndex, round, sentIndex: sentIndexOf(progress), matchIndex }
+  const fields = { term, commitIndex: state.commitIndex, round, sentIndex: sentIndexOf(progress), matchIndex }
   send(
     state,
     to,
-    rest === undefined ? { kind: 'heartbeat', ...said } : { kind: 'rest', ...said, restMs: rest.ms },
+    rest === undefined ? { kind: 'heartbeat', ...fields } : { kind: 'rest', ...fields, restMs: rest.ms },
     effects,
   )
 }
 
 /**
  * Commits entries that are on the disks of a majority, the leader's included. Entries of earlier terms are committed only together with one
- * of its own (Raft paper, section 5.4.2, figure 8).
+ * of the current term (Raft paper, section 5.4.2, figure 8).
  */
 export function advanceCommitIndex(state: RaftState): void {
   const { role, log } = state
@@ -203,10 +200,10 @@ export function advanceCommitIndex(state: RaftState): void {
   state.commitIndex = reached
 }
 
-function hear(state: RaftState, from: ReplicaId, effects: Effect[]): Progress | undefined {
+function recordReply(state: RaftState, from: ReplicaId, effects: Effect[]): Progress | undefined {
   if (state.role.kind !== 'leader') return undefined
   const progress = state.role.followers.get(from)
-  if (progress !== undefined) heardFollower(state, from, progress, effects)
+  if (progress !== undefined) recordFollowerContact(state, from, progress, effects)
   return progress
 }
 

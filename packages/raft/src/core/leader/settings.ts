@@ -14,8 +14,8 @@ export interface RaftSettings {
    */
   readonly maxRestMs: number
   /**
-   * The shortest election timeout. A follower starts an election when it has not heard from a leader for a random time between this value and
-   * `electionTimeoutMaxMs`, or earlier if NATS reports that the leader's process is gone. A leader steps down when it has not heard from a majority for
+   * The shortest election timeout. A follower starts an election when it has had no contact with a leader for a random time between this value and
+   * `electionTimeoutMaxMs`, or earlier if NATS reports that the leader's process is gone. A leader steps down when it has had no contact with a majority for
    * this long. Keep it well above the duration of a flush on a busy disk or a garbage collection pause.
    */
   readonly electionTimeoutMinMs: number

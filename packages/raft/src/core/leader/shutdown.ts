@@ -11,7 +11,7 @@ import { endTransfer, resign } from './transfer.ts'
  */
 export function requestShutdown(state: RaftState, hasLed: boolean): void {
   const awaitedIndex = hasLed ? state.appliedIndex : undefined
-  state.shutdown ??= { hasHeardLeader: false, awaitedIndex, elapsedMs: 0 }
+  state.shutdown ??= { hasLeaderContact: false, awaitedIndex, elapsedMs: 0 }
 }
 
 export function waitForShutdown({ shutdown }: RaftState, elapsedMs: number): void {
@@ -19,8 +19,8 @@ export function waitForShutdown({ shutdown }: RaftState, elapsedMs: number): voi
 }
 
 /** A message within the first heartbeat interval may have been on its way already, and lack what was committed since. */
-export function hearLeaderInShutdown({ shutdown, settings }: RaftState): void {
-  if (shutdown !== undefined && shutdown.elapsedMs >= settings.heartbeatMs) shutdown.hasHeardLeader = true
+export function recordLeaderContactInShutdown({ shutdown, settings }: RaftState): void {
+  if (shutdown !== undefined && shutdown.elapsedMs >= settings.heartbeatMs) shutdown.hasLeaderContact = true
 }
 
 /**
@@ -30,7 +30,7 @@ export function hearLeaderInShutdown({ shutdown, settings }: RaftState): void {
 export function shutDown(state: RaftState, openIndex: LogIndex, effects: Effect[]): void {
   const { shutdown, role, commitIndex, settings } = state
   if (shutdown === undefined || role.kind === 'stopped') return
-  if (role.kind === 'follower' && shutdown.hasHeardLeader)
+  if (role.kind === 'follower' && shutdown.hasLeaderContact)
     shutdown.awaitedIndex ??= Math.max(openIndex, role.lag.leaderCommitIndex) as LogIndex
   const isKnown = commitIndex >= (shutdown.awaitedIndex ?? Infinity)
   if (!isKnown && shutdown.elapsedMs < settings.electionTimeoutMinMs) {

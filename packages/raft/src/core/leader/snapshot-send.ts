@@ -60,8 +60,8 @@ export function sendChunk(state: RaftState, event: Event & { readonly kind: 'sna
 export function continueSnapshot(state: RaftState, progress: Progress, reply: SnapshotReply): void {
   const { outgoing } = progress
   const { position, checksum } = reply
-  const isAboutIt = outgoing?.header?.index === reply.index && outgoing.header.term === reply.snapshotTerm
-  if (!isAboutIt || position === outgoing.after) return
+  const isCurrentSnapshot = outgoing?.header?.index === reply.index && outgoing.header.term === reply.snapshotTerm
+  if (!isCurrentSnapshot || position === outgoing.after) return
   outgoing.maxBytes = nextChunkBytes(state, outgoing)
   outgoing.after = position
   outgoing.checksum = checksum
@@ -69,9 +69,7 @@ export function continueSnapshot(state: RaftState, progress: Progress, reply: Sn
   outgoing.sinceProgressMs = 0
 }
 
-/**
- * Adapts the chunk size to the link. Heartbeats wait behind a chunk, so a chunk must arrive well before the follower suspects its leader.
- */
+/** Adapts the chunk size to the link. Heartbeats wait behind a chunk, so a chunk must arrive well before the follower suspects its leader. */
 function nextChunkBytes({ settings }: RaftState, { maxBytes, chunk }: OutgoingSnapshot): number {
   const { electionTimeoutMinMs, maxAppendBytes } = settings
   const elapsedMs = chunk?.elapsedMs ?? 0
@@ -89,7 +87,7 @@ export function overtakeChunk({ outgoing }: Progress, round: number): void {
 }
 
 /** Returns to appends once the follower has installed the snapshot. */
-export function finishSnapshot(state: RaftState, to: ReplicaId, progress: Progress, effects: Effect[]): void {
+export function completeSnapshot(state: RaftState, to: ReplicaId, progress: Progress, effects: Effect[]): void {
   const index = progress.outgoing?.header?.index
   if (index === undefined || progress.matchIndex < index) return
   releaseSnapshot(to, progress, effects)

@@ -20,7 +20,7 @@ export interface Follower {
   owesReply: boolean
   /** The index up to which this follower has acknowledged the log. */
   reportedIndex: LogIndex
-  /** The index up to which this replica has acknowledged the log in this term, maybe before a restart, as the leader's heartbeats say. */
+  /** The index up to which this replica has acknowledged the log in this term, maybe before a restart, as the leader's heartbeats report. */
   promisedIndex: LogIndex
   readonly lag: Lag
 }
@@ -77,11 +77,8 @@ export interface Promising {
 /** A request to confirm the leadership. It succeeds once a majority has replied to a heartbeat that was sent after it. */
 export interface Read {
   readonly read: number
-  /**
-   * The leadership check for it. Undefined until an entry of the leader's own term is committed, because only then it knows the commit
-   * index.
-   */
-  asked: { readonly round: number; readonly index: LogIndex } | undefined
+  /** The leadership check for it. Undefined until an entry of the leader's own term is committed, because only then it knows the commit index. */
+  check: { readonly round: number; readonly index: LogIndex } | undefined
 }
 
 export interface Leader {
@@ -114,9 +111,9 @@ export interface Transfer {
   /** The replica that an operator has named. Undefined if any voter may take over. */
   readonly to: ReplicaId | undefined
   elapsedMs: number
-  /** Replicas that were asked to start an election, in order. */
-  readonly asked: ReplicaId[]
-  /** Time since the last one was asked. Undefined when the next is due. */
+  /** The replicas to which `timeoutNow` was sent, in order. */
+  readonly triedTargets: ReplicaId[]
+  /** Time since the last `timeoutNow`. Undefined when the next is due. */
   sinceSentMs: number | undefined
 }
 
@@ -125,7 +122,7 @@ export type Role = Follower | Candidate | Preparing | Leader | { readonly kind: 
 /** The shutdown of a replica. */
 export interface Shutdown {
   /** A message has arrived that the leader sent after the request. */
-  hasHeardLeader: boolean
+  hasLeaderContact: boolean
   /** Everything that may have been committed at that message ends here. Undefined before it. */
   awaitedIndex: LogIndex | undefined
   elapsedMs: number
@@ -158,7 +155,7 @@ export interface RaftState {
   /** All members understand quiescence. */
   mayRest: boolean
   /** The shell has received store ages for the next write. */
-  hasNews: boolean
+  hasUnwrittenAges: boolean
   write: { readonly number: number; readonly hardState: HardState; lastIndex: LogIndex } | undefined
   writes: number
   /** An unfinished snapshot on disk, which continues from there. */
@@ -222,7 +219,7 @@ export function createState(options: CreateStateOptions): RaftState {
     appliedHandedIndex: appliedIndex,
     sinceAppliedHandedMs: 0,
     mayRest: false,
-    hasNews: false,
+    hasUnwrittenAges: false,
     write: undefined,
     writes: 0,
     staged,
@@ -256,7 +253,7 @@ export function membershipOf(state: RaftState): PlacedMembership {
 }
 
 /** Returns the membership as of `appliedIndex`. */
-export function settledMembershipOf(state: RaftState): PlacedMembership {
+export function appliedMembershipOf(state: RaftState): PlacedMembership {
   const [membership] = state.memberships
   invariant(membership !== undefined, 'there is always a membership')
   return membership
@@ -306,23 +303,20 @@ export function isHardStateDurable(state: RaftState): boolean {
   return hardState.term === durableHardState.term && hardState.votedFor === durableHardState.votedFor
 }
 
-/**
- * Sends a message of the present term once term and vote are on disk (Raft paper, section 5.1, figure 2). All messages are sent by this
- * function.
- */
+/** Sends a message of the present term once term and vote are on disk (Raft paper, section 5.1, figure 2). All messages are sent by this function. */
 export function send(state: RaftState, to: ReplicaId, message: Message, effects: Effect[]): void {
   if (isHardStateDurable(state)) effects.push({ kind: 'send', to, message })
   else if (state.awaitingHardState.length < maxMessagesAwaitingHardState) state.awaitingHardState.push({ to, message })
 }
 
 /**
- * A follower that has installed a snapshot and needs the entries written since, which may exceed the retained log. The log is kept while
+ * A follower that has installed a snapshot and needs the entries written since, which may exceed the retained log. The log is retained while
  * the follower makes progress: otherwise it would need one snapshot after another under load.
  */
 export interface CatchUp {
   /** Number of entries that it lacked when it last made progress. */
   behind: number
-  sinceNearerMs: number
+  sinceGainMs: number
 }
 
 /** What a leader knows of one follower. Invariant: matchIndex < nextIndex. */

@@ -9,13 +9,13 @@ import type { Leader, Progress, RaftState, Transfer } from './state.ts'
 /** Starts a transfer of the leadership, or refuses it (dissertation, section 3.10). From now on proposals are refused. */
 export function requestTransfer(
   state: RaftState,
-  event: Event & { readonly kind: 'transferAsked' },
+  event: Event & { readonly kind: 'transferRequested' },
   effects: Effect[],
 ): void {
   const { transfer, to } = event
   const outcome = whyNoTransfer(state, to)
   if (outcome !== undefined) effects.push({ kind: 'transferEnded', transfer, outcome })
-  else state.transfer = { transfer, resigns: undefined, to, elapsedMs: 0, asked: [], sinceSentMs: undefined }
+  else state.transfer = { transfer, resigns: undefined, to, elapsedMs: 0, triedTargets: [], sinceSentMs: undefined }
 }
 
 function whyNoTransfer(state: RaftState, to: ReplicaId | undefined): TransferOutcome | undefined {
@@ -40,15 +40,12 @@ export function resign(state: RaftState, why: string, effects: Effect[]): void {
       resigns: why,
       to: undefined,
       elapsedMs: 0,
-      asked: [],
+      triedTargets: [],
       sinceSentMs: undefined,
     }
 }
 
-/**
- * Advances the timers of a transfer. The target may be dead or slow, or the request lost: after the shortest election time-out this replica
- * leads on.
- */
+/** Advances the timers of a transfer. The target may be dead or slow, or the request lost: after the shortest election time-out this replica leads on. */
 export function waitForTransfer(state: RaftState, elapsedMs: number, effects: Effect[]): void {
   const { transfer, role, settings } = state
   if (transfer === undefined) return
@@ -86,14 +83,14 @@ export function endTransfer(state: RaftState, outcome: TransferOutcome, effects:
 }
 
 /**
- * Returns the replica to ask next: one that has the whole log. Without a wish of the operator it is the one that was asked least, since a replica that stops
+ * Returns the next target, which has the whole log. Unless the operator named one, it is the replica that was tried least often, since a replica that stops
  * starts no election, and sends no reply either.
  */
-export function nextTarget(state: RaftState, role: Leader, { to, asked }: Transfer): ReplicaId | undefined {
-  const timesAsked = (voter: ReplicaId): number => asked.filter((one) => one === voter).length
+export function nextTarget(state: RaftState, role: Leader, { to, triedTargets }: Transfer): ReplicaId | undefined {
+  const timesTried = (voter: ReplicaId): number => triedTargets.filter((one) => one === voter).length
   const [next] = (to === undefined ? liveVoters(state, role) : [...role.followers].filter(([voter]) => voter === to))
     .filter(([, { matchIndex }]) => matchIndex === lastIndexOf(state.log))
-    .toSorted(([one], [other]) => timesAsked(one) - timesAsked(other))
+    .toSorted(([one], [other]) => timesTried(one) - timesTried(other))
   return next?.[0]
 }
 

@@ -4,7 +4,7 @@ export class ConfigurationError extends Error {
   readonly code = 'bad-configuration'
 }
 
-/** A received message is not a valid message of this log. It was counted and dropped. Check who is allowed to publish on the log's subjects. */
+/** A received message is not a valid message of this log. It was counted and dropped. Check which NATS users may publish on the log's subjects. */
 export class MalformedMessageError extends Error {
   override readonly name = 'MalformedMessageError'
   readonly code = 'malformed-message'

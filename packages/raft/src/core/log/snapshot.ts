@@ -51,9 +51,7 @@ export function readValues(reader: ByteReader, after: string): SpaceValues {
   return values
 }
 
-/**
- * Returns the checksum of a snapshot's values up to these, given that of the values before them. It exposes missing and repeated values.
- */
+/** Returns the checksum of a snapshot's values up to these, given that of the values before them. It exposes missing and repeated values. */
 export function checksumAfter(checksum: number, values: SpaceValues): number {
   return crc32(encodeValues(values), checksum)
 }

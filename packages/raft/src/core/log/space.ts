@@ -12,10 +12,7 @@ export interface StateSpace {
   list(prefix: string, limit: number, after?: string): readonly (readonly [key: string, value: Uint8Array])[]
 }
 
-/**
- * The state machine that the log replicates. It must be deterministic: the same commands in the same order must produce the same state on every
- * replica.
- */
+/** The state machine that the log replicates. It must be deterministic: the same commands in the same order must produce the same state on every replica. */
 export interface StateMachine<Result> {
   /**
    * Checks a space that another version may have written: at start, and after a snapshot was installed. If it throws, the replica does not

@@ -1,4 +1,4 @@
-import { askVoters, castBallot, nextTerm, openBallots } from '../leader/ballots.ts'
+import { castBallot, nextTerm, openBallots, sendToVoters } from '../leader/ballots.ts'
 import type { Effect } from '../leader/effect.ts'
 import { advanceElectionTimer, probeLeader } from '../leader/failure-detector.ts'
 import { lastIndexOf, termAt } from '../leader/log.ts'
@@ -53,7 +53,7 @@ export function receiveRequestPreVote(
   answerPreVote(state, from, request, !(isLagging || isRival || isBusy), effects)
 }
 
-/** Whether a proposer can expect to finish: its pages arrive, and no acceptor has promised its number to a rival. */
+/** Whether a proposer can expect to succeed: its pages arrive, and no acceptor has promised its number to a rival. */
 function isCollecting({ isStalled, ballots }: Preparing): boolean {
   return !isStalled && ![...ballots.values()].includes('refused')
 }
@@ -79,11 +79,11 @@ function prepare(state: RaftState, isTransfer: boolean, effects: Effect[]): void
   const from = firstUnknownIndex(state)
   const ballots = openBallots(state)
   const requests = new Map([...ballots.keys()].map((acceptor) => [acceptor, { from, pingsBefore: 0 }]))
-  const told = { requests, found: new Map() }
+  const collected = { requests, found: new Map() }
   const role: Preparing = {
     kind: 'preparing',
     ballots,
-    ...told,
+    ...collected,
     isTransfer,
     elapsedMs: 0,
     pings: 0,
@@ -94,7 +94,7 @@ function prepare(state: RaftState, isTransfer: boolean, effects: Effect[]): void
   state.suspicion = undefined
   changeRole(state, role, 'an election begins', effects)
   effects.push({ kind: 'notice', event: { kind: 'electionStarted', term } })
-  askVoters(state, { kind: 'prepare', term, from, isTransfer }, effects)
+  sendToVoters(state, { kind: 'prepare', term, from, isTransfer }, effects)
 }
 
 /**
@@ -111,7 +111,7 @@ function firstUnknownIndex({ log, commitIndex, hardState }: RaftState): LogIndex
  * Pings the acceptors with each heartbeat interval. That keeps them from starting elections, and their replies show whether a page was lost.
  *
  * If no page arrives for an election timeout, the proposer is stalled. It keeps its number and its pages, because a slow page may still arrive, but it pings so
- * rarely that another replica can take over. Next time it waits twice as long, so that some proposer finishes however slow the links are.
+ * rarely that another replica can take over. Next time it waits twice as long, so that some proposer succeeds however slow the links are.
  */
 function waitForPages(state: RaftState, role: Preparing, elapsedMs: number, effects: Effect[]): void {
   const { id, settings, hardState } = state
@@ -216,7 +216,7 @@ function startLeading(state: RaftState, { found, elapsedMs }: Preparing, effects
   const role = createLeader(state, index)
   appendOwn(state, role, 'noop', openingAfter(before))
   // Pages of the remaining acceptors may still fill the link. A leader that stepped down for the silence behind them would collect all pages again, and
-  // meet the same silence. So the first replies may be late by as long as the pages took.
+  // encounter the same silence. So the first replies may be late by as long as the pages took.
   const restMs = Math.min(elapsedMs, maxPatience * settings.electionTimeoutMaxMs)
   // The first append has only the opening entry, because a follower that has the entries before it accepts them without receiving them again.
   for (const peer of state.peers) {
@@ -233,6 +233,6 @@ function startLeading(state: RaftState, { found, elapsedMs }: Preparing, effects
 }
 
 /** Returns the one with the higher number: if either was committed, it was this one. */
-function newest(own: Entry | undefined, told: Entry | undefined): Entry | undefined {
-  return (told?.term ?? 0) > (own?.term ?? 0) ? told : own
+function newest(own: Entry | undefined, reported: Entry | undefined): Entry | undefined {
+  return (reported?.term ?? 0) > (own?.term ?? 0) ? reported : own
 }

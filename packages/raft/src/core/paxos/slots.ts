@@ -19,7 +19,7 @@ import { invariant } from '../log/invariant.ts'
 // 3. Each later leader finds that log, and all of it follows. What it drops was never chosen, and cannot be chosen any more: a majority has
 //    promised the higher number.
 // 4. A leader serves once its opening entry is chosen. All later logs then begin with its log up to there, and origins never fall in a log.
-// 5. So an entry of a lower origin that is not in that part has no place in any later log.
+// 5. So an entry of a lower origin that is not in that part cannot be in any later log.
 //
 // An append contains only origins, because a leader proposes all entries under its own number. So it has the format of Raft's.
 

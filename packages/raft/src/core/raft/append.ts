@@ -26,8 +26,8 @@ export function receiveAppend(state: RaftState, from: ReplicaId, append: Append,
     return
   }
   // Entries up to the commit index are the same on all replicas, and are not compared again.
-  const news = known ? append.entries.slice(state.commitIndex - prevIndex) : append.entries
-  take(state, news)
+  const newEntries = known ? append.entries.slice(state.commitIndex - prevIndex) : append.entries
+  take(state, newEntries)
   role.owesReply = true
   if (lastSent > role.receivedIndex) role.receivedIndex = lastSent
   commitUpTo(state, Math.min(append.commitIndex, role.receivedIndex))
@@ -49,8 +49,8 @@ function contradictsReceived(state: RaftState, { receivedIndex }: Follower, appe
   if (prevIndex > receivedIndex) return false
   const last = Math.min(receivedIndex, plus(prevIndex, entries.length)) as LogIndex
   const known = termAt(state.log, last)
-  const said = last === prevIndex ? prevTerm : entries[last - prevIndex - 1]?.term
-  return known !== undefined && said !== known
+  const claimedTerm = last === prevIndex ? prevTerm : entries[last - prevIndex - 1]?.term
+  return known !== undefined && claimedTerm !== known
 }
 
 /**

@@ -1,4 +1,4 @@
-import { askVoters, castBallot, nextTerm, openBallots } from '../leader/ballots.ts'
+import { castBallot, nextTerm, openBallots, sendToVoters } from '../leader/ballots.ts'
 import type { Effect } from '../leader/effect.ts'
 import { advanceElectionTimer, hasLiveLeader, probeLeader } from '../leader/failure-detector.ts'
 import { isUpToDate, lastIndexOf, lastTermOf } from '../leader/log.ts'
@@ -23,7 +23,7 @@ export function waitForLeader(state: RaftState, elapsedMs: number, chance: numbe
 
 /**
  * Whether this replica may start an election: it is a voter, or was one before changes that it does not know to be committed. If such a
- * change removes it, it campaigns without a vote of its own: as long as no other replica has the change, no other can be elected
+ * change removes it, it campaigns without voting for itself: as long as no other replica has the change, no other can be elected
  * (dissertation, section 4.2.2, figure 4.6). While it installs a snapshot it lacks committed entries, and does not campaign.
  */
 function mayCampaign(state: RaftState): boolean {
@@ -36,7 +36,7 @@ function startElection(state: RaftState, isTransfer: boolean, effects: Effect[])
   const { term } = state.hardState
   changeRole(state, { kind: 'candidate', ballots: openBallots(state) }, 'an election begins', effects)
   effects.push({ kind: 'notice', event: { kind: 'electionStarted', term } })
-  askVoters(
+  sendToVoters(
     state,
     { kind: 'requestVote', term, lastIndex: lastIndexOf(state.log), lastTerm: lastTermOf(state.log), isTransfer },
     effects,
@@ -106,10 +106,7 @@ function receiveBallot(state: RaftState, role: Candidate, from: ReplicaId, grant
   else if (result === 'won') startLeading(state, effects)
 }
 
-/**
- * Begins the term with an empty entry: entries of earlier terms are committed only together with one of its own (Raft paper, sections 5.4.2
- * and 8).
- */
+/** Begins the term with an empty entry: entries of earlier terms are committed only together with one of the new term (Raft paper, sections 5.4.2 and 8). */
 function startLeading(state: RaftState, effects: Effect[]): void {
   const role = createLeader(state, plus(lastIndexOf(state.log), 1))
   trackMembers(state, role)

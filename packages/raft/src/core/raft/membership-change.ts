@@ -131,18 +131,18 @@ export function dropRemovedMembers(state: RaftState, elapsedMs: number, effects:
  * Reports memberships that are committed and applied, and drops those before them. A leader that is removed resigns only then (dissertation,
  * section 4.2.2).
  */
-export function settleMemberships(state: RaftState, effects: Effect[]): void {
+export function advanceMemberships(state: RaftState, effects: Effect[]): void {
   for (;;) {
-    const [before, settled] = state.memberships
-    if (before === undefined || settled === undefined || settled.index > state.appliedIndex) return
+    const [before, applied] = state.memberships
+    if (before === undefined || applied === undefined || applied.index > state.appliedIndex) return
     state.memberships = state.memberships.slice(1)
-    const { index, voters, learners } = settled
+    const { index, voters, learners } = applied
     effects.push({
       kind: 'notice',
       event: { kind: 'membershipChanged', index, voters: [...voters], learners: [...learners] },
     })
-    if (!isMember(before, state.id) || isMember(settled, state.id)) continue
-    effects.push({ kind: 'notice', event: { kind: 'removed', index: settled.index } })
+    if (!isMember(before, state.id) || isMember(applied, state.id)) continue
+    effects.push({ kind: 'notice', event: { kind: 'removed', index: applied.index } })
     resign(state, 'it was removed from the group', effects)
   }
 }

@@ -29,7 +29,7 @@ import {
   receiveVoteReply,
   waitForLeader,
 } from './election.ts'
-import { dropRemovedMembers, proposeChange, settleMemberships } from './membership-change.ts'
+import { advanceMemberships, dropRemovedMembers, proposeChange } from './membership-change.ts'
 import { receiveMissingEntries, sendLoadedEntries, sendMissingEntries } from './missing-entries.ts'
 
 /** Raft (Ongaro and Ousterhout, 2014): a leader is elected only if its log is complete, and followers copy that. */
@@ -41,7 +41,7 @@ function step(state: RaftState, events: readonly Event[]): readonly Effect[] {
   for (const event of events) take(state, event, effects)
   advanceCommitIndex(state)
   applyCommitted(state, effects)
-  settleMemberships(state, effects)
+  advanceMemberships(state, effects)
   measureLag(state, hasEntryOfTerm(state))
   shutDown(state, lastIndexOf(state.log), effects)
   openRound(state, effects)

@@ -54,7 +54,7 @@ export class CopyServer {
       removeBeside(folder, answerPrefix)
       makeLockFile(folder)
     })
-    this.#timer = timers.setInterval(() => ifPossible(() => this.#look()), pollMs)
+    this.#timer = timers.setInterval(() => ifPossible(() => this.#poll()), pollMs)
     this.#timer.unref()
   }
 
@@ -69,7 +69,7 @@ export class CopyServer {
     })
   }
 
-  #look(): void {
+  #poll(): void {
     const request = pendingRequest(this.#folder)
     if (request !== this.#request) {
       this.#request = request
@@ -136,7 +136,11 @@ async function folderOfCopy(from: string, id: string): Promise<string | undefine
     const file = answerTo(from, id, answer)
     return existsSync(file) ? await readFile(file, 'utf8') : ''
   }
-  for (let heardMs = timers.nowMs(), sign = ''; timers.nowMs() - heardMs < maxSilenceMs; await sleep(pollMs / 4)) {
+  for (
+    let lastProgressMs = timers.nowMs(), sign = '';
+    timers.nowMs() - lastProgressMs < maxSilenceMs;
+    await sleep(pollMs / 4)
+  ) {
     const folder = await read('done')
     if (folder !== '') return folder
     const failure = await read('failure')
@@ -144,7 +148,7 @@ async function folderOfCopy(from: string, id: string): Promise<string | undefine
     const lastSign = (await read('begun')) || sign
     if (lastSign === sign) continue
     sign = lastSign
-    heardMs = timers.nowMs()
+    lastProgressMs = timers.nowMs()
   }
   return undefined
 }

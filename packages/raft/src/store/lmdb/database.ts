@@ -101,7 +101,7 @@ export async function closeOwned({ ownership, database }: OwnedDatabase): Promis
   ownership.release() // last, because the database is closed only now
 }
 
-/** Waits for a batch. @throws StoreError with lmdb's own reason, which is in a promise of its own. */
+/** Waits for a batch. @throws StoreError with lmdb's own reason, which it provides in a separate promise. */
 export async function onDisk(batch: Promise<void>, path: string): Promise<void> {
   try {
     await batch

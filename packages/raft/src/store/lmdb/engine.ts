@@ -36,9 +36,9 @@ import { RedoLog } from './redo-log.ts'
 import { type Put, saltBytes } from './redo-record.ts'
 
 /** The size of the file is checked once in so many bytes written, or so many commits. It may exceed its limit by as much. */
-const bytesBetweenLooks = 1024 * 1024
+const bytesBetweenChecks = 1024 * 1024
 
-const commitsBetweenLooks = 64
+const commitsBetweenChecks = 64
 
 /** Prefix of the folders of copies, which are numbered. */
 export const snapshotPrefix = 'snapshot-'
@@ -104,10 +104,7 @@ class LmdbView implements EngineView {
   }
 }
 
-/**
- * Keeps log and space in an LMDB database, and small commits first in a redo log beside it. The next larger commit moves those into the
- * database.
- */
+/** Keeps log and space in an LMDB database, and small commits first in a redo log beside it. The next larger commit moves those into the database. */
 export class LmdbEngine extends LmdbView implements StorageEngine {
   /** The time in milliseconds, and a random part to distinguish runs of the same one. */
   readonly run: number = Math.floor(systemClock.wallMs()) * runsPerMs + Math.floor(systemRandom.fraction() * runsPerMs)
@@ -123,8 +120,8 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   /** The last copy. The database is read until it ends. */
   #copying: Promise<unknown> | undefined
   #closing: Promise<void> | undefined
-  #bytesUntilLook = 0
-  #commitsUntilLook = 0
+  #bytesUntilCheck = 0
+  #commitsUntilCheck = 0
   /** Number of copies since the store was opened. */
   #snapshots = 0
   readonly #latency = new DiskLatency()
@@ -141,13 +138,13 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
 
   /** Reads blocks of the database, then those that are only in the redo log. */
   override *blocks(from: LogIndex, to: LogIndex): Iterable<readonly [last: LogIndex, bytes: Uint8Array]> {
-    let shown = 0
+    let lastYielded = 0
     for (const block of super.blocks(from, to)) {
       yield block
-      shown = block[0]
+      lastYielded = block[0]
     }
     for (const [last, sealed] of this.#redoneBlocks) {
-      if (last > shown && last >= from && last <= to) yield [last, unsealBlock(this.path, logKey(last), sealed)]
+      if (last > lastYielded && last >= from && last <= to) yield [last, unsealBlock(this.path, logKey(last), sealed)]
     }
   }
 
@@ -205,7 +202,7 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
     // All changes are collected before any is written, because lmdb would commit the first half of a batch that throws in its middle.
     const changes: Change[] = []
     write(writerOf(changes))
-    for (const [, value] of changes) this.#bytesUntilLook -= value?.length ?? 0
+    for (const [, value] of changes) this.#bytesUntilCheck -= value?.length ?? 0
     const before = this.#committing
     const committing =
       before === undefined ? this.#commit(changes, isSynchronous) : before.then(() => this.#commit(changes, false))
@@ -310,9 +307,9 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
     this.#redoLog = undefined
     if (redoLog !== undefined) {
       // If the last checkpoint fails, the redo log stays, and is applied when the store is opened.
-      const isSettled = isWhole && (await this.#lastCheckpoint(last).catch(() => false))
+      const isCheckpointed = isWhole && (await this.#lastCheckpoint(last).catch(() => false))
       redoLog.close()
-      if (isSettled) RedoLog.remove(this.path)
+      if (isCheckpointed) RedoLog.remove(this.path)
     }
     await this.#copying // last, because it may take long, and nothing is lost if the process is killed meanwhile
     await closeOwned(this.#owned)
@@ -330,9 +327,9 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
 
   /** @throws StoreError `full` */
   #checkRoom(): void {
-    if (this.#bytesUntilLook > 0 && this.#commitsUntilLook-- > 0) return
-    this.#bytesUntilLook = bytesBetweenLooks
-    this.#commitsUntilLook = commitsBetweenLooks
+    if (this.#bytesUntilCheck > 0 && this.#commitsUntilCheck-- > 0) return
+    this.#bytesUntilCheck = bytesBetweenChecks
+    this.#commitsUntilCheck = commitsBetweenChecks
     this.database.readerCheck() // frees pages that a killed process was reading
     const bytes = bytesInUse(this.database)
     if (bytes <= this.#maxMapBytes) return
@@ -374,7 +371,7 @@ export async function copyDatabase(database: Database, from: string, to: string)
   }
 }
 
-/** Applies a redo log to a copy, which has none of its own. */
+/** Applies a redo log to a copy, which has no redo log itself. */
 async function redo(copy: string, redoLog: Buffer | undefined): Promise<void> {
   const engine = new LmdbEngine(copy, openOwned(copy), Number.POSITIVE_INFINITY)
   try {

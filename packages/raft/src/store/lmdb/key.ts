@@ -21,10 +21,7 @@ export const recordKeys: Readonly<Record<RecordName, Buffer>> = {
 /** Key of the redo log's salt, while there is a redo log. */
 export const redoKey: Buffer = Buffer.from('W')
 
-/**
- * Whether a small commit with this key may go to the redo log: blocks, the hard state and ages. The last two are not read while the store
- * is open.
- */
+/** Whether a small commit with this key may go to the redo log: blocks, the hard state and ages. The last two are not read while the store is open. */
 export function mayBeInRedoLog(key: Buffer): boolean {
   return isLogKey(key) || key.equals(recordKeys.state) || key.equals(recordKeys.runs)
 }

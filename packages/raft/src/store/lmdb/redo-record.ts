@@ -4,7 +4,7 @@ import { fromSectors, sectorBytes, sectorRoom, toSectors } from './sector.ts'
 /** A key and its new value. */
 export type Put = readonly [key: Buffer, value: Buffer]
 
-/** Each record begins on a page of its own, because a power cut can tear everything that shares a page with the record being written. */
+/** Each record begins on a new page, because a power cut can tear everything that shares a page with the record being written. */
 export const pageBytes = 4096
 
 /** Length of the salt: a random value that identifies one run through the log, so that older records are ignored. */
@@ -46,10 +46,7 @@ export function encodeRedo(salt: Buffer, sequence: number, puts: readonly Put[],
 export interface Redo {
   /** The puts of all complete commits, in order. */
   readonly puts: readonly Put[]
-  /**
-   * Whether a later commit was on disk, and was damaged afterwards. Otherwise there is none, or a power cut tore it before it was
-   * acknowledged.
-   */
+  /** Whether a later commit was on disk, and was damaged afterwards. Otherwise there is none, or a power cut tore it before it was acknowledged. */
   readonly isDamaged: boolean
 }
 
@@ -61,7 +58,7 @@ interface Pages {
   readonly damaged: ReadonlySet<number>
 }
 
-/** @param hasSectors false for the log of a store of version 4, where a damaged last commit cannot be told from a torn one */
+/** @param hasSectors false for the log of a store of version 4, where a damaged last commit cannot be distinguished from a torn one */
 export function decodeRedo(log: Buffer, salt: Buffer, hasSectors: boolean): Redo {
   const pages: Pages = hasSectors
     ? { ...fromSectors(log), room: pageRoom }

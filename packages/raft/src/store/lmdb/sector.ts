@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 
-// After a power cut, each sector of a file has either its old or its new contents. So each sector has a checksum of its own: if that is
+// After a power cut, each sector of a file has either its old or its new contents. So each sector has a separate checksum: if that is
 // wrong, the sector was damaged later.
 
 /** Every disk writes at least so many bytes atomically; many write more. */

@@ -28,7 +28,7 @@ export interface LmdbStoreOptions extends StoreIdentity {
   readonly maxMapBytes?: number
 }
 
-/** Far above the contents of a group that settles and compacts; below the size of a small disk. */
+/** Far above the contents of a group that removes old records and compacts its log; below the size of a small disk. */
 export const defaultMaxMapBytes: number = 16 * 1024 * 1024 * 1024
 
 /**
