@@ -14,8 +14,8 @@ import {
   type Viewed,
 } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
+import { examine } from '../src/commands/doctor.ts'
 import type { Examination } from '../src/findings/check.ts'
-import { examine } from '../src/findings/examine.ts'
 import type { ObservedReplica } from '../src/findings/observation.ts'
 import { FakeGroup, nowMs } from './fake-group.ts'
 import { situations } from './situations.ts'

@@ -1,7 +1,7 @@
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import { GroupWatch, type GroupWatchOptions } from '../src/console/group-watch.ts'
-import { judge } from '../src/findings/judge.ts'
+import { judge } from '../src/findings/diagnose.ts'
 import type { Observation } from '../src/findings/observation.ts'
 import { GroupClient } from '../src/requests/group-client.ts'
 import { FakeGroup } from './fake-group.ts'

@@ -1,6 +1,6 @@
+import { type Finding, type Judgement, judge, passes } from './check.ts'
 import type { Server } from './database.ts'
 import { generate, shrink } from './generator.ts'
-import { type Finding, type Judgement, judge, passes } from './judge.ts'
 import { librariesOf } from './libraries.ts'
 import { type Program, show } from './programs.ts'
 import { type Mode, openSubject, type Subject } from './subject.ts'

@@ -2,11 +2,12 @@ import { groupIdOf } from '@verdict/coordinator'
 import { groupName, type StatusReport } from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
-import type { CheckFinding, Examination, NatsFacts } from '../findings/check.ts'
-import { type CheckResults, examine } from '../findings/examine.ts'
+import type { Check, CheckFinding, Examination, NatsFacts } from '../findings/check.ts'
+import { judge } from '../findings/diagnose.ts'
 import { count, type Finding } from '../findings/finding.ts'
-import { judge } from '../findings/judge.ts'
+import { clockCheck, diskCheck, memberCheck, natsCheck, versionCheck } from '../findings/group-checks.ts'
 import { leaderReport, observe } from '../findings/observation.ts'
+import { databaseCheck, orphanCheck, waitingCheck } from '../findings/store-checks.ts'
 import { examineDatabase } from '../requests/database.ts'
 import { findReplicas } from '../requests/group.ts'
 import type { GroupClient } from '../requests/group-client.ts'
@@ -155,4 +156,37 @@ function describe({ findings, passed, skipped }: DoctorReport, paint: Paint): st
       ? ''
       : `- skipped, because no data is available: ${skipped.join(', ')}\n`
   return `${lines.join('')}${good}${open}`
+}
+
+/** All checks, in the order in which they are shown. */
+const checks: readonly Check[] = [
+  natsCheck,
+  memberCheck,
+  versionCheck,
+  clockCheck,
+  diskCheck,
+  databaseCheck,
+  orphanCheck,
+  waitingCheck,
+]
+
+/** What all checks have found. */
+export interface CheckResults {
+  /** Those that need an operator first. */
+  readonly findings: readonly CheckFinding[]
+  /** Checks that had something to look at, and found nothing. */
+  readonly passed: readonly string[]
+  /** Checks that had nothing to look at. */
+  readonly skipped: readonly string[]
+}
+
+/** Looks for what an operator should change, though it may block nothing yet. `judge` finds what blocks now. */
+export function examine(seen: Examination): CheckResults {
+  const results = checks.map(({ name, look }) => ({ name, found: look(seen) }))
+  const findings = results.flatMap(({ found = [] }) => found)
+  return {
+    findings: [...findings.filter(({ level }) => level === 'act'), ...findings.filter(({ level }) => level === 'wait')],
+    passed: results.filter(({ found }) => found?.length === 0).map(({ name }) => name),
+    skipped: results.filter(({ found }) => found === undefined).map(({ name }) => name),
+  }
 }

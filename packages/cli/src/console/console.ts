@@ -1,3 +1,4 @@
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
@@ -5,16 +6,15 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import type { RunningInstance } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
+import type { DoctorReport } from '../commands/doctor.ts'
 import type { Subject } from '../findings/finding.ts'
+import { type Markup, markup } from '../markup.ts'
 import { pictureStyle } from '../picture/style.ts'
-import { checksPage } from './checks-page.ts'
 import { LiveStreams, type Observer } from './live-streams.ts'
 import { nowPage } from './now-page.ts'
 import { runOrder, writeResult } from './orders.ts'
-import { writePage } from './page.ts'
-import { guardHeaders, refusalOf } from './request-guard.ts'
-import type { RunCommand } from './run-command.ts'
-import { Session } from './session.ts'
+import { type Page, writePage, writeText } from './page.ts'
+import { type RunCommand, reasonOf } from './run-command.ts'
 import { type DecidedTransaction, subjectPage } from './subject-pages.ts'
 
 /** The usual port. If it is taken, and no other was asked for, the system picks one. */
@@ -177,4 +177,90 @@ function cookieOf({ headers }: IncomingMessage, name: string): string | undefine
 /** Files that the browser loads lie beside this one, in the package, too. */
 function readAsset(file: string): string {
   return readFileSync(join(import.meta.dirname, file), 'utf8')
+}
+
+/** Shows what `verdict doctor` finds: also what blocks nothing yet. */
+async function checksPage(run: RunCommand, group: string): Promise<Page> {
+  const result = await run('doctor', '--json', `--group=${group}`)
+  const body =
+    result.out === '' ? markup`<p>${reasonOf(result)}</p>` : writeReport(JSON.parse(result.out) as DoctorReport)
+  return { title: 'Checks', at: '/checks', main: markup`<main class="subject"><h1>Checks</h1>${body}</main>` }
+}
+
+const levels = { act: 'Action needed', wait: 'Can wait' } as const
+
+function writeReport({ findings, passed, skipped }: DoctorReport): Markup {
+  const rows = findings.map(
+    ({ level, finding, cure }) =>
+      markup`<div data-level="${level}"><dt>${levels[level]}</dt><dd>${writeText(finding)}<p class="effect">${writeText(cure)}</p></dd></div>`,
+  )
+  return markup`<dl class="checks">${rows}</dl>
+${passed.length > 0 && markup`<p class="counts">Checks passed: ${passed.join(', ')}</p>`}
+${skipped.length > 0 && markup`<p class="counts">Skipped, because no data is available: ${skipped.join(', ')}</p>`}`
+}
+
+/** Names of this machine. A tunnel (`ssh -L`, `kubectl port-forward`) may change the port. */
+const hosts: ReadonlySet<string> = new Set(['127.0.0.1', 'localhost', '[::1]'])
+
+/** Headers of every response: a page loads and sends only what is the console's own, and is shown in no frame. */
+const guardHeaders = {
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'same-origin', // without a referrer, forms would have the origin `null`
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  'cache-control': 'no-store',
+} as const
+
+export interface Refusal {
+  readonly code: number
+  readonly why: string
+}
+
+/**
+ * Refuses a request that comes from another site in the same browser, or by a foreign name that was made to point to this machine (DNS rebinding).
+ */
+export function refusalOf({ headers, method }: Pick<IncomingMessage, 'headers' | 'method'>): Refusal | undefined {
+  const { host = '', origin, 'sec-fetch-site': site = 'same-origin' } = headers // some browsers do not send the last one
+  if (!hosts.has(host.replace(/:\d+$/, '')))
+    return { code: 421, why: `Expected one of these hosts: ${[...hosts].join(', ')}.` }
+  if (method === 'GET') return undefined
+  if (method !== 'POST') return { code: 405, why: 'Expected GET or POST.' }
+  const isOwn = site === 'same-origin' && origin === `http://${host}`
+  return isOwn ? undefined : { code: 403, why: 'Commands are accepted only from the pages of this console.' }
+}
+
+/**
+ * Decides which browsers may see the console. A link has a key that works once, and becomes a cookie: other users of the machine reach the port, too.
+ */
+export class Session {
+  readonly #cookie = newSecret()
+  #key = newSecret()
+
+  /** The key for the next browser. */
+  get key(): string {
+    return this.#key
+  }
+
+  /** Returns the cookie for a browser that has the key, which is replaced by another one. */
+  enter(key: string | null): string | undefined {
+    if (!isSame(key, this.#key)) return undefined
+    this.#key = newSecret()
+    return this.#cookie
+  }
+
+  isOpenTo(cookie: string | undefined): boolean {
+    return isSame(cookie ?? null, this.#cookie)
+  }
+}
+
+function newSecret(): string {
+  return randomBytes(24).toString('base64url')
+}
+
+/** Compares in constant time, so that the time of a refusal tells nothing about the secret. */
+function isSame(given: string | null, secret: string): boolean {
+  const hash = (text: string): Buffer => createHash('sha256').update(text).digest()
+  return given !== null && timingSafeEqual(hash(given), hash(secret))
 }

@@ -1,6 +1,6 @@
 import type { StatusReport } from '@verdict/protocol'
+import { judge } from '../findings/diagnose.ts'
 import { count, type Finding, type SuggestedCommand } from '../findings/finding.ts'
-import { judge } from '../findings/judge.ts'
 import { leaderReport, type Observation, type ObservedReplica } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
 import { describeAge } from '../terminal/age.ts'

@@ -2,15 +2,23 @@ import { once } from 'node:events'
 import type { Server } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { groupIdOf, type Manifest, ManifestError, parseManifest, startCoordinator } from '@verdict/coordinator'
-import { namespace, permissionsOf } from '@verdict/protocol'
+import { cutText, namespace, permissionsOf, type StatusReport } from '@verdict/protocol'
 import { identifyLmdbStore, openLmdbStore, type ReplicaId, type StoreIdentity } from '@verdict/raft'
-import { connectNats, natsAccess, readText, systemClock, systemRandom, withoutLogins } from '@verdict/runtime'
+import {
+  connectNats,
+  type NatsBus,
+  natsAccess,
+  readText,
+  systemClock,
+  systemRandom,
+  withoutLogins,
+} from '@verdict/runtime'
+import { diskSpace } from '@verdict/runtime/internal'
 import type { Log, Telemetry } from '@verdict/telemetry'
 import { onStopSignal } from '../terminal/stop-signal.ts'
 import { type Configuration, ConfigurationError } from './configuration.ts'
 import { EventLog, logStatus } from './event-log.ts'
 import { type ProcessState, serveHealth } from './health.ts'
-import { processFacts } from './process-facts.ts'
 import { hasName } from './replica-id.ts'
 
 /** How long a graceful stop may take. After it the process exits, so that it can be restarted. */
@@ -188,4 +196,23 @@ function foreignGroup({ group, groupFile }: Configuration, name: string): Config
     `${groupFile} is the manifest of the group ${name}, but VERDICT_GROUP is ${group}. Set VERDICT_GROUP_FILE to the manifest of ${group}, ` +
       'or unset VERDICT_GROUP.',
   )
+}
+
+/** Describes the process of a replica and its machine for status reports. */
+export function processFacts(
+  dataFolder: string,
+  bus: Pick<NatsBus, 'lacking'>,
+): Pick<StatusReport, 'disk' | 'lacking' | 'startedBy'> {
+  const [disk, lacking, startedBy] = [diskSpace(dataFolder), bus.lacking(), supervisorOf(process)]
+  return {
+    ...(disk !== undefined && { disk }),
+    ...(lacking !== undefined && { lacking: cutText(lacking) }),
+    ...(startedBy !== undefined && { startedBy }),
+  }
+}
+
+/** Returns what starts a process again. A shell that systemd has started passes its variables on, but not its process id. */
+export function supervisorOf({ env, pid }: Pick<NodeJS.Process, 'env' | 'pid'>): 'systemd' | 'kubernetes' | undefined {
+  if (env.KUBERNETES_SERVICE_HOST !== undefined) return 'kubernetes'
+  return env.SYSTEMD_EXEC_PID === String(pid) ? 'systemd' : undefined
 }
