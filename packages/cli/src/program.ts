@@ -33,7 +33,7 @@ export function makeProgram(args: readonly string[], version: string, context: C
     .configureOutput({
       writeOut: out,
       writeErr: err,
-      outputError: (said, write) => write(withoutValues(`${said}${wayOut(program, said, args)}`)),
+      outputError: (message, write) => write(withoutValues(`${message}${usageHint(program, message, args)}`)),
     })
   addDevCommand(program, context, runOther)
   addGroupCommand(program, context)
@@ -58,8 +58,8 @@ export function makeProgram(args: readonly string[], version: string, context: C
 export async function runProgram(args: readonly string[], version: string, context: CommandContext): Promise<ExitCode> {
   const { err } = context.terminal
   const program = makeProgram(args, version, context)
-  const [first, ...asked] = args
-  if (first === 'help' && asked.length > 0) return help(program, asked, err)
+  const [first, ...rest] = args
+  if (first === 'help' && rest.length > 0) return help(program, rest, err)
   try {
     await program.parseAsync(args, { from: 'user' })
     return exitCodes.ok
@@ -77,7 +77,7 @@ function help(program: Command, names: readonly string[], err: (text: string) =>
   for (const name of names) {
     const next = command.commands.find((each) => each.name() === name)
     if (next === undefined) {
-      err(`verdict: There is no command ${names.join(' ')}.\n${wayOut(program, '', names)}`)
+      err(`verdict: There is no command ${names.join(' ')}.\n${usageHint(program, '', names)}`)
       return exitCodes.usage
     }
     command = next
@@ -87,25 +87,25 @@ function help(program: Command, names: readonly string[], err: (text: string) =>
 }
 
 /** Removes values of options and logins in addresses from an error, since both may be secrets. */
-function withoutValues(said: string): string {
-  return withoutLogin(said.replace(/'(-[^=']+)=.*'/g, "'$1'"))
+function withoutValues(message: string): string {
+  return withoutLogin(message.replace(/'(-[^=']+)=.*'/g, "'$1'"))
 }
 
 /** Advice for a command line that cannot be parsed, if commander has none. */
-function wayOut(program: Command, said: string, args: readonly string[]): string {
+function usageHint(program: Command, message: string, args: readonly string[]): string {
   const dashed = args.find((arg) => /^[\u2010-\u2015\u2212]/.test(arg))
   if (dashed !== undefined)
     return `${dashed} begins with a typographic dash, probably inserted by an editor. Type two hyphens (--) instead.\n`
-  if (said.includes('Did you mean')) return ''
-  const known = [program.name()]
+  if (message.includes('Did you mean')) return ''
+  const path = [program.name()]
   let commands = program.commands
   for (const arg of args) {
     const command = commands.find((each) => each.name() === arg)
     if (command === undefined) break
-    known.push(arg)
+    path.push(arg)
     commands = command.commands
   }
-  return `See \`${known.join(' ')} --help\`.\n`
+  return `See \`${path.join(' ')} --help\`.\n`
 }
 
 function exitCodeOf(error: unknown): ExitCode {

@@ -34,8 +34,10 @@ function leader(meanwhile: () => Partial<Reconfigured> | undefined = () => ({}))
   const { replicas, keptEpochs, format } = manifest
   const message = { type: 'reconfigured', voters: replicas, learners: [], manifest: { replicas, keptEpochs, format } }
   const sendOrder = () => {
-    const said = meanwhile()
-    return Promise.resolve(said && { by: { kind: 'replica', group, replica: 'n1' }, message: { ...message, ...said } })
+    const overrides = meanwhile()
+    return Promise.resolve(
+      overrides && { by: { kind: 'replica', group, replica: 'n1' }, message: { ...message, ...overrides } },
+    )
   }
   const owner = ownerName('cli')
   return {
@@ -51,7 +53,7 @@ function add(name: string, client = leader()) {
   return addReplica(client, group, { name, folder }, systemRandom)
 }
 
-test('the store is made beside the manifest, which is written last', async () => {
+test('addReplica creates the store next to the manifest, and writes the manifest last', async () => {
   const added = await add(
     'n2',
     leader(() => {
@@ -66,7 +68,7 @@ test('the store is made beside the manifest, which is written last', async () =>
   expect(readdirSync(added.dataFolder).filter((name) => name.startsWith('draft'))).toEqual([])
 })
 
-test('the folder may be a link to another disk, a new disk, or left by a killed attempt', async () => {
+test('the data folder may be a link to another disk, a new disk, or left over from a killed attempt', async () => {
   mkdirSync(join(folder, 'disk', 'lost+found'), { recursive: true })
   mkdirSync(join(folder, 'disk', 'draft-x'))
   symlinkSync(join(folder, 'disk'), join(folder, 'n2'))
@@ -81,9 +83,9 @@ test.skipIf(process.getuid?.() !== 0)('files that root makes belong to the owner
   for (const path of [dataFolder, join(dataFolder, 'data.mdb'), file]) expect(statSync(path).uid).toBe(1234)
 })
 
-test('nothing is requested if no store can be made', async () => {
+test('addReplica sends no request if it cannot create the store', async () => {
   writeFileSync(join(folder, 'n2'), '')
-  const client = leader(() => expect.fail('the group was asked'))
+  const client = leader(() => expect.fail('the group received a request'))
   await expect(add('n2', client)).rejects.toThrow(/^Cannot create a store in .*n2: .*Nothing was changed\./)
 })
 
@@ -113,7 +115,7 @@ test('the store is removed if its manifest cannot be written', async () => {
   expect(readdirSync(join(folder, 'n2'))).toEqual([])
 })
 
-test('an id keeps as much of the name as fits, and no ordinary name is taken for an id', () => {
+test('a replica id contains as much of the name as fits, and ordinary names are not mistaken for ids', () => {
   const long = 'verdict-payments-production-2'
   const id = newReplicaId(long, systemRandom)
   expect(id.length).toBeLessThanOrEqual(32)

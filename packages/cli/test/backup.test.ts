@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { saveGroup } from '../src/commands/backup.ts'
 import { verdict } from './replica/replica.ts'
 
-describe('no backup is made', () => {
+describe('saveGroup refuses', () => {
   let home: string
   const within = (name: string): string => join(home, name)
   const replica = () => ({ dataFolder: within('n1'), groupFile: within('manifest.json') })
@@ -17,19 +17,19 @@ describe('no backup is made', () => {
   })
   afterAll(() => rm(home, { recursive: true, force: true }))
 
-  test('of a replica without data of its group', async () => {
+  test('a replica that has no data of its group yet', async () => {
     await expect(saveGroup(replica(), within('backup'))).rejects.toThrow(
       'n1 has not received any data from its group yet',
     )
     expect(existsSync(within('backup'))).toBe(false)
   })
 
-  test('of a folder that is not that of a replica', async () => {
+  test("a folder that is not a replica's data folder", async () => {
     const saving = saveGroup({ ...replica(), dataFolder: home }, `${home}-backup`)
     await expect(saving).rejects.toThrow(`${home} does not contain a replica's store. Pass the data folder`)
   })
 
-  test("in the replica's own folder, nor where nothing can be written", async () => {
+  test('a target that is inside the data folder or not writable', async () => {
     await expect(saveGroup(replica(), within('n1/backup'))).rejects.toThrow('would be lost with it')
     await expect(saveGroup(replica(), within('manifest.json/x'))).rejects.toThrow('Cannot create a backup in')
   })

@@ -47,7 +47,7 @@ const dayMs = 86_400_000
 const reason = { code: 'refused', message: 'no such address', retryable: false }
 const signed = ['--by', 'alice', '--because', 'the operation was removed']
 
-/** Stores calls that wait for a day unless `given` says otherwise, and returns their keys. */
+/** Stores calls that wait for a day unless `given` overrides that, and returns their keys. */
 async function stored(count: number, given: Partial<NewCall>, group?: string): Promise<readonly CallKey[]> {
   const own = verdict.client.newId()
   const id = (group === undefined ? own : own.replace(/^[^_]+/, group)) as typeof own
@@ -86,7 +86,7 @@ async function list(...args: readonly string[]): Promise<CallList> {
 
 const keysIn = ({ calls }: CallList): readonly string[] => calls.map(({ key }) => key)
 
-test('the default list shows stranded calls beside 60 failed ones, and says why they wait', async () => {
+test('the default list shows stranded calls beside 60 failed ones, with the reason why they wait', async () => {
   await failed(60)
   const [unknown] = await stored(1, { operation: 'old.remind', at: new Date(Date.now() - 2.5 * dayMs) })
   const [foreign] = await stored(1, {}, 'gone')

@@ -67,7 +67,7 @@ async function run(...args: readonly string[]) {
   return { code, out, err }
 }
 
-test('an operator finds a call that has failed, and has it tried again', async () => {
+test('an operator lists a failed call and retries it', async () => {
   expect(await run('call', 'list', 'orders')).toEqual({
     code: 0,
     out: 'orders: 0 waiting, 0 failed, 0 of other groups\n',
@@ -103,7 +103,7 @@ test('an operator finds a call that has failed, and has it tried again', async (
   })
 })
 
-test('an operator looks at a call, begins its undo, and discards another one', async () => {
+test('an operator shows a call, starts its compensation, and discards another call', async () => {
   const { client } = verdict
   const otherwise = client.call('orders').retract('placed 8')
   const { receipt } = await client.transaction((tx) => {
@@ -154,7 +154,7 @@ test('an operator looks at a call, begins its undo, and discards another one', a
   expect(await run('call', 'retry', '--all', 'orders')).toMatchObject({ code: 3 })
 })
 
-test('verdict call undo says so if it does not know whether the undo begins', async () => {
+test('verdict call undo reports that it is unknown whether the compensation will run', async () => {
   const { client } = verdict
   const otherwise = client.call('orders').retract('placed 9')
   const { receipt } = await client.transaction((tx) =>

@@ -12,6 +12,6 @@ test('a reader that closes its pipe, as `head` does, ends the command without an
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   child.stdout.destroy()
-  const [said, [code]] = await Promise.all([text(child.stderr), once(child, 'exit')])
-  expect({ said, code }).toEqual({ said: '', code: 0 })
+  const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, 'exit')])
+  expect({ stderr, code }).toEqual({ stderr: '', code: 0 })
 })

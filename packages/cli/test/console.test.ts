@@ -8,7 +8,7 @@ import { FakeGroup, type FakeGroupOptions } from './fake-group.ts'
 import { recorded } from './samples.ts'
 import { situations } from './situations.ts'
 
-test('a link works once, and the browser that used it stays known', () => {
+test('a link works once, and the browser that used it stays logged in', () => {
   const session = new Session()
   const { key } = session
   expect(session.enter('another')).toBeUndefined()
@@ -25,7 +25,7 @@ test.each([
   { what: 'a look', method: 'GET', headers: { host }, code: undefined },
   { what: 'a look through a tunnel', method: 'GET', headers: { host: 'localhost:9000' }, code: undefined },
   { what: 'a look by a foreign name', method: 'GET', headers: { host: 'evil.example:7070' }, code: 421 },
-  { what: 'an order of its own page', method: 'POST', headers: own, code: undefined },
+  { what: 'a command from a console page', method: 'POST', headers: own, code: undefined },
   { what: 'an order of another site', method: 'POST', headers: { ...own, origin: 'http://evil.example' }, code: 403 },
   { what: 'an order of another port', method: 'POST', headers: { ...own, 'sec-fetch-site': 'same-site' }, code: 403 },
   { what: 'an order without an origin', method: 'POST', headers: { host }, code: 403 },
@@ -92,7 +92,7 @@ async function browse(options: FakeGroupOptions, maySendOrders = true, seen: Obs
   return { group, link, links, request, send }
 }
 
-test('without the cookie of a used link there is no page', async () => {
+test('pages are refused without the session cookie', async () => {
   const { link, links } = await browse({})
   expect([(await fetch(link)).status, (await fetch(new URL('/', link))).status]).toEqual([403, 401])
   expect(links).toEqual([expect.stringMatching(/\/enter\?key=/)])
@@ -101,7 +101,7 @@ test('without the cookie of a used link there is no page', async () => {
 
 const page = `/transaction?name=${recorded.id}`
 
-test('a transaction is shown, and its commands only if the login lets them through', async () => {
+test('the transaction page offers commands only if the login has operator permissions', async () => {
   const found = { ...recorded, about: 'order <4711>' }
   const [may, mayNot] = await Promise.all([true, false].map((each) => browse({ leader: 'n1', found }, each)))
   expect((await may?.request(page))?.text).toMatch(
@@ -123,14 +123,14 @@ test('a transaction has a picture, if the leader has notes of it', async () => {
   expect((await request('/console.css')).text).toContain('.picture .locks')
 })
 
-test('while nothing is known of the group, no page says that nothing waits', async () => {
+test('no page reports an empty list while the state of the group is unknown', async () => {
   const { request } = await browse({}, true, situations['NATS away'])
   const { text } = await request('/transaction')
   expect(text).toContain('Transactions cannot be listed')
   expect(text).not.toContain('0 in progress')
 })
 
-test('the checks of `verdict doctor` are shown with their cures', async () => {
+test('the checks page shows the findings of `verdict doctor` with their fixes', async () => {
   const reports = { n1: { voters: ['n1', 'n2', 'n3'], lacking: 'n1 may not publish on <b>' } }
   const { request } = await browse({ leader: 'n1', reports })
   const { text } = await request('/checks')
@@ -140,7 +140,7 @@ test('the checks of `verdict doctor` are shown with their cures', async () => {
 
 const form = { order: 'resolve', participant: 'orders', by: 'alice', because: 'entered again' }
 
-test('a command without a reply may have been taken, and the page says so', async () => {
+test('the page reports that a command without a reply may have taken effect', async () => {
   const { request } = await browse({ leader: 'n1', found: recorded, ignoresOrders: true })
   expect((await request(page, form)).text).toContain('There was no reply, so the command may have taken effect')
 })

@@ -31,7 +31,7 @@ describe('verdict txn abort', () => {
     expect(group.orders).toMatchObject([{ id: recorded.id, order }])
   })
 
-  test('of a committed transaction changes nothing, shows it, and exits with 5', async () => {
+  test('changes nothing for a committed transaction, shows it, and exits with 5', async () => {
     const group = new FakeGroup({ leader: 'n1', operated: { done: 'recorded', found: committed } })
     const { code, out, err } = await group.run(...abort, '--yes')
     expect(code).toBe(5)
@@ -39,14 +39,14 @@ describe('verdict txn abort', () => {
     expect(err).toContain('A recorded outcome is final')
   })
 
-  test('whose reply cannot be read exits with 6: the command may have been run', async () => {
+  test('exits with 6 if the reply cannot be read, because the command may have run', async () => {
     const operated = { done: 'undone' as never, found: recorded }
     const { code, err } = await new FakeGroup({ leader: 'n1', operated }).run(...abort, '--yes')
     expect(code).toBe(6)
     expect(err).toMatch(/n1 answered, and the answer cannot be read.*The command may have taken effect/)
   })
 
-  test('of an unknown transaction exits with 3, and does not say that it is aborted', async () => {
+  test('exits with 3 for an unknown transaction, and does not report it as aborted', async () => {
     const found = { kind: 'none', id: id(1) } as const
     const { code, err } = await new FakeGroup({ leader: 'n1', operated: { done: 'nothing', found } }).run(
       ...abort,
@@ -56,26 +56,30 @@ describe('verdict txn abort', () => {
     expect(err).toContain('nothing was aborted')
   })
 
-  test.each(['abort', 'commit'])('of what a restored group has no outcome of says when to %s it', async (order) => {
-    const found = { kind: 'none', id: recorded.id } as const
-    const unaccounted = [{ id: recorded.id, heldBy: [participantName('orders')], ageMs: 29_500 }]
-    const group = new FakeGroup({
-      leader: 'n1',
-      found,
-      operated: { done: 'nothing', found },
-      reports: { n1: { unaccounted } },
-    })
-    const { code, out, err } = await group.run('txn', order, recorded.id, ...why, '--yes')
-    expect(code).toBe(3)
-    expect(err).toContain('Repeat the command in 91 s.')
-    const shown = await group.run('txn', 'show', recorded.id)
-    for (const said of [out, shown.err]) expect(said).toContain('It is held by orders. See `verdict group reconcile`')
-  })
+  test.each(['abort', 'commit'])(
+    'reports when to repeat %s if a restored group has no outcome for the transaction',
+    async (order) => {
+      const found = { kind: 'none', id: recorded.id } as const
+      const unaccounted = [{ id: recorded.id, heldBy: [participantName('orders')], ageMs: 29_500 }]
+      const group = new FakeGroup({
+        leader: 'n1',
+        found,
+        operated: { done: 'nothing', found },
+        reports: { n1: { unaccounted } },
+      })
+      const { code, out, err } = await group.run('txn', order, recorded.id, ...why, '--yes')
+      expect(code).toBe(3)
+      expect(err).toContain('Repeat the command in 91 s.')
+      const shown = await group.run('txn', 'show', recorded.id)
+      for (const output of [out, shown.err])
+        expect(output).toContain('It is held by orders. See `verdict group reconcile`')
+    },
+  )
 
   test.each([
     [undefined, 'the other participants are not known'],
     [['payments'], 'payments took part as well'],
-  ])('to commit a part of a transaction exits with 5 without --partly', async (missing, message) => {
+  ])('refuses to commit part of a transaction without --partly, and exits with 5', async (missing, message) => {
     const found = { kind: 'none', id: recorded.id } as const
     const others = missing && { missing: missing.map(participantName) }
     const unaccounted = [{ id: recorded.id, heldBy: [participantName('orders')], ...others, ageMs: 130_000 }]
@@ -116,12 +120,12 @@ describe('verdict txn abort', () => {
   ])('with %s exits with 2 before anything is sent', async (_, args) => {
     const group = new FakeGroup({ leader: 'n1', found: recorded })
     expect(await group.run(...args)).toMatchObject({ code: 2, out: '' })
-    expect(group.asked.size).toBe(0)
+    expect(group.requestCounts.size).toBe(0)
   })
 })
 
 describe('verdict txn resolve', () => {
-  test('shows how the hazard was dealt with', async () => {
+  test('shows how the hazard was resolved', async () => {
     const group = new FakeGroup({ leader: 'n1', found: recorded, operated: { done: 'recorded', found: resolved } })
     const { code, out, err } = await group.run(...resolve, '--yes')
     expect(err).toBe('The transaction no longer waits for orders.\n')
@@ -133,7 +137,7 @@ describe('verdict txn resolve', () => {
     expect(group.orders).toMatchObject([{ order: { kind: 'resolve', participant: 'orders', by: 'alice' } }])
   })
 
-  test('says when a quarantined branch is rolled back', async () => {
+  test('reports when a quarantined branch will be rolled back', async () => {
     const group = new FakeGroup({
       leader: 'n1',
       found: recorded,
@@ -144,7 +148,7 @@ describe('verdict txn resolve', () => {
     expect(err).toContain('orders will roll back its branch')
   })
 
-  test('ends with 3 when there is nothing to resolve', async () => {
+  test('exits with 3 if there is nothing to resolve', async () => {
     const group = new FakeGroup({ leader: 'n1', found: recorded, operated: { done: 'nothing', found: recorded } })
     const { code, err } = await group.run(...resolve, '--yes')
     expect(code).toBe(3)
@@ -171,7 +175,7 @@ describe('verdict txn resolve', () => {
   })
 })
 
-test('verdict txn retry decides nothing, and says what it did', async () => {
+test('verdict txn retry decides nothing, and reports what it did', async () => {
   const group = new FakeGroup({ leader: 'n1', operated: { done: 'tried', found: committed } })
   const { code, out, err } = await group.run('txn', 'retry', recorded.id)
   expect(code).toBe(0)

@@ -75,7 +75,7 @@ class Dev {
 const start = (...args: string[]): Dev => new Dev(['--json', ...args])
 const own = ['--broker', 'own', '--port']
 
-test('a transaction of two services needs nothing else, and Ctrl-C stops all of it', async () => {
+test('verdict dev is enough for a transaction between two services, and Ctrl-C stops it', async () => {
   const dev = start(...own, String(await freePort()))
   const running = await dev.ready()
   expect(fieldsIn(running)).toEqual(documentedFields('RunningDev'))
@@ -131,13 +131,13 @@ function lasting<R extends Resource<SimulatedSession>>(resource: R): R {
   const begin = resource.start.bind(resource)
   resource.start = async (context) => {
     const { store, ...facts } = await begin(context)
-    const { place, text } = store ?? expect.unreachable()
-    return { ...facts, store: { place, lineage: place, text } }
+    const { place: location, text } = store ?? expect.unreachable()
+    return { ...facts, store: { place: location, lineage: location, text } }
   }
   return resource
 }
 
-test('a service may come back with a database made anew, as developers make them every day', async () => {
+test('a service may restart on a recreated database', async () => {
   const { url } = await start(...own, String(await freePort())).ready()
   const run = (_: unknown, { table }: SimulatedSession) => table.add('cents', 1)
   const operations = { deposit: operation({ input: z.unknown(), run }) }
@@ -149,7 +149,7 @@ test('a service may come back with a database made anew, as developers make them
   }
 })
 
-test('what was killed goes on as it was, and is begun anew only when asked', async () => {
+test('verdict dev keeps its group after it is killed, and creates a new group only with --fresh', async () => {
   const port = String(await freePort())
   const killed = start('--replicas', '3', ...own, port)
   const { group, replicas } = await killed.ready()
@@ -182,7 +182,7 @@ test('what was killed goes on as it was, and is begun anew only when asked', asy
   expect(readFileSync(join(folder, '.gitignore'), 'utf8')).toBe('*\n')
 })
 
-test('it says to people what to set, and which port it has when another one was taken', async () => {
+test('verdict dev prints the variables to set, and the port that it chose if the requested port was in use', async () => {
   const taken = createServer().listen(0, '127.0.0.1')
   await once(taken, 'listening')
   end.defer(() => void taken.close())
@@ -196,15 +196,15 @@ test('it says to people what to set, and which port it has when another one was 
   )
   expect(Number(chosen)).toBeGreaterThan(port)
   await dev.end('SIGINT')
-  const said = await dev.out
-  expect(said).toContain('Verdict is running for development')
-  expect(said).toContain(`Port ${port} is in use`)
-  expect(said).toContain(`verdict status --servers nats://127.0.0.1:${chosen} --group shop --namespace staging`)
-  expect(said).toMatch(/VERDICT_GROUP=shop .*\n.*VERDICT_NAMESPACE=staging /)
-  expect(said).toContain('max_prepared_transactions')
+  const output = await dev.out
+  expect(output).toContain('Verdict is running for development')
+  expect(output).toContain(`Port ${port} is in use`)
+  expect(output).toContain(`verdict status --servers nats://127.0.0.1:${chosen} --group shop --namespace staging`)
+  expect(output).toMatch(/VERDICT_GROUP=shop .*\n.*VERDICT_NAMESPACE=staging /)
+  expect(output).toContain('max_prepared_transactions')
 })
 
-test('two of them run side by side, and one with --port leaves port 7070 to other consoles', async () => {
+test('two `verdict dev` processes run side by side, and --port leaves port 7070 to other consoles', async () => {
   const first = await start(...own, String(await freePort())).ready()
   const taken = new URL(first.console).port
   expect(taken).not.toBe('7070')
@@ -220,7 +220,7 @@ test('two of them run side by side, and one with --port leaves port 7070 to othe
   expect(await third.err).toMatch(/The console cannot use its port: .*--console-port/)
 })
 
-test('VERDICT_NATS_URL names a server that runs, or where to begin one; an option goes before it', async () => {
+test('VERDICT_NATS_URL selects a running server or the port of a new one, and an option overrides it', async () => {
   const port = await freePort()
   const url = `nats://127.0.0.1:${port}`
   const begun = new Dev(['--json'], { VERDICT_NATS_URL: url })
@@ -249,7 +249,7 @@ test('a second Ctrl-C does not wait for a server that hangs', async () => {
   expect(await dev.err).not.toContain('Shutdown timed out')
 })
 
-test('a nats-server on PATH is taken first, ends with it, and is missed', async ({ skip }) => {
+test('verdict dev prefers a nats-server on PATH, stops it on exit, and reports if it dies', async ({ skip }) => {
   const why = whyNoNatsServer()
   skip(why !== undefined, why)
   const port = String(await freePort())
@@ -292,7 +292,7 @@ test.each([
   [['--port', '0'], 'Expected a port'],
   [['--servers', 'nats://127.0.0.1', '--port', '4222'], 'cannot be used with'],
   [['--broker', 'mine'], 'Allowed choices are own, nats-server'],
-])('%j cannot be used', async (args, why) => {
+])('verdict dev refuses %j', async (args, why) => {
   const { code, err } = await new FakeGroup().run('dev', '--folder', folder, ...args)
   expect(code).toBe(2)
   expect(err).toContain(why)

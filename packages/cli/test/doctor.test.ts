@@ -25,7 +25,7 @@ const day = 86_400_000
 const wellNats = { maxPayloadBytes: 1_048_000, certificateEndsMs: nowMs + 90 * day }
 const facts = { disk: { freeBytes: 50 * GB, totalBytes: 100 * GB }, flushMs: 3, format: 3, newestFormat: 3 }
 
-/** A sound group of three, of which some replicas differ. */
+/** A healthy group of three replicas, with overrides for some of them. */
 function group(
   reports: Readonly<Record<string, Partial<StatusReport>>> = {},
   others: Readonly<Record<string, Partial<ObservedReplica>>> = {},
@@ -61,9 +61,9 @@ const strangers = groupId(groupName('main'), makeIncarnation(new Uint8Array(8).f
 /** A lock with these claims, of which the first holds it. */
 const lock = (...ages: readonly number[]): Viewed => ({
   ...{ type: 'viewed', place: makeKey('lock', 'stock/recount'), version: 7 as Revision },
-  occupants: ages.map((ageMs, place) => ({
-    ...{ mark: (place + 1) as Revision, ageMs, owner: ownerName('billing'), process: 'host 4711' },
-    ...(place > 0 && { waits: true as const }),
+  occupants: ages.map((ageMs, index) => ({
+    ...{ mark: (index + 1) as Revision, ageMs, owner: ownerName('billing'), process: 'host 4711' },
+    ...(index > 0 && { waits: true as const }),
   })),
 })
 
@@ -71,7 +71,7 @@ const broken = (left: number): StoreCondition => ({
   findings: [{ severity: 'error', what: `fsync is off, ${left} left`, cure: 'ALTER' }],
 })
 
-test('a sound group passes all checks', () => {
+test('a healthy group passes all checks', () => {
   const instances = [instance('orders', '0.3.0', { condition: { findings: [] } })]
   expect(examine(group({}, {}, { instances }))).toEqual({
     findings: [],
@@ -186,23 +186,23 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
     ...(['wait', /has been overdue for 1 h/, /`verdict call list orders`/] as const),
   ],
   ['a slow disk', group({ n3: { flushMs: 140.4 } }), 'wait', /disk of n3 takes 140 ms/, /a faster disk/],
-])('%s is found, with its cure', (_, seen, level, finding, cure) => {
+])('%s is reported with its fix', (_, seen, level, finding, cure) => {
   const { findings } = examine(seen)
   expect(findings.length).toBeGreaterThan(0)
   for (const found of findings)
     expect(found).toMatchObject({ level, finding: expect.stringMatching(finding), cure: expect.stringMatching(cure) })
 })
 
-test('a finding of several instances is one', () => {
+test('the same finding from several instances is reported once', () => {
   const instances = [1, 2].map((left) => instance('payments', '0.3.0', { condition: broken(left) }))
   expect(examine(group({}, {}, { instances })).findings).toHaveLength(1)
 })
 
-test('a clock is not judged by a reply that took as long as the difference', () => {
+test('a clock difference is not reported if the reply took as long as the difference', () => {
   expect(examine(group({}, { n2: { clock: { aheadMs: 1_900, uncertainMs: 950 } } })).findings).toEqual([])
 })
 
-test('replicas of earlier releases are not judged by what they do not report', () => {
+test('checks are skipped for data that replicas of earlier releases do not report', () => {
   const replicas = situations.well.replicas
   expect(examine({ atMs: nowMs, replicas })).toEqual({
     findings: [],
@@ -217,7 +217,7 @@ describe('verdict doctor', () => {
     ...{ n1: { ...sound, ...reports['n1'] }, n2: { ...sound, ...reports['n2'] }, n3: { ...sound, ...reports['n3'] } },
   })
 
-  test('exits with 0 if nothing needs an operator, and shows what it has looked at', async () => {
+  test('exits with 0 if nothing needs an operator, and lists the checks that passed', async () => {
     const { code, out, err } = await new FakeGroup({ leader: 'n1', reports: all() }).run('doctor')
     expect({ code, out, err }).toEqual({
       code: 0,
@@ -226,7 +226,7 @@ describe('verdict doctor', () => {
     })
   })
 
-  test('exits with 1 for what needs one, first what blocks now, then what will; and with --strict for what can wait', async () => {
+  test('exits with 1 if action is needed, or with --strict for any finding, and lists current problems first', async () => {
     const reports = all({ n2: { lacking: 'it may not subscribe to y', flushMs: 200 } })
     const sick = await new FakeGroup({ leader: 'n1', reports, silent: ['n3'] }).run('doctor')
     expect(sick.code).toBe(1)
@@ -242,7 +242,7 @@ describe('verdict doctor', () => {
     expect((await slow.run('doctor', '--strict')).code).toBe(1)
   })
 
-  test('exits with 4 if the group cannot be seen, and says why; --json has the same', async () => {
+  test('exits with 4 and the reason if the group is unreachable, also with --json', async () => {
     const { code, out } = await new FakeGroup({ silent: ['n1', 'n2', 'n3'] }).run('doctor', '--json')
     expect(code).toBe(4)
     const { findings } = JSON.parse(out) as { findings: object[] }
@@ -251,17 +251,17 @@ describe('verdict doctor', () => {
     ])
   })
 
-  test('waits until all services have described themselves anew, and ignores those that have stopped', async () => {
+  test('waits for fresh reports from all services, and ignores services that have stopped', async () => {
     const sick = { condition: broken(1) }
-    const instances = (asked: number): readonly RunningInstance[] => [
-      instance('orders', '0.3.0', asked < 3 ? { ageMs: 4_000, ...sick } : { condition: { findings: [] } }),
-      instance('payments', '0.3.0', { ageMs: 4_000 + 1_200 * asked, ...sick }),
+    const instances = (round: number): readonly RunningInstance[] => [
+      instance('orders', '0.3.0', round < 3 ? { ageMs: 4_000, ...sick } : { condition: { findings: [] } }),
+      instance('payments', '0.3.0', { ageMs: 4_000 + 1_200 * round, ...sick }),
     ]
     const { code, out } = await new FakeGroup({ leader: 'n1', reports: all(), instances }).run('doctor')
     expect({ code, out }).toEqual({ code: 0, out: expect.stringMatching(/^✓ .*databases, orphans, waiting\n/) })
   })
 
-  test('takes the address of a database from a variable alone, and never shows it', async () => {
+  test('reads a database URL only from a variable, and never prints it', async () => {
     const healthy = new FakeGroup({ leader: 'n1', reports: all() })
     const typed = await healthy.run('doctor', '--database', 'postgres://shop:s3cret@db/orders')
     expect(typed).toMatchObject({ code: 2, err: expect.stringContaining('names of environment variables') })

@@ -55,8 +55,8 @@ export interface FakeGroupOptions {
   readonly welcomed?: readonly string[]
   /** Status of single replicas, if it differs. */
   readonly reports?: Readonly<Record<string, Partial<StatusReport>>>
-  /** The running instances, by how often the leader was asked for them. */
-  readonly instances?: (asked: number) => readonly RunningInstance[]
+  /** Returns the running instances for the nth request to the leader. */
+  readonly instances?: (round: number) => readonly RunningInstance[]
   readonly found?: Found
   /** The leader's notes of any transaction. */
   readonly notes?: TransactionNotes
@@ -78,7 +78,7 @@ export interface FakeGroupOptions {
 export class FakeGroup {
   readonly simulation: Simulation = new Simulation({ seed: 1 })
   /** Number of requests of each type. */
-  readonly asked: Map<Request['type'], number> = new Map()
+  readonly requestCounts: Map<Request['type'], number> = new Map()
   /** Operator commands that have arrived. */
   readonly orders: Operate[] = []
   readonly moves: Move['order'][] = []
@@ -181,19 +181,19 @@ export class FakeGroup {
       bus.subscribe(subject, ({ payload, replyTo }) => {
         const { request, message } = decodePacket(payload)
         const type = message.type as Request['type']
-        this.asked.set(type, (this.asked.get(type) ?? 0) + 1)
+        this.requestCounts.set(type, (this.requestCounts.get(type) ?? 0) + 1)
         if (message.type === 'operate') this.orders.push(message)
-        const told = answer(message)
-        if (told === undefined || replyTo === undefined) return
+        const reply = answer(message)
+        if (reply === undefined || replyTo === undefined) return
         const subject = answerSubject(replyTo, { kind: 'replica', group: of, replica: by() })
-        bus.publish(subject, encodePacket({ request, message: told }))
+        bus.publish(subject, encodePacket({ request, message: reply }))
       })
     }
-    let asked = 0
+    let round = 0
     listen(sees.status(group, replica, '*'), (message) => {
-      const isAsked = message.type === 'status' && message.instances && replica === this.options.leader
-      if (isAsked) asked += 1
-      const instances = isAsked && this.options.instances?.(asked)
+      const isMatch = message.type === 'status' && message.instances && replica === this.options.leader
+      if (isMatch) round += 1
+      const instances = isMatch && this.options.instances?.(round)
       return { ...this.report(replica), ...(instances && { instances }) }
     })
     const { leader, removed, isEarly } = this.options
@@ -202,13 +202,13 @@ export class FakeGroup {
       const { voters = names, learners = [] } = this.report(replica)
       const known = { replicas: [...voters, ...learners], epoch: 4 as Epoch, horizon: 0 as Epoch }
       const welcome = { type: 'welcome', group: of, ...known, retentionMs: 3_600_000, leads: false } as const
-      const isAsked = (message: Message): boolean => message.type === 'hello' && message.leaderless === true
-      listen(sees.hello(manifest.name, '*'), (message) => (isAsked(message) ? welcome : undefined), undefined, of)
+      const isMatch = (message: Message): boolean => message.type === 'hello' && message.leaderless === true
+      listen(sees.hello(manifest.name, '*'), (message) => (isMatch(message) ? welcome : undefined), undefined, of)
     }
     if (replica !== leader) return
     const { options } = this
     const welcome = (): Answer | undefined => {
-      if (removed !== undefined && this.asked.get('hello') === 1) return undefined
+      if (removed !== undefined && this.requestCounts.get('hello') === 1) return undefined
       const { welcomed: replicas = names } = options
       return { type: 'welcome', group, replicas, epoch: 4 as Epoch, horizon: 0 as Epoch, retentionMs: 3_600_000 }
     }
@@ -225,7 +225,7 @@ export class FakeGroup {
       if (message.type === 'view') return viewed(message.place, options.keys?.[message.place] ?? [])
       if (message.type === 'survey') {
         const places = Object.keys(options.keys ?? {}) as Key[]
-        return { type: 'surveyed', places: places.filter((place) => place.startsWith(`${message.kind}/`)) }
+        return { type: 'surveyed', places: places.filter((key) => key.startsWith(`${message.kind}/`)) }
       }
       if (options.found === undefined) return undefined
       const notes = message.type === 'look' && message.notes && options.notes
@@ -234,6 +234,6 @@ export class FakeGroup {
   }
 }
 
-function viewed(place: Key, occupants: readonly KeyEntry[]): Answer {
-  return { type: 'viewed', place, version: occupants[0]?.mark ?? (0 as Revision), occupants }
+function viewed(key: Key, occupants: readonly KeyEntry[]): Answer {
+  return { type: 'viewed', place: key, version: occupants[0]?.mark ?? (0 as Revision), occupants }
 }

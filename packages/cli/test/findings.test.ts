@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { participantName, type StatusReport } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { judge } from '../src/findings/diagnose.ts'
+import { diagnose } from '../src/findings/diagnose.ts'
 import type { Finding } from '../src/findings/finding.ts'
 import type { Observation } from '../src/findings/observation.ts'
 import { FakeGroup } from './fake-group.ts'
@@ -10,12 +10,13 @@ import { collecting, id } from './samples.ts'
 import { situations } from './situations.ts'
 
 /** A finding as an operator reads it. */
-function textOf({ level, sentence, data, blocked, itself, you, command, never }: Finding): string {
-  const lines = [`${level}: ${sentence}`, data, blocked, itself, you, command && `$ ${command.text}`, never]
+function textOf({ level, summary, data, blocked, recovery, action, command, warning }: Finding): string {
+  const lines = [`${level}: ${summary}`, data, blocked, recovery, action, command && `$ ${command.text}`, warning]
   return lines.filter((line) => line !== undefined).join('\n')
 }
 
-const never = 'Do not commit or roll back prepared transactions manually, because their outcome may already be decided.'
+const warning =
+  'Do not commit or roll back prepared transactions manually, because their outcome may already be decided.'
 
 const words: Readonly<Record<keyof typeof situations, string>> = {
   well: `well: All is well.
@@ -29,14 +30,14 @@ These transactions are blocked, and their rows stay locked. Transactions within 
 Once one of them answers, a leader is elected within a second and transactions continue.
 Start n2 or n3.
 $ systemctl start verdict-replica@n2
-${never} Do not create a new group either.`,
+${warning} Do not create a new group either.`,
   'no leader': `act: Transactions across several services cannot commit: the replicas cannot elect a leader.
 Safe. Transactions that were reported as committed stay committed.
 These transactions are blocked, and their rows stay locked. Transactions within a single service continue.
 Once a majority of the replicas can reach each other over NATS, they elect a leader within a second.
 Run the readiness check on the machine of n1:
 $ curl http://127.0.0.1:8081/readyz?verbose
-${never}`,
+${warning}`,
   'one replica down': `wait: n3 does not answer. The group works without it.
 Safe.
 None. If one more replica fails, transactions across several services cannot commit.
@@ -48,13 +49,13 @@ Unknown. While NATS is down, nothing is decided and nothing is lost.
 None, if services can still reach NATS. Otherwise their transactions are blocked, and their rows stay locked.
 Replicas, services and this page reconnect within a second once NATS accepts their connections.
 If no NATS server is running at tls://nats.example.com, start it. No repair is needed afterwards. Otherwise fix the error shown above.
-${never}`,
+${warning}`,
   'a service down': `wait: The payments service does not answer. 3 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
 The rows that they have changed in payments stay locked. Other services are not affected.
 The group resends the outcomes every 5 s. Once payments is back, the transactions finish within seconds.
 Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.
-${never}`,
+${warning}`,
   'a hazard': `act: The orders service has lost its part of a committed transaction.
 The data in orders is wrong until you correct it. The other services commit, as decided.
 None.
@@ -77,7 +78,7 @@ Safe. All are decided, and payments commits or rolls back when it is back.
 The rows that they have changed in payments stay locked. Once 250,000 are waiting, new transactions with this service are refused.
 The group resends the outcomes every 5 s. Once payments is back, it catches up, 512 at a time.
 Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.
-${never}`,
+${warning}`,
   'a failed call': `act: A call from orders has failed permanently: mailer.send.
 The databases are safe: its transaction stays committed. An attempt may have taken effect in an external system, for example by charging a card.
 None.
@@ -92,9 +93,12 @@ If orders is connected to the wrong database, correct its address, and the prepa
 $ verdict txn resolve ${id(1)} --participant orders --by NAME --because TEXT`,
 }
 
-test.each(Object.entries(situations))('%s: says what is wrong, what becomes of it, and what is safe', (name, seen) => {
-  expect(textOf(judge(seen)[0])).toBe(words[name as keyof typeof situations])
-})
+test.each(Object.entries(situations))(
+  '%s: the finding describes the problem, the automatic recovery and the safe action',
+  (name, observation) => {
+    expect(textOf(diagnose(observation)[0])).toBe(words[name as keyof typeof situations])
+  },
+)
 
 test('each finding that reports a problem links to a page of the manual that exists', () => {
   const isPage = (path = ''): boolean => path.endsWith('.md') && existsSync(join(import.meta.dirname, '../../..', path))
@@ -102,76 +106,79 @@ test('each finding that reports a problem links to a page of the manual that exi
     return { id: id(1), participant: participantName('payments'), kind, note: '', ageMs: 60_000 }
   })
   const all = [...Object.values<Observation>(situations), reporting(situations.well, { troubles, collecting })]
-  const wrong = all.flatMap((seen) => judge(seen)).filter(({ level }) => level !== 'well')
+  const wrong = all.flatMap((observation) => diagnose(observation)).filter(({ level }) => level !== 'well')
   expect(wrong.map(({ key, manual }) => [key, isPage(manual)])).toEqual(wrong.map(({ key }) => [key, true]))
 })
 
-test('the worst comes first, and the rest after it', () => {
-  expect(judge(situations['several at once']).map(({ key }) => key)).toEqual([
+test('the most severe finding comes first', () => {
+  expect(diagnose(situations['several at once']).map(({ key }) => key)).toEqual([
     'hazard effects-lost orders',
     'waiting payments',
     'silent n3',
   ])
 })
 
-test('a service that runs is behind, and one whose outcomes all met a hazard is not waited for', () => {
+test('a running service is reported as behind, and outcomes with a hazard do not count as waiting', () => {
   const awaited = [{ participant: participantName('orders'), count: 1, oldestMs: 660_000, heardMs: 500, nextTryMs: 0 }]
-  const keysAfter = (seen: Observation): readonly string[] =>
-    judge(reporting(seen, { awaited })).map(({ key, sentence }) => `${key}: ${sentence}`)
+  const keysAfter = (observation: Observation): readonly string[] =>
+    diagnose(reporting(observation, { awaited })).map(({ key, summary }) => `${key}: ${summary}`)
   expect(keysAfter(situations.well)).toEqual([
     'waiting orders: The orders service is behind. 1 transaction waits for it.',
   ])
   expect(keysAfter(situations['a hazard'])).toEqual([expect.stringMatching(/^hazard effects-lost orders: /)])
 })
 
-test('failed calls of which only the number is known are listed before they are tried again', () => {
-  const [finding] = judge({ ...situations.well, calls: [{ participant: 'orders', failed: 2, calls: [] }] })
+test('the finding suggests listing failed calls first if only their number is known', () => {
+  const [finding] = diagnose({ ...situations.well, calls: [{ participant: 'orders', failed: 2, calls: [] }] })
   expect(finding).toMatchObject({ key: 'calls orders', command: { text: 'verdict call list orders' } })
 })
 
 /** The same group, whose replicas also report this. */
-function reporting(seen: Observation, more: Partial<StatusReport>): Observation {
-  const replicas = seen.replicas.map(({ report, ...each }) => ({
+function reporting(observation: Observation, more: Partial<StatusReport>): Observation {
+  const replicas = observation.replicas.map(({ report, ...each }) => ({
     ...each,
     ...(report && { report: { ...report, ...more } }),
   }))
-  return { ...seen, replicas }
+  return { ...observation, replicas }
 }
 
-test('a stopped replica is started by what has started the others', () => {
-  const [finding] = judge(reporting(situations['one replica down'], { startedBy: 'kubernetes' }))
+test('the command for a stopped replica uses the supervisor of the other replicas', () => {
+  const [finding] = diagnose(reporting(situations['one replica down'], { startedBy: 'kubernetes' }))
   expect(finding.command?.text).toBe('kubectl logs n3 --previous')
 })
 
 test.each([
-  { farewell: undefined, sentence: 'n3 does not answer', level: 'wait', you: 'Start n3.' },
+  { farewell: undefined, summary: 'n3 does not answer', level: 'wait', action: 'Start n3.' },
   {
     farewell: 'full',
-    sentence: 'n3 has stopped: its store is full',
+    summary: 'n3 has stopped: its store is full',
     level: 'act',
-    you: /max-store-size.*Then start n3/,
+    action: /max-store-size.*Then start n3/,
   },
-  { farewell: 'other', sentence: 'n3 has stopped: an error occurred', level: 'act', you: /log/ },
-  { farewell: 'damaged', sentence: 'n3 has stopped: its store has lost data', level: 'act', you: /new replica/ },
-])('a replica that has stopped by itself is judged by its reason: $farewell', ({ farewell, sentence, level, you }) => {
-  const silent = [{ replica: 'n3', silentMs: 360_000, ...(farewell !== undefined && { farewell }) }]
-  const [finding] = judge(reporting(situations['one replica down'], { silent }))
-  expect(finding).toMatchObject({ level, sentence: `${sentence}. The group works without it.` })
-  expect(finding.you).toMatch(you)
-  expect(finding.command?.text.startsWith('systemctl start')).toBe(farewell !== 'damaged')
-})
+  { farewell: 'other', summary: 'n3 has stopped: an error occurred', level: 'act', action: /log/ },
+  { farewell: 'damaged', summary: 'n3 has stopped: its store has lost data', level: 'act', action: /new replica/ },
+])(
+  'the finding for a replica that shut itself down depends on the reason: $farewell',
+  ({ farewell, summary, level, action }) => {
+    const silent = [{ replica: 'n3', silentMs: 360_000, ...(farewell !== undefined && { farewell }) }]
+    const [finding] = diagnose(reporting(situations['one replica down'], { silent }))
+    expect(finding).toMatchObject({ level, summary: `${summary}. The group works without it.` })
+    expect(finding.action).toMatch(action)
+    expect(finding.command?.text.startsWith('systemctl start')).toBe(farewell !== 'damaged')
+  },
+)
 
 test('a permission that keeps the replicas from electing a leader is named', () => {
-  const [finding] = judge(reporting(situations['no leader'], { lacking: 'n1 may not publish on verdict.v1.raft' }))
+  const [finding] = diagnose(reporting(situations['no leader'], { lacking: 'n1 may not publish on verdict.v1.raft' }))
   expect(finding).toMatchObject({
-    said: { by: 'n1', text: 'n1 may not publish on verdict.v1.raft' },
+    quote: { by: 'n1', text: 'n1 may not publish on verdict.v1.raft' },
     command: { text: expect.stringContaining('verdict group permissions ') },
   })
 })
 
-test('a replica that works without one of its permissions is named, too', () => {
-  const [finding] = judge(reporting(situations.well, { lacking: 'n1 may not publish on verdict.v1.ctl' }))
-  expect(finding).toMatchObject({ level: 'act', sentence: 'n1 lacks a NATS permission.', said: { by: 'n1' } })
+test('a missing permission is reported even if the replica works without it', () => {
+  const [finding] = diagnose(reporting(situations.well, { lacking: 'n1 may not publish on verdict.v1.ctl' }))
+  expect(finding).toMatchObject({ level: 'act', summary: 'n1 lacks a NATS permission.', quote: { by: 'n1' } })
 })
 
 test.each([
@@ -179,27 +186,27 @@ test.each([
   { what: 'an election', seen: { ...situations['no leader'], leaderlessMs: 500 }, key: 'electing', level: 'wait' },
   {
     what: 'a connection',
-    seen: { ...situations['NATS away'], unseen: { why: 'The connection is not made yet.', forMs: 500 } },
+    seen: { ...situations['NATS away'], unreachable: { why: 'The connection is not made yet.', forMs: 500 } },
     key: 'connecting',
     level: 'wait',
   },
-])('$what alarms nobody in its first moments', ({ seen, key, level = 'well' }) => {
-  const replicas = seen.replicas.map((each) => ('silentMs' in each ? { ...each, silentMs: 2_000 } : each))
-  expect(judge({ ...seen, replicas })[0]).toMatchObject({ key, level })
+])('$what raises no alarm during the grace period', ({ seen: observation, key, level = 'well' }) => {
+  const replicas = observation.replicas.map((each) => ('silentMs' in each ? { ...each, silentMs: 2_000 } : each))
+  expect(diagnose({ ...observation, replicas })[0]).toMatchObject({ key, level })
 })
 
 test('`verdict status` names a permission that keeps the replicas from electing a leader', async () => {
   const reports = { n2: { voters: ['n1', 'n2', 'n3'], lacking: 'main-n2 may not publish\u001b[2J' } }
   const { code, out } = await new FakeGroup({ reports }).run('status')
-  const [sentence, said] = out.split('\n')
-  expect({ code, sentence, said }).toEqual({
+  const [summary, quote] = out.split('\n')
+  expect({ code, summary, quote }).toEqual({
     code: 4,
-    sentence: 'Transactions across several services cannot commit: the replicas cannot elect a leader.',
-    said: 'n2: main-n2 may not publish\\x1b[2J',
+    summary: 'Transactions across several services cannot commit: the replicas cannot elect a leader.',
+    quote: 'n2: main-n2 may not publish\\x1b[2J',
   })
 })
 
-test('`verdict status` says the same first', async () => {
+test('`verdict status` prints the most severe finding first', async () => {
   const { code, out } = await new FakeGroup({ leader: 'n2', silent: ['n3'] }).run('status')
   expect({ code, out }).toEqual({
     code: 0,

@@ -54,7 +54,7 @@ describe('the client', () => {
     })
   })
 
-  async function ask(): Promise<GroupReply<'welcome'> | undefined | Error> {
+  async function sendHello(): Promise<GroupReply<'welcome'> | undefined | Error> {
     let result: { readonly answered: GroupReply<'welcome'> | undefined | Error } | undefined
     const main = simulation.process('tool', async (world) => {
       const client = new GroupClient(world, namespace(), ownerName('cli'), 2000)
@@ -73,19 +73,19 @@ describe('the client', () => {
 
   test('repeats a request until there is a reply', async () => {
     script = [undefined, undefined, { by: 'n1', message: welcome }]
-    expect(await ask()).toMatchObject({ by: { replica: 'n1' }, message: { replicas: ['n1'] } })
+    expect(await sendHello()).toMatchObject({ by: { replica: 'n1' }, message: { replicas: ['n1'] } })
     expect(requests).toBe(3)
   })
 
   test('gives up after the time-out', async () => {
     script = [undefined]
-    expect(await ask()).toBeUndefined()
+    expect(await sendHello()).toBeUndefined()
     expect(simulation.nowMs).toBeGreaterThanOrEqual(2000)
   })
 
   test('ignores replies of other replicas', async () => {
     script = [{ by: 'n9', message: welcome }]
-    expect(await ask()).toBeUndefined()
+    expect(await sendHello()).toBeUndefined()
   })
 
   test('ignores replies of another type', async () => {
@@ -93,12 +93,12 @@ describe('the client', () => {
       { by: 'n1', message: looked },
       { by: 'n1', message: welcome },
     ]
-    expect(await ask()).toMatchObject({ message: { type: 'welcome' } })
+    expect(await sendHello()).toMatchObject({ message: { type: 'welcome' } })
   })
 
   test('names a replica whose reply cannot be read', async () => {
     script = [{ by: 'n1', message: { ...welcome, replicas: [] } }]
-    expect(await ask()).toMatchObject({
+    expect(await sendHello()).toMatchObject({
       exitCode: 1,
       message: expect.stringMatching(/^n1 answered, and the answer cannot be read: .*replicas/),
     })
@@ -106,6 +106,6 @@ describe('the client', () => {
 
   test('reports that the replica could not read its request', async () => {
     script = [{ by: 'n1', message: { type: 'failure', code: 'malformed-message', message: 'No such thing.' } }]
-    expect(await ask()).toMatchObject({ exitCode: 1, message: 'n1 answered: No such thing.' })
+    expect(await sendHello()).toMatchObject({ exitCode: 1, message: 'n1 answered: No such thing.' })
   })
 })

@@ -41,7 +41,7 @@ describe('verdict group init', () => {
     [['--consensus', 'Raft'], undefined],
     [['--consensus', 'paxos'], 'paxos'],
     [['--consensus', 'Paxos'], 'paxos'],
-  ])('with %j each store knows the algorithm', async (options, consensus) => {
+  ])('with %j, records the consensus algorithm in each store', async (options, consensus) => {
     const terminal = { out: () => undefined, err: () => undefined, paint: (_: string, text: string) => text }
     const context = { terminal, wallMs: Date.now, random: new SeededRandom(1), withGroupClient }
     const args = ['group', 'init', '--name', 'main', '--replicas', 'n1,n2,n3', '--folder', target, ...options]
@@ -50,11 +50,11 @@ describe('verdict group init', () => {
       expect((await identifyLmdbStore(join(target, replica)))?.consensus).toBe(consensus)
   })
 
-  test('says what it made in the fields of the reference', async () => {
+  test('prints the fields that the reference lists', async () => {
     expect(fieldsIn(await initGroup(manifest, target))).toEqual(documentedFields('MadeGroup'))
   })
 
-  test('takes a folder that is there and empty', async () => {
+  test('accepts an existing empty folder', async () => {
     mkdirSync(target, { recursive: true })
     await expect(initGroup(manifest, target)).resolves.toMatchObject({ group: groupIdOf(manifest) })
   })
@@ -67,7 +67,7 @@ describe('verdict group init', () => {
     expect(readdirSync(join(target, '..'))).toEqual(['main'])
   })
 
-  test('refuses to make a group where one is', async () => {
+  test('refuses a folder that already contains a group', async () => {
     await initGroup(manifest, target)
     const again = makeManifest('main', ['n1', 'n2', 'n3'], new SeededRandom(2))
     await expect(initGroup(again, target)).rejects.toThrow(/already contains a group/)

@@ -1,7 +1,7 @@
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import { GroupWatch, type GroupWatchOptions } from '../src/console/group-watch.ts'
-import { judge } from '../src/findings/diagnose.ts'
+import { diagnose } from '../src/findings/diagnose.ts'
 import type { Observation } from '../src/findings/observation.ts'
 import { GroupClient } from '../src/requests/group-client.ts'
 import { FakeGroup } from './fake-group.ts'
@@ -21,10 +21,10 @@ function watchGroup(options: Pick<GroupWatchOptions, 'requestCalls'> = {}) {
     simulation.plan(ms, () => {})
     await simulation.runUntil(() => simulation.nowMs >= endMs, { withinMs: ms + 1 })
   }
-  return { watch, pass, requests: () => group.asked.get('status') ?? 0 }
+  return { watch, pass, requests: () => group.requestCounts.get('status') ?? 0 }
 }
 
-test('many windows share one request a second to each replica, and without a window there is none', async () => {
+test('all windows share one request per second to each replica, and no requests are sent without a window', async () => {
   const { watch, pass, requests } = watchGroup()
   const windows = Array.from({ length: 100 }, () => watch.follow(() => {}))
   await pass(10_000)
@@ -37,23 +37,23 @@ test('many windows share one request a second to each replica, and without a win
   expect(requests()).toBe(before)
 })
 
-test('what is known of deferred calls stays while their service is down, and the page says that it is', async () => {
+test('the last known deferred calls stay visible while their service is down, and the outage is reported', async () => {
   const failed = situations['a failed call'].calls
   const unknown = failed.map(({ participant }) => ({ participant, failed: 0, calls: [], unknown: 'orders is down' }))
   const replies = [failed, unknown]
   const { watch, pass } = watchGroup({ requestCalls: () => Promise.resolve(replies.shift() ?? []) })
   watch.follow(() => {})
   await pass(40_000)
-  expect(judge(await watch.look())).toMatchObject([
-    { sentence: 'A call from orders has failed permanently: mailer.send.' },
-    { level: 'wait', said: { text: 'orders is down' } },
+  expect(diagnose(await watch.look())).toMatchObject([
+    { summary: 'A call from orders has failed permanently: mailer.send.' },
+    { level: 'wait', quote: { text: 'orders is down' } },
   ])
 })
 
-test('a service that does not tell its deferred calls delays nothing', async () => {
+test('a service that does not report its deferred calls does not delay the observation', async () => {
   const { watch, pass } = watchGroup({ requestCalls: () => new Promise(() => {}) })
-  const seen: Observation[] = []
-  watch.follow((observed) => seen.push(observed))
+  const observation: Observation[] = []
+  watch.follow((observed) => observation.push(observed))
   await pass(10_000)
-  expect(seen.length).toBeGreaterThan(5)
+  expect(observation.length).toBeGreaterThan(5)
 })

@@ -27,20 +27,20 @@ test('verdict hazards lists open hazards and stuck transactions', async () => {
   expect(code).toBe(0)
 })
 
-test('verdict hazards says so when there is nothing', async () => {
+test('verdict hazards reports that there are no hazards', async () => {
   const { code, out } = await new FakeGroup({ leader: 'n1' }).run('hazards')
   expect(out).toMatch(/: 0 with an open hazard, 0 in trouble\n$/)
   expect(code).toBe(0)
 })
 
-test('verdict hazards counts what did not fit into the reply, and says so', async () => {
+test('verdict hazards reports how many entries did not fit into the reply', async () => {
   const group = (): FakeGroup => new FakeGroup({ leader: 'n1', reports: { n1: { hazardous: 3, troubled: 2 } } })
   const { out } = await group().run('hazards')
   expect(out).toMatch(/: 3 with an open hazard, 2 in trouble\nThe list is too large for a NATS message/)
   expect((await group().run('status')).out).toMatch(/^n1 .* 3 +2 +1 +0\.1\.0$/m)
 })
 
-test('verdict status shows the age of the oldest, open hazards and troubles', async () => {
+test('verdict status shows the age of the oldest transaction, open hazards and stuck transactions', async () => {
   const troubles = [{ id: id(4), kind: 'poisoned' as const, note: 'a fault', ageMs: 1_000 }]
   const group = new FakeGroup({ leader: 'n1', reports: { n1: { inDoubt, hazardous: 2, troubles, unsettled: 2 } } })
   const { out } = await group.run('status')

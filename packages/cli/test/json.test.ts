@@ -44,7 +44,7 @@ test('verdict txn list --under-way --json has the fields of the reference', asyn
   expect(Object.keys(list.transactions[0] ?? {})).toEqual(['id', 'about', 'ageMs', 'waitingFor'])
 })
 
-test('verdict txn show --json says that nothing is recorded', async () => {
+test('verdict txn show --json reports that nothing is recorded', async () => {
   const nothing = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: id(1) } })
   const { out } = await nothing.run('txn', 'show', id(1), '--json')
   expect(JSON.parse(out)).toEqual({ id: id(1), recorded: false, found: 'none' })

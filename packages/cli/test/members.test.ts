@@ -12,7 +12,7 @@ function groupWith(options: Partial<FakeGroupOptions> = {}, report = {}): FakeGr
 }
 
 describe('verdict group', () => {
-  test('promote gives a replica that was added its vote, by its name', async () => {
+  test('promote finds an added replica by its name and makes it a voter', async () => {
     const group = groupWith()
     const { code, out } = await group.run('group', 'promote', 'N2')
     expect(group.changes).toEqual([`promote ${joined}`])
@@ -22,7 +22,7 @@ describe('verdict group', () => {
     expect(code).toBe(0)
   })
 
-  test('promote waits until the replica has the log, and says once what it waits for', async () => {
+  test('promote waits until the replica has the log, and reports the reason for waiting once', async () => {
     const notYet = { code: 'notCaughtUp', message: 'Not changed: try again later.', retryable: true }
     const group = groupWith({ refusals: [notYet, notYet, notYet] })
     const { code, err } = await group.run('group', 'promote', joined)
@@ -31,7 +31,7 @@ describe('verdict group', () => {
     expect({ code, err }).toEqual({ code: 0, err: waits })
   })
 
-  test('a group on Paxos refuses at once, with the way out', async () => {
+  test('a group on Paxos refuses a change at once, and explains how to move to Raft', async () => {
     const fixed = { code: 'fixedMembers', message: 'The membership was not changed.', retryable: false }
     const group = groupWith({ refusals: [fixed, fixed] })
     const { code, out, err } = await group.run('group', 'remove', 'n2')
@@ -94,7 +94,7 @@ describe('verdict group', () => {
     expect(group.changes).toEqual(changes)
   })
 
-  test('replace, given twice, never removes the new replica', async () => {
+  test('a repeated replace never removes the new replica', async () => {
     const done = { voters: ['n1', joined, 'n3'], learners: [] }
     const group = groupWith({}, done)
     expect(await group.run('group', 'replace', 'n2', '--with', joined)).toMatchObject({ code: 0 })
@@ -109,7 +109,7 @@ describe('verdict group', () => {
     expect(other.changes).toEqual([])
   })
 
-  test('remove, given twice, never removes the replica that has the name now', async () => {
+  test('a repeated remove never removes the replica that has the name now', async () => {
     const group = groupWith({}, { voters: ['n1', joined, 'n3'], learners: [] })
     const { code, err } = await group.run('group', 'remove', 'n2')
     expect({ code, changes: group.changes }).toEqual({ code: 2, changes: [] })
@@ -138,7 +138,7 @@ describe('verdict group', () => {
     expect({ code, err }).toEqual({ code: 3, err: expect.stringContaining('n22 is not a replica of') })
   })
 
-  test('replace asks which one is meant when several were added', async () => {
+  test('replace requires --with if several replicas were added', async () => {
     const group = groupWith({}, { learners: [joined, 'n5-3bcdfgh'] })
     expect((await group.run('group', 'replace', 'n2')).err).toContain('Choose one with --with')
     expect(group.changes).toEqual([])
@@ -167,13 +167,13 @@ describe('verdict group', () => {
     expect(err).toContain('n9 is not a replica of')
   })
 
-  test('without a reply a command may have been run: exit code 6', async () => {
+  test('exits with 6 without a reply, because the command may have run', async () => {
     const { code, err } = await groupWith({ ignoresOrders: true }).run('group', 'remove', 'n2')
     expect(code).toBe(6)
     expect(err).toContain('repeat the command, which is safe')
   })
 
-  test('promote is repeated for as long as it may take, also without a reply for a while', async () => {
+  test('promote retries until its time limit, also while there is no reply', async () => {
     const group = groupWith({ ignoresOrders: true })
     const { code, err } = await group.run('group', 'promote', 'n2', '--wait', '10')
     expect(code).toBe(6)
@@ -193,7 +193,7 @@ describe('verdict group', () => {
     expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('pass only the name: n2.') })
   })
 
-  test('a command whose reply cannot be read may have been run, too', async () => {
+  test('reports that the command may have run if the reply cannot be read', async () => {
     const refused = { code: 'silent', message: 'It does not answer.', retryable: 'perhaps' as never }
     const refusals = Array.from({ length: 100 }, () => refused)
     const { code, err } = await groupWith({ refusals }).run('group', 'remove', 'n2')
@@ -201,14 +201,14 @@ describe('verdict group', () => {
     expect(err).toMatch(/n1 answered, and the answer cannot be read.*The command may have taken effect/)
   })
 
-  test('add refuses a name that no folder and no subject can have', async () => {
+  test('add refuses a name that is invalid for a folder or subject', async () => {
     const { code, err } = await groupWith().run('group', 'add', 'n.4', '--folder', '/nowhere')
     expect(code).toBe(2)
     expect(err).toContain('from a-z, 0-9 and "-"')
   })
 })
 
-test('verdict status shows who joined since the group began, and leaves out who left', async () => {
+test('verdict status lists replicas that joined later, and omits removed replicas', async () => {
   const report = { voters: ['n1', 'n3', joined], learners: [] }
   const group = groupWith({ silent: ['n2'], joined: [] }, report)
   const { out } = await group.run('status')

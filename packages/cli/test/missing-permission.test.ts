@@ -21,10 +21,10 @@ import { ReplicaProcess, verdict } from './replica/replica.ts'
 
 type Kind = Role['kind']
 type Act = 'publish' | 'subscribe'
-type Place = 'log' | '/readyz' | 'onEvent' | 'warning' | 'serve' | 'connect' | 'command'
+type Channel = 'log' | '/readyz' | 'onEvent' | 'warning' | 'serve' | 'connect' | 'command'
 
 /** All subjects that each role needs, and where a missing one is reported at the start. G is the group. */
-const table: readonly (readonly [Kind, Act, subject: string, ...Place[]])[] = [
+const table: readonly (readonly [Kind, Act, subject: string, ...Channel[]])[] = [
   ['replica', 'publish', 'raft.G.n1.*', 'log', '/readyz'],
   ['replica', 'publish', 'ctl.G.*', 'log', '/readyz'],
   ['replica', 'publish', 'ctl.G.*.*', 'log', '/readyz'],
@@ -129,7 +129,7 @@ beforeEach(() => {
 })
 afterAll(() => end.disposeAsync())
 
-test('the table has all that each role needs', () => {
+test('the table lists every subject that each role needs', () => {
   const acts = ['publish', 'subscribe'] as const
   const needed = usersFor(manifest).flatMap(({ user, ...printed }) =>
     acts.flatMap((act) => printed[act].map((subject) => `${user} ${act} ${subject}`)),
@@ -149,7 +149,7 @@ const definePayments = () =>
     operations: { count: operation({ input: z.undefined(), run: () => 1 }) },
   })
 
-type Heard = Partial<Record<Place, string>>
+type Reports = Partial<Record<Channel, string>>
 
 const failureOf = async (begun: Promise<AsyncDisposable>): Promise<string | undefined> => {
   try {
@@ -161,22 +161,22 @@ const failureOf = async (begun: Promise<AsyncDisposable>): Promise<string | unde
 }
 
 /** Runs a command that needs the subject. */
-const command = async (name: string, servers: string, subject: string): Promise<Heard> => {
+const command = async (name: string, servers: string, subject: string): Promise<Reports> => {
   const { name: of, incarnation } = parseGroupId(group)
   const owner = ownerName(name)
   const id = makeId({ group: of, incarnation, epoch: 1 as Epoch, owner, mark: 'kept' }, systemRandom.bytes(12))
   const order = ['txn', 'abort', id, '--by', name, '--because', 'a test', '--yes']
   const needing: Readonly<Record<string, readonly string[]>> = { look: ['txn', 'show', id], operate: order }
-  const asked = needing[subject.split('.')[0] ?? ''] ?? ['status']
+  const args = needing[subject.split('.')[0] ?? ''] ?? ['status']
   const errors: string[] = []
   const terminal: Terminal = { out: () => {}, err: (text) => errors.push(text), paint: (_, text) => text }
   const context = { terminal, wallMs: Date.now, random: systemRandom, withGroupClient }
-  const code = await runProgram([...asked, '--servers', servers, '--owner', name], 'test', context)
+  const code = await runProgram([...args, '--servers', servers, '--owner', name], 'test', context)
   return { command: `${code}: ${errors.join('')}` }
 }
 
 /** What a role reports while it starts, and where. */
-const begin: Readonly<Record<Kind, (servers: string, subject: string) => Promise<Heard>>> = {
+const begin: Readonly<Record<Kind, (servers: string, subject: string) => Promise<Reports>>> = {
   async replica(servers) {
     const log: string[] = []
     const onStatus = (status: NatsStatus): void => {
@@ -209,20 +209,22 @@ const begin: Readonly<Record<Kind, (servers: string, subject: string) => Promise
   operator: (servers, subject) => command(names.operator, servers, subject),
 }
 
-test.each(table.map((row, place) => [place, ...row] as const))(
+test.each(table.map((row, index) => [index, ...row] as const))(
   '%i: a %s without the permission to %s %s',
-  async (row, kind, act, subject, ...places) => {
-    const heard = await begin[kind](loginOf(userWithout(row)), subject)
+  async (row, kind, act, subject, ...channels) => {
+    const reports = await begin[kind](loginOf(userWithout(row)), subject)
     // A subject that is used at once is reported when it is used.
     const named = inFull(subject).replaceAll('.', String.raw`\.`).replaceAll('*', String.raw`(\*|[\w-]+)`)
     const what = `${act === 'publish' ? 'publish on' : 'subscribe to'} ${named}`
     const holder = kind === 'operator' && !subject.startsWith('operate') ? '(a tool|an operator)' : `an? ${kind}`
-    const sentence = `NATS does not let the user ${userWithout(row)} ${what}, which ${holder} needs to do\\. \`verdict group permissions\` prints what each user needs\\.`
-    expect(heard).toEqual(Object.fromEntries(places.map((place) => [place, expect.stringMatching(sentence)])))
+    const expectedMessage = `NATS does not let the user ${userWithout(row)} ${what}, which ${holder} needs to do\\. \`verdict group permissions\` prints what each user needs\\.`
+    expect(reports).toEqual(
+      Object.fromEntries(channels.map((channel) => [channel, expect.stringMatching(expectedMessage)])),
+    )
   },
 )
 
-test('a call without a NATS permission fails at once, with the same sentence', async () => {
+test('a call without a NATS permission fails at once, with the same message', async () => {
   const user = userWithout(table.findIndex(([, , subject]) => subject === 'call.*.checkout'))
   const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
   await using client = await connect({ servers: loginOf(user), owner: names.client })
@@ -247,13 +249,16 @@ test('a replica names a missing permission in its log and in /readyz until it ha
   const running = new ReplicaProcess({ ...settings, VERDICT_NATS_URL: servers })
   try {
     await running.start()
-    const sentence = `NATS does not let the user main-n1 publish on ${control}, which a replica needs to do.`
+    const expectedMessage = `NATS does not let the user main-n1 publish on ${control}, which a replica needs to do.`
     const errors = running.lines.filter(({ level }) => Number(level) >= 40)
     expect(errors).toEqual([
-      expect.objectContaining({ err: expect.objectContaining({ message: expect.stringContaining(sentence) }) }),
+      expect.objectContaining({ err: expect.objectContaining({ message: expect.stringContaining(expectedMessage) }) }),
     ])
     const ready = () => running.get('/readyz')
-    expect(await ready()).toEqual({ code: 503, body: expect.stringContaining(`failed permissions: ${sentence}`) })
+    expect(await ready()).toEqual({
+      code: 503,
+      body: expect.stringContaining(`failed permissions: ${expectedMessage}`),
+    })
     await strict.reconfigure(granting(all))
     await vi.waitFor(async () => expect(await ready()).toEqual({ code: 200, body: 'ok\n' }), {
       timeout: 10_000,

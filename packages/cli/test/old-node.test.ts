@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 const main = join(import.meta.dirname, '..', 'src', 'main.ts')
 const asOldNode = ['--import', 'data:text/javascript,delete Promise.withResolvers']
 
-test.each(['status', 'replica'])('%s says which Node it needs where that is too old', (command) => {
+test.each(['status', 'replica'])('%s reports the required Node version if Node is too old', (command) => {
   const args = ['--conditions=@verdict/source', ...asOldNode, main, command]
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
   const expected = `verdict: Node >=22.13 is required, but this is Node ${process.versions.node}.\n`

@@ -39,7 +39,7 @@ beforeAll(async () => {
 
 afterAll(() => folder.remove())
 
-test('prints as JSON what the reference says', async () => {
+test('prints the JSON that the reference documents', async () => {
   const { out } = await printed('--manifest', manifest, ...names, '--json')
   expect(shapeOf(JSON.parse(out))).toEqual(shapeOf(documented('group permissions')))
 })
@@ -83,7 +83,7 @@ test.each([
   },
 )
 
-test('defines the passwords of a file, as an editor left it, and no others; what it lacks stays in it', async () => {
+test('reads the needed passwords from an edited file, and adds missing passwords to the file', async () => {
   const file = join(folder.path, 'passwords.conf')
   writeFileSync(file, '\ufeff# ours\r\nNATS_PASSWORD_MAIN_N1: "a # b"\r\nNATS_PASSWORD_GONE: "old"')
   const first = await printed('--manifest', manifest, ...names, '--passwords', file)
@@ -100,7 +100,7 @@ test('defines the passwords of a file, as an editor left it, and no others; what
   expect(await printed('--manifest', manifest, '--passwords', file, '--for', 'nsc')).toMatchObject({ code: 2, out: '' })
 })
 
-test('prints the replicas of now, learners too, with or without the manifest', async () => {
+test('prints the current replicas, including learners, with or without the manifest', async () => {
   const [second, fourth] = ['n2-3bcdfgh', 'n4-3bcdfgh']
   const reports = { n1: { voters: ['n1', 'n3', second], learners: [fourth] } }
   const file = join(folder.path, 'fake.json')
@@ -123,7 +123,7 @@ test('prints the replicas of now, learners too, with or without the manifest', a
   }
 })
 
-test('asks for the manifest where an id has room for a part of the name alone, which is in the login as a whole', async () => {
+test('requires the manifest if a replica id contains only a part of the login name', async () => {
   const joined = `${'x'.repeat(24)}-3bcdfgh`
   const reports = { n1: { voters: ['n1', joined, 'n3'], learners: [] } }
   const { code, err } = await new FakeGroup({ leader: 'n1', reports }).run('group', 'permissions')
@@ -146,7 +146,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
   })
   afterAll(() => nats[Symbol.asyncDispose]())
 
-  test('lets a group, its services, clients, tools and operators do all that they have to', async () => {
+  test('allows everything that a group, its services, clients, tools and operators need', async () => {
     await using end = new AsyncDisposableStack()
     const processes = replicas.map((replica) => {
       const settings = {
@@ -238,7 +238,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
     ['stock', 'reads everything', 'subscribe', '>'],
   ] as const
 
-  test('refuses all that the page on permissions says, and that is tried here', () => {
+  test('is tested for every refusal that the page on permissions lists', () => {
     const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/security.md'), 'utf8')
     const table = tablesOf({ text: page }).find(({ columns }) => columns[2] === 'NATS refuses when it')
     expect(table?.rows.flatMap(([, , acts = '']) => acts.split('; '))).toEqual(refused.map(([, what]) => what))
@@ -257,7 +257,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
     await vi.waitFor(() => expect(refusals).toEqual([expect.stringContaining(forbidden)]))
   })
 
-  test('needs nothing of its environment where the passwords are printed, too', async () => {
+  test('needs no environment variables if the passwords are printed too', async () => {
     const file = join(folder.path, 'new.conf')
     const { out } = await printed('--manifest', manifest, ...names, '--passwords', file)
     const [, password = ''] = /^NATS_PASSWORD_STOCK: "(.*)"$/m.exec(readFileSync(file, 'utf8')) ?? []
@@ -266,7 +266,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
     await bus.flush()
   })
 
-  test('lets in a new user whose password is defined in the file that it reads again, as the comment says', async () => {
+  test('admits a new user after a reload if the configuration file defines the password', async () => {
     const { out } = await printed('--manifest', manifest, ...names, '--replicas', [...replicas, 'n4-3bcdfgh'].join(','))
     const [, variable = ''] = /for example (\w+): "…"/.exec(out) ?? []
     await nats.reconfigure(`${variable.replace('N1', 'N4')}: "secret-of-main-n4"\n${out}`)

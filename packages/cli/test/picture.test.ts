@@ -17,7 +17,7 @@ const refused: readonly PictureEvent[] = [
   { kind: 'message', at: 61.1, arrived: 62, from: 'n2', to: 'stock', text: 'answer: aborted' },
 ]
 
-test('a picture in a terminal shows lost messages, deaths, flushes, locks and the decision', () => {
+test('a text picture shows lost messages, crashes, flushes, locks and the decision', () => {
   const picture = makePicture('A refusal', 'ms', refused.toReversed(), (lane) => kinds[lane])
   expect(drawText(picture)).toBe(`A refusal
 
@@ -33,7 +33,7 @@ test('a picture in a terminal shows lost messages, deaths, flushes, locks and th
 `)
 })
 
-test('names and words of others stay text in a terminal and in an SVG', () => {
+test('names and messages from services are escaped in a terminal and in an SVG', () => {
   const hostile = '\u001b[2K\r</text><script>alert("\u202e")</script>'
   const events: readonly PictureEvent[] = [
     { kind: 'message', at: 0, arrived: 1, from: hostile, to: 'n1', text: hostile },

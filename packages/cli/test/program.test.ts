@@ -17,7 +17,7 @@ test.each([
   ['an even number of replicas', ['group', 'init', '--name', 'main', '--replicas', 'n1,n2', '--folder', 'never-made']],
   ['tables of a version that is none', ['postgres', 'schema', '--from', '99']],
   ['a manifest that is not there', ['status', '--manifest', 'never-made.json']],
-])('%s on the command line ends with 2, and speaks on stderr only', async (_, args) => {
+])('%s on the command line exits with 2, and writes only to stderr', async (_, args) => {
   const { code, out, err } = await new FakeGroup({ leader: 'n1' }).run(...args)
   expect({ code, out }).toEqual({ code: 2, out: '' })
   expect(err).not.toBe('')
@@ -31,7 +31,7 @@ test.each([
   ['an option', ['status', '--manifst', 'x'], 'Did you mean --manifest?'],
   ['a name without its option', ['status', 'main'], 'See `verdict status --help`.'],
   ['no operator', ['txn', 'abort', id, '--because', 'x', '--yes'], 'Add --by NAME.'],
-  ['neither who nor why', ['store', 'moved', 'payments', '--yes'], 'Add --by NAME --because TEXT.'],
+  ['neither --by nor --because', ['store', 'moved', 'payments', '--yes'], 'Add --by NAME --because TEXT.'],
   ["an editor's dash", ['txn', 'abort', id, '–by', 'alice'], '–by begins with a typographic dash'],
   [
     'an unknown algorithm',
@@ -39,13 +39,13 @@ test.each([
     "'zab' is invalid. Expected raft or paxos.",
   ],
   ['a manifest elsewhere', ['status', '--manifest', 'nope.json'], 'Pass the manifest.json that'],
-])('%s on the command line is told with the way out', async (_, args, wayOut) => {
+])('%s on the command line is reported with a hint', async (_, args, hint) => {
   const { code, err } = await new FakeGroup({ leader: 'n1' }).run(...args)
   expect(code).toBe(2)
-  expect(err).toContain(wayOut)
+  expect(err).toContain(hint)
 })
 
-test('help and version are data', async () => {
+test('help and version are printed to stdout', async () => {
   const help = await new FakeGroup().run('status', '--help')
   expect(help).toMatchObject({ code: 0, err: '', out: expect.stringContaining('--manifest <file>') })
   expect(await new FakeGroup().run('help', 'status')).toEqual(help)
@@ -59,7 +59,7 @@ test('help and version are data', async () => {
   expect(await new FakeGroup().run('--version')).toEqual({ code: 0, err: '', out: '1.2.3\n' })
 })
 
-test('the SQL of the tables in MySQL is data, with the rights of a user', async () => {
+test('verdict mysql schema prints the SQL to stdout, with the privileges of a user', async () => {
   const { code, out, err } = await new FakeGroup().run('mysql', 'schema', '--user', `o'neill@10.%`)
   expect({ code, err }).toEqual({ code: 0, err: '' })
   expect(out).toMatch(
@@ -67,7 +67,7 @@ test('the SQL of the tables in MySQL is data, with the rights of a user', async 
   )
 })
 
-test('the SQL of the tables is data, with the rights of a role by its name', async () => {
+test('verdict postgres schema prints the SQL to stdout, with the privileges of a role', async () => {
   const { code, out, err } = await new FakeGroup().run('postgres', 'schema', '--role', 'pay"ments')
   expect({ code, err }).toEqual({ code: 0, err: '' })
   expect(out).toMatch(/^create schema verdict;\n.*;\ngrant usage on schema verdict to "pay""ments";\n/s)

@@ -8,7 +8,7 @@ const keys = {
   'setting/rate': [{ mark: 8 as Revision, value: encodePayload(5, 'A value') }],
 }
 
-test('shows who has changed a setting, and why, where that was said', async () => {
+test('verdict setting shows the operator and reason of a change, if they were recorded', async () => {
   const group = new FakeGroup({ leader: 'n1', keys })
   const { out } = await group.run('setting', 'list')
   expect(out.split('\n').map((line) => line.trimEnd())).toEqual([
@@ -22,7 +22,7 @@ test('shows who has changed a setting, and why, where that was said', async () =
   })
 })
 
-test('takes both who and why, or neither', async () => {
+test('verdict setting set requires both --by and --because, or neither', async () => {
   const { code, err } = await new FakeGroup({ leader: 'n1' }).run('setting', 'set', 'rate', '5', '--by', 'alice')
   expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('--by NAME and --because TEXT') })
 })

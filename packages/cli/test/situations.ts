@@ -32,13 +32,13 @@ const leader: StatusReport = {
 
 const observed = (...reports: readonly (Partial<StatusReport> | number | undefined)[]): Observation => ({
   atMs: nowMs,
-  replicas: reports.map((given, place) => {
-    const replica = `n${place + 1}`
-    const known = { replica, isLearner: false }
-    if (given === undefined) return known
-    if (typeof given === 'number') return { ...known, silentMs: given }
-    const role = place === 0 ? 'leader' : 'follower'
-    return { ...known, report: { ...leader, replica, role, underway: place === 0 ? 4 : 0, ...given } }
+  replicas: reports.map((overrides, index) => {
+    const replica = `n${index + 1}`
+    const base = { replica, isLearner: false }
+    if (overrides === undefined) return base
+    if (typeof overrides === 'number') return { ...base, silentMs: overrides }
+    const role = index === 0 ? 'leader' : 'follower'
+    return { ...base, report: { ...leader, replica, role, underway: index === 0 ? 4 : 0, ...overrides } }
   }),
 })
 
@@ -73,7 +73,7 @@ const calls: ObservedCalls = {
 
 const disk = 'could not extend file "base/16384/2619": No space left on device'
 
-/** What an operator may meet. The words of `judge` were written for these. */
+/** States of a group that an operator may encounter. The texts of `diagnose` were written for these. */
 export const situations = {
   well: observed({}, {}, {}),
   'no majority': observed({ role: 'pre-candidate' }, 2 * minute, 130 * minute),
@@ -81,7 +81,7 @@ export const situations = {
   'one replica down': observed({}, {}, 6 * minute),
   'NATS away': {
     ...observed(undefined, undefined, undefined),
-    unseen: {
+    unreachable: {
       why: 'The connection to NATS at tls://nats.example.com is lost. Check that a server is running there.',
       forMs: 2 * minute,
       lostNats: 'tls://nats.example.com',
@@ -96,14 +96,14 @@ export const situations = {
   'a full disk': observed(
     {
       unsettled: 12,
-      inDoubt: Array.from({ length: 12 }, (_, place) => waiting(place, 4 * minute)),
-      troubles: Array.from({ length: 12 }, (_, place) => ({
-        id: id(place),
+      inDoubt: Array.from({ length: 12 }, (_, index) => waiting(index, 4 * minute)),
+      troubles: Array.from({ length: 12 }, (_, index) => ({
+        id: id(index),
         participant: payments,
         kind: 'failing' as const,
         code: 'disk-full' as const,
         note: disk,
-        ageMs: 4 * minute - place,
+        ageMs: 4 * minute - index,
       })),
     },
     {},
@@ -121,7 +121,7 @@ export const situations = {
   '200,000 in doubt': observed(
     {
       unsettled: 200_000,
-      inDoubt: Array.from({ length: 50 }, (_, place) => waiting(place, 94 * minute)),
+      inDoubt: Array.from({ length: 50 }, (_, index) => waiting(index, 94 * minute)),
       awaited: [
         { participant: payments, count: 200_000, oldestMs: 94 * minute, heardMs: 95 * minute, nextTryMs: 1_000 },
       ],

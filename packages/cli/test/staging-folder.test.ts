@@ -41,8 +41,8 @@ test('a staging folder is removed when its command fails, with its error', async
   expect(process.listenerCount('SIGHUP')).toBe(0)
 })
 
-test('what was moved into place survives a power failure', async () => {
-  const [draft, target] = [made(), `${made()}-place`]
+test('a folder that was moved to its target survives a power failure', async () => {
+  const [draft, target] = [made(), `${made()}-target`]
   mkdirSync(join(draft, 'store'))
   await moveIntoPlace(target, draft)
   expect(existsSync(join(target, 'data'))).toBe(true)

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { FakeGroup, manifest } from './fake-group.ts'
 
 describe('verdict status', () => {
-  test('shows all replicas in one table, and those that do not answer as such', async () => {
+  test('shows all replicas in one table, and marks those that do not answer', async () => {
     const { code, out, err } = await new FakeGroup({ leader: 'n2', silent: ['n3'] }).run('status')
     const [, , title, , head, ...rows] = out.split('\n')
     expect(title).toMatch(/^group main_[a-z2-7]{13}, led by n2$/)
@@ -18,7 +18,7 @@ describe('verdict status', () => {
     expect({ code, err }).toEqual({ code: 0, err: '' })
   })
 
-  test('shows the others when one answers what cannot be read, and says which one and why', async () => {
+  test('names a replica whose reply cannot be read, with the reason, and shows the other replicas', async () => {
     const reports = { n3: { term: -1 } }
     const { code, out } = await new FakeGroup({ leader: 'n2', reports }).run('status')
     expect(out).toMatch(/^n1 +follower .*\nn2 +leader .*\nn3 +unreadable( +-){13}$/m)
@@ -36,7 +36,7 @@ describe('verdict status', () => {
     })
   })
 
-  test('says which replica has stopped by itself', async () => {
+  test('reports a replica that has shut itself down', async () => {
     const reports = { n2: { silent: [{ replica: 'n1', silentMs: 61_000, farewell: 'full' }] } }
     const { out } = await new FakeGroup({ leader: 'n2', reports }).run('status')
     expect(out).toMatch(
@@ -44,7 +44,7 @@ describe('verdict status', () => {
     )
   })
 
-  test('tells a lost replica from one that was added and never started, and what to do about each', async () => {
+  test('distinguishes a lost replica from one that was added but never started, with advice for each', async () => {
     const added = 'n4-3bcdfgh'
     const silent = ['n1', added].map((replica) => ({ replica, silentMs: 61_000 }))
     const reports = { n2: { voters: ['n1', 'n2', 'n3'], learners: [added], silent } }
@@ -62,7 +62,7 @@ describe('verdict status', () => {
     expect(JSON.parse(out)).toMatchObject({ leader: 'n2', replicas: [{ role: 'leader' }, { role: 'leader' }, {}] })
   })
 
-  test('without a leader, asks the replicas of the manifest, and ends with 4', async () => {
+  test('without a leader, queries the replicas of the manifest, and exits with 4', async () => {
     await using folder = await mkdtempDisposable(join(tmpdir(), 'verdict-cli-'))
     const file = join(folder.path, 'manifest.json')
     writeFileSync(file, JSON.stringify(manifest))
@@ -75,7 +75,7 @@ describe('verdict status', () => {
     expect(err).toContain('No replica leads')
   })
 
-  describe('with a manifest without any of the present members', () => {
+  describe('with a manifest that lists none of the current members', () => {
     const joined = ['n4-3bcdfgh', 'n5-3bcdfgh', 'n6-3bcdfgh']
     const silent = ['n1', 'n2', 'n3']
     const reports = Object.fromEntries(joined.map((id) => [id, { voters: joined, learners: [] }]))
@@ -84,7 +84,7 @@ describe('verdict status', () => {
     writeFileSync(file, JSON.stringify(manifest))
     afterAll(() => folder.remove())
 
-    test('finds them by their leader', async () => {
+    test('finds the members through their leader', async () => {
       const group = new FakeGroup({ leader: 'n5-3bcdfgh', joined, silent, reports, welcomed: joined })
       const { code, out, err } = await group.run('status', '--manifest', file)
       expect({ code, err }).toEqual({ code: 0, err: '' })
@@ -94,7 +94,7 @@ describe('verdict status', () => {
       expect(out).not.toMatch(/^n1 /m)
     })
 
-    test('without a leader says that the group may live, and asks those that are named', async () => {
+    test('without a leader, reports that the group may still exist, and queries the replicas of --replicas', async () => {
       const group = new FakeGroup({ joined, silent, reports, isEarly: true })
       const { code, err } = await group.run('status', '--manifest', file)
       expect({ code, err }).toEqual({ code: 4, err: expect.stringContaining('The group is not necessarily lost') })
@@ -105,13 +105,13 @@ describe('verdict status', () => {
       expect(named.err).toContain('No replica leads. Nothing can be decided')
     })
 
-    test('takes for a replica only what can be the id of one', async () => {
+    test('accepts only valid replica ids', async () => {
       const { code, err } = await new FakeGroup().run('status', '--manifest', file, '--replicas', 'n1,*')
       expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('Expected replica ids') })
     })
   })
 
-  test('without a leader and a manifest, asks all replicas that any follower names, and ends with 4', async () => {
+  test('without a leader and a manifest, queries all replicas that any follower names, and exits with 4', async () => {
     const reports = { n2: { voters: ['n1', 'n2', 'n3'], learners: ['n4-3bcdfgh'] } }
     const { code, out, err } = await new FakeGroup({ silent: ['n1'], reports }).run('status', '--json')
     expect(JSON.parse(out)).toMatchObject({
@@ -137,13 +137,13 @@ describe('verdict status', () => {
     expect(out).not.toMatch(/^(n0|n3)/m)
   })
 
-  test('chooses none of two groups that have the same name and no leader', async () => {
+  test('refuses to choose between two groups that have the same name and no leader', async () => {
     const { code, out, err } = await new FakeGroup({ namesakes: { n3: 'main_aaaaaaaaaaaaa' as GroupId } }).run('status')
     expect({ code, out }).toEqual({ code: 4, out: '' })
     expect(err).toMatch(/main_\w{13} and main_\w{13} have the same name and no leader.*--manifest/)
   })
 
-  test('without a leader, a manifest and replicas of this release, says how to see them, and ends with 4', async () => {
+  test('without a leader, a manifest or replicas of this release, explains how to find the replicas, and exits with 4', async () => {
     const { code, out, err } = await new FakeGroup({ isEarly: true }).run('status')
     expect({ code, out }).toEqual({ code: 4, out: '' })
     expect(err).toContain('verdict status --manifest FILE')

@@ -14,7 +14,7 @@ test('verdict store moved names the store that was shown, and shows the operator
   expect(group.moves).toEqual([{ from: store.mark, by: 'alice', because: 'a new cluster' }])
 })
 
-test('verdict store moved without --yes changes nothing, shows the store, and ends with 5', async () => {
+test('verdict store moved without --yes changes nothing, shows the store, and exits with 5', async () => {
   const group = new FakeGroup({ leader: 'n1', store })
   const { code, out, err } = await group.run(...moved)
   expect({ code, moves: group.moves }).toEqual({ code: 5, moves: [] })
@@ -22,7 +22,7 @@ test('verdict store moved without --yes changes nothing, shows the store, and en
   expect(err).toMatch(/^verdict: Nothing was done\. .*add --yes\.$/m)
 })
 
-test('verdict store moved ends with 3 where no store is remembered, and with 4 without a leader', async () => {
+test('verdict store moved exits with 3 if no store is recorded, and with 4 without a leader', async () => {
   const { code, err } = await new FakeGroup({ leader: 'n1' }).run(...moved, '--yes')
   expect(code).toBe(3)
   expect(err).toContain('has no store recorded for payments')

@@ -4,7 +4,7 @@ import { table } from '../src/terminal/table.ts'
 
 const columns = [{ title: 'NAME' }, { title: 'COUNT', align: 'right' }, { title: 'NOTE' }] as const
 
-test('each column is as wide as its widest cell, numbers end at the right, nothing trails', () => {
+test('each column is as wide as its widest cell, numbers are right-aligned, and lines have no trailing spaces', () => {
   const rows = [
     ['a', '1', 'x'],
     ['longer', '1000000', 'y'],
@@ -30,6 +30,6 @@ test.each([
   [3_599_999, '59 min'],
   [7_200_000, '2 h'],
   [200_000_000, '2 d'],
-])('an age of %d ms is told as %s', (ageMs, told) => {
-  expect(describeAge(ageMs)).toBe(told)
+])('an age of %d ms is formatted as %s', (ageMs, expected) => {
+  expect(describeAge(ageMs)).toBe(expected)
 })

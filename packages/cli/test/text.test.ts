@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { type CommandContext, print } from '../src/command-context.ts'
 
-test('what a service or client says of itself is only text on an operator’s terminal', () => {
+test('control characters from a service or client are escaped on the terminal', () => {
   const out: string[] = []
   const context = { terminal: { out: (text: string) => out.push(text) } } as unknown as CommandContext
   const holders = [{ owner: 'jobs', process: '\u001b[2K\rbilling\nother', token: 7, value: null }]

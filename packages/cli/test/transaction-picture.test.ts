@@ -76,7 +76,7 @@ test('verdict txn show --picture draws a real transaction by the notes of its le
   expect(unknown.err).toContain('the leader has no notes on this transaction')
 })
 
-test('a picture shows where another leader resumed, who did not reply, and replies of earlier versions', () => {
+test('a picture shows where another leader resumed, missing replies, and replies of earlier versions', () => {
   const [orders, old] = [participantName('orders'), participantName('old')]
   const notes = [
     { atMs: 1, what: 'resume', participant: orders },
@@ -134,7 +134,7 @@ function noted(random: SeededRandom): {
   return { notes: { id: id(1), sinceMs: 0, notes: notes.toSorted((one, other) => one.atMs - other.atMs) }, truth }
 }
 
-test('however the clocks differ, no time in a picture is wrong by more than it says', () => {
+test('the error of each time in a picture is within the stated uncertainty, however the clocks differ', () => {
   const random = new SeededRandom(1)
   for (let example = 0; example < 500; example += 1) {
     const { notes, truth } = noted(random)

@@ -18,31 +18,34 @@ describe('verdict txn show', () => {
     expect(out).toContain('hazard at orders: aborted-met-committed. a row says committed')
   })
 
-  test('shows what its client calls it, in which no character commands the terminal', async () => {
+  test('shows the label of the transaction, with control characters escaped', async () => {
     const found = { ...recorded, about: 'order 4711\u001b[2J' }
     const { out } = await new FakeGroup({ leader: 'n1', found }).run('txn', 'show', recorded.id)
     expect(out).toMatch(/^about +order 4711\\x1b\[2J$/m)
   })
 
-  test.each(['none', 'expired'] as const)('of one that is %s says so, never that it is aborted', async (kind) => {
-    const group = new FakeGroup({ leader: 'n1', found: { kind, id: id(1) } })
-    const { code, out, err } = await group.run('txn', 'show', id(1))
-    expect({ code, out }).toEqual({ code: 3, out: '' })
-    expect(err).toContain('nothing is recorded')
-    expect(err.replace('That does not mean aborted', '')).not.toContain('aborted')
-  })
+  test.each(['none', 'expired'] as const)(
+    'reports a record that is %s, and never reports the transaction as aborted',
+    async (kind) => {
+      const group = new FakeGroup({ leader: 'n1', found: { kind, id: id(1) } })
+      const { code, out, err } = await group.run('txn', 'show', id(1))
+      expect({ code, out }).toEqual({ code: 3, out: '' })
+      expect(err).toContain('nothing is recorded')
+      expect(err.replace('That does not mean aborted', '')).not.toContain('aborted')
+    },
+  )
 
-  test('of a transaction that its participant may have committed alone never says that it may be run again', async () => {
+  test('never suggests a retry for a transaction that may have committed in one phase', async () => {
     const once = id(1, 'once')
     const group = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: once } })
     const { err } = await group.run('txn', 'show', once)
     expect(err).toContain("Check that participant's own data")
     expect(err).not.toContain('may retry it')
-    const kept = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: id(1) } })
-    expect((await kept.run('txn', 'show', id(1))).err).toContain('retry it, but only with this id')
+    const withIdempotencyKey = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: id(1) } })
+    expect((await withIdempotencyKey.run('txn', 'show', id(1))).err).toContain('retry it, but only with this id')
   })
 
-  test('says whose vote one waits for that is under way', async () => {
+  test('names the participants whose votes are missing', async () => {
     const group = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: id(5) }, reports: { n1: { collecting } } })
     const { code, err } = await group.run('txn', 'show', id(5))
     expect(code).toBe(3)
@@ -63,7 +66,7 @@ describe('verdict txn show', () => {
     const { code, err } = await group.run('txn', 'show', 'order-17')
     expect(code).toBe(2)
     expect(err).toContain('"order-17" is not a transaction id')
-    expect(group.asked.get('look')).toBeUndefined()
+    expect(group.requestCounts.get('look')).toBeUndefined()
   })
 
   test('exits with 4 without a leader', async () => {
@@ -72,7 +75,7 @@ describe('verdict txn show', () => {
 })
 
 describe('verdict txn list --in-doubt', () => {
-  test('lists the oldest first, with age and who is waited for', async () => {
+  test('lists the oldest first, with their age and the participants that they wait for', async () => {
     const group = new FakeGroup({ leader: 'n1', reports: { n1: { unsettled: 7, inDoubt } } })
     const { code, out, err } = await group.run('txn', 'list', '--in-doubt')
     expect(err).toMatch(/^\nCheck that these services and their databases are running: orders, payments\./)
@@ -85,7 +88,7 @@ describe('verdict txn list --in-doubt', () => {
     expect(code).toBe(0)
   })
 
-  test('shows beside the id what clients call them, as the other lists do', async () => {
+  test('shows the label beside the id, as the other lists do', async () => {
     const about = 'order 4711'
     const [first, ...others] = inDoubt.map((each) => ({ ...each, about }))
     if (first === undefined) throw new Error('nothing is in doubt')
@@ -102,12 +105,12 @@ describe('verdict txn list --in-doubt', () => {
     expect(await shown('hazards')).toBe(2)
   })
 
-  test('says so when there is none', async () => {
+  test('reports that no transaction is in doubt', async () => {
     const { code, out } = await new FakeGroup({ leader: 'n1' }).run('txn', 'list', '--in-doubt')
     expect({ code, out }).toEqual({ code: 0, out: expect.stringContaining('no transaction is in doubt') })
   })
 
-  test('never says that there is none when the list was too large to be sent', async () => {
+  test('does not report an empty list if the list was too large to be sent', async () => {
     const group = new FakeGroup({ leader: 'n1', reports: { n1: { unsettled: 7 } } })
     const { out } = await group.run('txn', 'list', '--in-doubt')
     expect(out).toMatch(/7 unsettled\. The list is too large for a NATS message/)
@@ -120,7 +123,7 @@ describe('verdict txn list --in-doubt', () => {
 })
 
 describe('verdict txn list --under-way', () => {
-  test('lists who has not voted yet', async () => {
+  test('lists the participants that have not voted yet', async () => {
     const { code, out } = await new FakeGroup({ leader: 'n1', reports: { n1: { underway: 3, collecting } } }).run(
       'txn',
       'list',
@@ -135,12 +138,12 @@ describe('verdict txn list --under-way', () => {
   test.each([
     [0, 'no transaction is collecting votes'],
     [7, '7 collecting votes. The list is too large for a NATS message'],
-  ])('says of %i without a list: %s', async (underway, said) => {
+  ])('reports %i transactions without a list as: %s', async (underway, expected) => {
     const { out } = await new FakeGroup({ leader: 'n1', reports: { n1: { underway } } }).run(
       'txn',
       'list',
       '--under-way',
     )
-    expect(out).toContain(said)
+    expect(out).toContain(expected)
   })
 })

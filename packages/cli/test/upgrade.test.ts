@@ -12,31 +12,31 @@ describe('verdict group upgrade', () => {
     expect(code).toBe(0)
   })
 
-  test('changes nothing while a replica runs the release before, names it, and ends with 5', async () => {
+  test('changes nothing while a replica runs the previous release, names that replica, and exits with 5', async () => {
     const group = new FakeGroup({ leader: 'n1', reports: { n1: next, n2: next }, upgraded: 2 })
     const { code, out, err } = await group.run('group', 'upgrade')
     expect({ code, out }).toEqual({ code: 5, out: '' })
     expect(err).toContain('n3 (release 0.1.0, format 1) would stop')
-    expect(group.asked.get('upgrade')).toBeUndefined()
+    expect(group.requestCounts.get('upgrade')).toBeUndefined()
   })
 
-  test('changes nothing while a replica is silent: it may run the release before', async () => {
+  test('changes nothing while a replica is silent, because it may run the previous release', async () => {
     const group = new FakeGroup({ leader: 'n1', reports: rolled, silent: ['n3'], upgraded: 2 })
     const { code, err } = await group.run('group', 'upgrade')
     expect(code).toBe(5)
     expect(err).toContain('n3 did not answer')
-    expect(group.asked.get('upgrade')).toBeUndefined()
+    expect(group.requestCounts.get('upgrade')).toBeUndefined()
   })
 
-  test('asks for nothing where nothing is to be raised', async () => {
+  test('sends no upgrade request if the format is already the newest', async () => {
     const group = new FakeGroup({ leader: 'n1', upgraded: 1 })
     const { code, out } = await group.run('group', 'upgrade')
     expect(out).toContain('already has format 1')
     expect(code).toBe(0)
-    expect(group.asked.get('upgrade')).toBeUndefined()
+    expect(group.requestCounts.get('upgrade')).toBeUndefined()
   })
 
-  test('without an answer, says that it may have happened, and ends with 6', async () => {
+  test('without a reply, reports that the format may have been raised, and exits with 6', async () => {
     const { code, err } = await new FakeGroup({ leader: 'n1', reports: rolled }).run('group', 'upgrade')
     expect(code).toBe(6)
     expect(err).toContain('format may have been raised')

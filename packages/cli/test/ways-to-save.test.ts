@@ -77,7 +77,7 @@ describe.each(Object.entries(files))('the %s', (_, { text, read }) => {
   })
 })
 
-test('a file in an old code page is refused, and how to save it is said', () => {
+test('a file in a legacy code page is refused, with advice on how to save it', () => {
   const file = join(folder.path, 'latin1.json')
   writeFileSync(file, Buffer.from('{ "dataFolder": "Größe" }', 'latin1'))
   expect(() => readConfiguration({ VERDICT_CONFIG: file })).toThrow(/save it as UTF-8/)
@@ -141,8 +141,8 @@ describe.each(Object.entries(settings))('the variables of %s', (_, [clean, read]
   })
 })
 
-describe('names that stand for one of a few things', () => {
-  test.each(['INFO', 'Info'])('are taken in any letters: VERDICT_LOG_LEVEL=%s', (level) => {
+describe('enumerated settings', () => {
+  test.each(['INFO', 'Info'])('are case-insensitive: VERDICT_LOG_LEVEL=%s', (level) => {
     expect(readConfiguration({ ...coordinator, VERDICT_LOG_LEVEL: level }).logLevel).toBe('info')
   })
 
@@ -151,7 +151,7 @@ describe('names that stand for one of a few things', () => {
     ['OTEL_TRACES_SAMPLER', 'Always_On', 'always_on'],
     ['OTEL_PROPAGATORS', 'TraceContext, foo', 'tracecontext'],
     ['OTEL_SERVICE_NAME', 'Payments', 'Payments'],
-  ])('are given to the SDK as it wants them: %s=%s', (variable, value, wanted) => {
+  ])('are normalized for the OpenTelemetry SDK: %s=%s', (variable, value, wanted) => {
     expect(badValues({ [variable]: value })).toEqual([])
     expect(normalisedEnv({ [variable]: value })).toEqual({ [variable]: wanted })
   })
@@ -161,11 +161,11 @@ test.each([' INFO\r', '"info"', ''])('the level %j of a log is info', (level) =>
   expect(createLog({ name: 'payments', level }).level).toBe('info')
 })
 
-test('a level that no log has is told with those that it may have', () => {
+test('an unknown log level is reported with the valid levels', () => {
   expect(() => createLog({ name: 'payments', level: 'loud' })).toThrow(/"loud" is not a log level.*warn/)
 })
 
-test('a certificate for OpenTelemetry, which reads it by itself, has to be saved as it wants it, and that is said', () => {
+test('a certificate that OpenTelemetry reads itself is refused with advice if it has the wrong encoding', () => {
   const file = join(folder.path, 'collector.pem')
   const found = (text: string) => {
     writeFileSync(file, text)
@@ -177,13 +177,13 @@ test('a certificate for OpenTelemetry, which reads it by itself, has to be saved
   ])
 })
 
-test('an empty variable is told by its name where there is no sense in it, and is none where there is a default', () => {
+test('an empty variable is reported by name if it is required, and ignored if it has a default', () => {
   expect(() => readConfiguration({ ...coordinator, VERDICT_REPLICA: '""' })).toThrow(/VERDICT_REPLICA: /)
   expect(envOf({ NATS_URL: '', GROUP: ' ', HTTP_PORT: "''" })).toEqual({})
   expect(badValues({ OTEL_TRACES_SAMPLER: '""' })).toEqual([])
 })
 
-test('a password is taken as it stands', () => {
+test('a password is used unchanged', () => {
   const environment = { VERDICT_NATS_URL: 'nats://127.0.0.1', VERDICT_NATS_USER: 'shop', VERDICT_NATS_PASSWORD: '"x" ' }
   expect(readAccess({}, environment).options).toMatchObject({ user: 'shop', pass: '"x" ' })
 })

@@ -7,7 +7,7 @@ import { Console } from '../../../packages/cli/src/console/console.ts'
 import { GroupWatch } from '../../../packages/cli/src/console/group-watch.ts'
 import type { Observer } from '../../../packages/cli/src/console/live-streams.ts'
 import type { RunCommand } from '../../../packages/cli/src/console/run-command.ts'
-import { judge } from '../../../packages/cli/src/findings/diagnose.ts'
+import { diagnose } from '../../../packages/cli/src/findings/diagnose.ts'
 import type { Observation } from '../../../packages/cli/src/findings/observation.ts'
 import { GroupClient } from '../../../packages/cli/src/requests/group-client.ts'
 import { FakeGroup } from '../../../packages/cli/test/fake-group.ts'
@@ -21,8 +21,8 @@ import { startChromium } from './chromium.ts'
 class ScriptedGroup implements Observer {
   now: Observation = situations.well
   windows = 0
-  /** How often a window was told. */
-  told = 0
+  /** How many updates were sent to windows. */
+  updateCount = 0
 
   look(): Promise<Observation> {
     return Promise.resolve(this.now)
@@ -31,7 +31,7 @@ class ScriptedGroup implements Observer {
   follow(listener: (observed: Observation) => void): () => void {
     this.windows += 1
     const timer = setInterval(() => {
-      this.told += 1
+      this.updateCount += 1
       listener(this.now)
     }, 100)
     return () => {
@@ -76,23 +76,23 @@ async function open({ link }: Console): Promise<Page> {
   return page
 }
 
-/** Waits until this is the first thing that the page says. */
-async function says(page: Page, sentence: string | RegExp): Promise<void> {
-  await page.getByRole('heading', { level: 1, name: sentence }).waitFor()
+/** Waits until the page has this main heading. */
+async function waitForHeading(page: Page, summary: string | RegExp): Promise<void> {
+  await page.getByRole('heading', { level: 1, name: summary }).waitFor()
 }
 
-test('each situation is shown as it comes, without a reload', async () => {
+test('the page shows each new situation without a reload', async () => {
   const page = await open(await serve())
-  for (const seen of Object.values<Observation>(situations)) {
-    const [{ sentence, data, blocked, itself }] = judge(seen)
-    group.now = seen
-    await says(page, sentence)
+  for (const observation of Object.values<Observation>(situations)) {
+    const [{ summary, data, blocked, recovery }] = diagnose(observation)
+    group.now = observation
+    await waitForHeading(page, summary)
     const answers = await page.getByRole('definition').allTextContents()
-    expect(answers).toEqual(expect.arrayContaining([data, blocked, itself]))
+    expect(answers).toEqual(expect.arrayContaining([data, blocked, recovery]))
   }
 })
 
-test('the keyboard alone reaches and opens all of it, and what is open stays so', async () => {
+test('the keyboard reaches and opens every section, and open sections stay open', async () => {
   group.now = situations['several at once']
   const page = await open(await serve())
   const payments = page.getByRole('group').filter({ hasText: 'The payments service' })
@@ -106,7 +106,7 @@ test('the keyboard alone reaches and opens all of it, and what is open stays so'
   expect(await summary.count()).toBe(1)
 })
 
-test('a screen reader finds names and roles, and reads out another fact, but no new numbers', async () => {
+test('a screen reader finds names and roles, and announces a new finding but not changed numbers', async () => {
   const worse = (unsettled: number): Observation => {
     const [first, ...others] = situations['200,000 in doubt'].replicas
     const [payments] = first?.report?.awaited ?? []
@@ -119,7 +119,7 @@ test('a screen reader finds names and roles, and reads out another fact, but no 
   group.now = worse(7)
   await spoken.getByText('7 transactions wait').waitFor()
   group.now = worse(8)
-  await says(page, /8 transactions wait/)
+  await waitForHeading(page, /8 transactions wait/)
   expect(await spoken.textContent()).toContain('7 transactions wait')
   group.now = situations['several at once']
   await spoken.getByText('The orders service has lost').waitFor()
@@ -145,8 +145,8 @@ test('a hazard is resolved from the page, which first shows the transaction and 
   await page.getByText('Record a manual repair').first().click()
   await page.getByLabel('Your name').fill('alice')
   await page.getByLabel('Reason').fill('<b>by hand</b>')
-  const heard = group.told
-  await vi.waitFor(() => expect(group.told).toBeGreaterThan(heard + 2))
+  const countBefore = group.updateCount
+  await vi.waitFor(() => expect(group.updateCount).toBeGreaterThan(countBefore + 2))
   expect(orders).toEqual([])
   await page.getByLabel('Reason').press('Enter')
   await page.getByRole('status').getByText('Done.').waitFor()
@@ -154,7 +154,7 @@ test('a hazard is resolved from the page, which first shows the transaction and 
   expect(orders).toEqual([['txn', 'resolve', ...reasons, '--', recorded.id]])
 })
 
-test('names and reasons that look like markup are text', async () => {
+test('names and reasons that look like markup are escaped', async () => {
   const [call] = situations['a failed call'].calls
   group.now = situations['a failed call']
   const page = await open(await serve())
@@ -162,35 +162,35 @@ test('names and reasons that look like markup are text', async () => {
   expect(await page.locator('b[onclick]').count()).toBe(0)
 })
 
-test('200,000 transactions in doubt are one sentence and a small page', async () => {
+test('200,000 transactions in doubt give one finding and a small page', async () => {
   group.now = situations['200,000 in doubt']
   const page = await open(await serve())
-  await says(page, /200,000 transactions wait for it/)
+  await waitForHeading(page, /200,000 transactions wait for it/)
   expect((await page.content()).length).toBeLessThan(20_000)
 })
 
-test('eight windows stay up to date, and no window leaves no request behind', async () => {
+test('eight windows stay up to date, and requests stop when no window is open', async () => {
   const served = await serve()
   const first = await open(served)
   const others = await Promise.all(Array.from({ length: 7 }, () => context.newPage()))
   const pages = [first, ...others]
   await Promise.all(others.map((page) => page.goto(first.url())))
   group.now = situations['one replica down']
-  await Promise.all(pages.map((page) => says(page, /^n3 does not answer/)))
+  await Promise.all(pages.map((page) => waitForHeading(page, /^n3 does not answer/)))
   expect(await first.getByRole('alert').isVisible()).toBe(false)
   await Promise.all(pages.map((page) => page.close()))
   await vi.waitFor(() => expect(group.windows).toBe(0))
 })
 
-test('a page whose console has stopped says that it is old', async () => {
+test('a page reports that it is out of date when its console stops', async () => {
   const served = await serve()
   const page = await open(served)
-  await says(page, 'All is well.')
+  await waitForHeading(page, 'All is well.')
   await served[Symbol.asyncDispose]()
   await page.getByRole('alert').getByText('This page is out of date').waitFor()
 })
 
-test('a group that loses its leader, and then its majority, is followed', async () => {
+test('the page follows a group that loses its leader and then its majority', async () => {
   const manifest = makeManifest('main', ['n1', 'n2', 'n3'], systemRandom)
   const world: World = { clock: systemClock, random: systemRandom, bus: new MemoryBus() }
   end.defer(() => world.bus.close())
@@ -207,7 +207,7 @@ test('a group that loses its leader, and then its majority, is followed', async 
   const watch = new GroupWatch({ name: groupName('main'), address: 'memory', clock: systemClock })
   watch.connected(new GroupClient(world, namespace(), ownerName('cli')))
   const page = await open(await serve(watch))
-  await says(page, 'All is well.')
+  await waitForHeading(page, 'All is well.')
 
   const stopLeader = async (): Promise<string> => {
     const [name, coordinator] = await vi.waitFor(() => {
@@ -219,7 +219,7 @@ test('a group that loses its leader, and then its majority, is followed', async 
     return name
   }
   const first = await stopLeader()
-  await says(page, `${first} does not answer. The group works without it.`)
+  await waitForHeading(page, `${first} does not answer. The group works without it.`)
   await stopLeader()
-  await says(page, /^Transactions across several services cannot commit: 2 of 3/)
+  await waitForHeading(page, /^Transactions across several services cannot commit: 2 of 3/)
 })

@@ -63,7 +63,7 @@ const defineOrders = (connectionString: string) =>
     },
   })
 
-test('a night at the console: whoever follows the page puts all of it right', async ({ skip }) => {
+test('an operator repairs a series of faults by following the console', async ({ skip }) => {
   const browser = await startChromium().catch((error: Error) => error)
   if (browser instanceof Error) return skip(browser.message)
   end.use(browser)
@@ -133,19 +133,19 @@ test('a night at the console: whoever follows the page puts all of it right', as
   const page = await browser.newPage()
   page.setDefaultTimeout(60_000)
   await page.goto(link)
-  const says = (sentence: RegExp) => page.getByRole('heading', { level: 1, name: sentence }).waitFor()
+  const waitForHeading = (heading: RegExp) => page.getByRole('heading', { level: 1, name: heading }).waitFor()
 
-  // Without a leader nothing else can be put right, so the page says that first.
-  await says(/^Transactions across several services cannot commit: the replicas cannot elect a leader/)
+  // Nothing else can be repaired without a leader, so the page reports that first.
+  await waitForHeading(/^Transactions across several services cannot commit: the replicas cannot elect a leader/)
   await page.getByText(/NATS does not let the user main-n2 publish on verdict\.v1\.raft/).waitFor()
   const command = await page.locator('.command code').first().textContent()
-  const printUsers = argumentsOf(`${command}`).map((word, place, all) =>
-    word === 'NAMES' ? namesAfter(all[place - 1]) : word,
+  const printUsers = argumentsOf(`${command}`).map((word, index, all) =>
+    word === 'NAMES' ? namesAfter(all[index - 1]) : word,
   )
   await nats.reconfigure(configurationOf(await run(ops, ...printUsers, '--json')))
 
-  // Of the lost order the page has what the client called it.
-  await says(/^The orders service has lost its part of a committed transaction/)
+  // The page shows the label that the client gave the lost order.
+  await waitForHeading(/^The orders service has lost its part of a committed transaction/)
   const label = await page.getByRole('blockquote').first().textContent()
   const [, order, cents] = /order (\w+), (\d+) cents/.exec(`${label}`) ?? []
   await query(database, 'insert into placed_order values ($1, $2)', [order, cents])
@@ -157,20 +157,20 @@ test('a night at the console: whoever follows the page puts all of it right', as
   await page.getByText('Done.').waitFor()
   await page.getByRole('link', { name: 'Now' }).click()
 
-  await says(/^The payments service cannot finish 1 transaction: its disk is full/)
+  await waitForHeading(/^The payments service cannot finish 1 transaction: its disk is full/)
   await page.getByText('Free up space on the disk of its database.').waitFor()
   rmSync(fill)
 
-  await says(/^n3 does not answer/)
+  await waitForHeading(/^n3 does not answer/)
   const lost = await page.getByText(/^verdict group add n3/).textContent()
   const added = await run(ops, ...argumentsOf(`${lost}`.replace('/var/lib/verdict', folder.path)))
   await nats.reconfigure(configurationOf(await run(ops, ...printUsers, '--json')))
   await startReplica('n3')
   const [replace = ''] = /group replace .*$/m.exec(added.out) ?? []
   await run(ops, ...replace.split(' '))
-  await says(/^All is well/)
+  await waitForHeading(/^All is well/)
 
-  // In the morning the books balance, and the group has who did what, and why.
+  // In the morning the books balance, and the group has recorded the operator and the reason of each repair.
   const orders = await query(database, 'select id, cents from placed_order order by id')
   expect(orders).toEqual([
     { id: 'first', cents: 100 },

@@ -52,7 +52,7 @@ const functions: Readonly<Record<string, (...args: never[]) => string>> = {
 }
 
 /**
- * Renders what templates of Helm may say here: values by their paths, `with`, and the functions above.
+ * Renders the subset of Helm templates that the chart may use: values by their paths, `with`, and the functions above.
  * @throws Error for anything else, which only Helm could render.
  */
 function render(template: string, root: object): string {
@@ -65,10 +65,10 @@ function render(template: string, root: object): string {
   )) {
     if (isShown()) text += template.slice(end, index)
     end = index + whole.length
-    const said = trimming ?? plain ?? ''
-    if (said === 'end') dots.pop()
-    else if (said.startsWith('with ')) dots.push(isShown() ? evaluate(said.slice(5), dots.at(-1)) : undefined)
-    else if (isShown()) text += String(evaluate(said, dots.at(-1)))
+    const directive = trimming ?? plain ?? ''
+    if (directive === 'end') dots.pop()
+    else if (directive.startsWith('with ')) dots.push(isShown() ? evaluate(directive.slice(5), dots.at(-1)) : undefined)
+    else if (isShown()) text += String(evaluate(directive, dots.at(-1)))
   }
   return text + template.slice(end)
 }
@@ -78,24 +78,24 @@ function isEmpty(value: unknown): boolean {
 }
 
 function evaluate(expression: string, dot: unknown): unknown {
-  return expression.split(' | ').reduce<unknown>((piped, stage, place) => {
+  return expression.split(' | ').reduce<unknown>((piped, stage, index) => {
     const [first = '', ...rest] = stage.split(' ')
     const call = functions[first]
     const args = (call ? rest : [first, ...rest]).map((word) => read(word, dot))
-    if (call) return call(...([...args, ...(place > 0 ? [piped] : [])] as never[]))
-    if (place > 0 || args.length !== 1)
-      throw new Error(`The chart says {{ ${expression} }}, which only Helm can render.`)
+    if (call) return call(...([...args, ...(index > 0 ? [piped] : [])] as never[]))
+    if (index > 0 || args.length !== 1)
+      throw new Error(`The chart contains {{ ${expression} }}, which only Helm can render.`)
     return args[0]
   }, undefined)
 }
 
 function read(word: string, dot: unknown): unknown {
   if (/^\d+$/.test(word)) return Number(word)
-  if (!/^\.[\w.]*$/.test(word)) throw new Error(`The chart says ${word}, which only Helm can render.`)
+  if (!/^\.[\w.]*$/.test(word)) throw new Error(`The chart contains ${word}, which only Helm can render.`)
   const steps = word.split('.').filter(Boolean)
   return steps.reduce<unknown>((value, step) => {
     const found = Object.entries(value ?? {}).find(([name]) => name === step)
-    if (found === undefined) throw new Error(`The chart asks for ${word}, and there is no ${step}.`)
+    if (found === undefined) throw new Error(`The chart refers to ${word}, and there is no ${step}.`)
     return found[1]
   }, dot)
 }

@@ -15,7 +15,7 @@ afterAll(() => folder.remove())
 const calls = join(folder.path, 'calls')
 const typed = join(folder.path, 'typed')
 
-/** Programs that do nothing but note their words, one call a line; what asks them gets one word. */
+/** Stub programs that record their arguments, one call per line, and print one word. */
 const noted = ['chown', 'cp', 'curl', 'date', 'docker', 'helm', 'install', 'jq', 'kubectl', 'nats-server', 'node']
 const others = ['npm', 'openssl', 'psql', 'rm', 'sh', 'systemctl', 'tr', 'useradd', 'verdict']
 const note = `#!/bin/sh
@@ -94,7 +94,7 @@ test.each([
   ['docs/operate/upgrading.md', 2],
   ['docs/operate/runbooks/*.md', 18],
   ['infra/deploy/helm/README.md', 10],
-])('every command that %s shows is one', async (path, least) => {
+])('every command that %s shows is valid', async (path, least) => {
   const commands = commandsOf(
     sources(path)
       .map(({ text }) => text)

@@ -14,7 +14,7 @@ import { type ComposeService, compose, deployed, type Environment, image, replic
 const run = promisify(execFile)
 const services: Readonly<Record<string, ComposeService | undefined>> = compose().services
 
-/** `docker` for a shell: hands its words to the test, and says what that answers. */
+/** A `docker` script that passes its arguments to the test, and prints the test's reply. */
 const docker = `
 const body = JSON.stringify(process.argv.slice(2))
 fetch(process.env.ENGINE, { method: 'POST', body }).then((answer) => answer.json()).then(({ code, out, err }) => {
@@ -79,7 +79,7 @@ export class Engine implements AsyncDisposable {
     return this.#nats?.port
   }
 
-  /** What `.env` says. */
+  /** The variables in `.env`. */
   variables(): Environment {
     const file = join(this.home, '.env')
     const lines = existsSync(file) ? readFileSync(file, 'utf8').matchAll(/^(\w+)[:=] *"(.*)"$/gm) : []
@@ -136,7 +136,7 @@ export class Engine implements AsyncDisposable {
     await replica.start()
   }
 
-  /** Asks as the engine does, by the health check of the image. */
+  /** Runs the health check of the image, as the engine does. */
   async #healthy(name: string): Promise<void> {
     const [shell = '', ...check] = image().healthCheck
     const { lines } = this.#running.get(name)?.replica ?? { lines: [] }

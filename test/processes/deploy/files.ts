@@ -4,7 +4,7 @@ import { parse } from 'yaml'
 
 const folder = join(import.meta.dirname, '../../../infra/deploy')
 
-/** What a file of infra/deploy says. */
+/** Reads a file of infra/deploy. */
 export function deployed(file: string): string {
   return readFileSync(join(folder, file), 'utf8')
 }

@@ -82,7 +82,7 @@ if (verb === 'exec') {
   const inPod = rest.map((word) => (word.startsWith('/') ? join(pods, pod, word) : word))
   process.exitCode = spawnSync(program, inPod, { stdio: 'inherit' }).status
 } else {
-  const [from, to] = args.slice(2).map((place) => place.replace(/^([\\w-]+):/, (_, pod) => join(pods, pod)))
+  const [from, to] = args.slice(2).map((path) => path.replace(/^([\\w-]+):/, (_, pod) => join(pods, pod)))
   cpSync(from, existsSync(to) ? join(to, basename(from)) : to, { recursive: true })
 }`
 
@@ -133,8 +133,8 @@ test('the logins of the chart are those that NATS gets, and a replica reads them
   const { stdout, stderr } = await run('verdict', args, { env: env(), cwd: folder.path })
   expect(stderr).not.toContain('has new passwords')
   for (const pod of pods) {
-    const place = { VERDICT_REPLICA: pod, VERDICT_GROUP_FILE: '/data/manifest.json', VERDICT_DATA_FOLDER: '/data' }
-    const { natsUser, natsPassword } = readConfiguration({ ...place, VERDICT_CONFIG: at(`${pod}.json`) })
+    const paths = { VERDICT_REPLICA: pod, VERDICT_GROUP_FILE: '/data/manifest.json', VERDICT_DATA_FOLDER: '/data' }
+    const { natsUser, natsPassword } = readConfiguration({ ...paths, VERDICT_CONFIG: at(`${pod}.json`) })
     expect(stdout).toContain(`user: "${natsUser}"`)
     expect(stdout).toContain(`: "${natsPassword}"`)
     expect(statSync(at(`${pod}.json`)).mode & 0o777).toBe(0o600)

@@ -21,7 +21,7 @@ const { StatefulSet: set, PodDisruptionBudget: budget, Service: service } = char
 const pod = set.spec.template.spec
 const [container] = pod.containers
 
-/** What a JSON schema says of objects. */
+/** The part of a JSON schema that describes objects. */
 interface Schema {
   readonly properties?: Readonly<Record<string, Schema>>
 }
@@ -66,7 +66,7 @@ describe('a replica can use its settings', () => {
   })
 })
 
-test('every setting that a file or its manual names is one', () => {
+test('every setting that a file or its manual names exists', () => {
   const files = [...sources('infra/deploy/**/*'), ...sources('docs/operate/deployment.md')]
   const named = files.flatMap(({ text }) => text.match(/\bVERDICT_\w+/g) ?? [])
   const known = [...Object.values(settings), configurationFile].map(({ variable }) => variable)
@@ -93,15 +93,15 @@ test('the image has no secret, and runs `verdict replica` of the package that wa
   expect(command).toEqual([Object.keys(manifest.bin)[0], 'replica'])
   const [tarball = ''] = /"\/packed\/.*"/.exec(deployed('Dockerfile')) ?? []
   const file = join(import.meta.dirname, '../../../package.json')
-  const said = execFileSync('sh', ['-c', `echo ${tarball.replace('/package.json', file)}`], { encoding: 'utf8' })
-  expect(said).toBe(`/packed/${manifest.name}-${manifest.version}.tgz\n`)
+  const output = execFileSync('sh', ['-c', `echo ${tarball.replace('/package.json', file)}`], { encoding: 'utf8' })
+  expect(output).toBe(`/packed/${manifest.name}-${manifest.version}.tgz\n`)
   const libraries = [...deployed('Dockerfile').matchAll(/@opentelemetry\/[\w-]+/g)].map(([name]) => name)
   expect(libraries.toSorted()).toEqual(
     Object.keys(manifest.peerDependenciesMeta).filter((name) => name.startsWith('@opentelemetry/')),
   )
 })
 
-test('everybody means the same port and the same user', () => {
+test('all files use the same port and the same user', () => {
   const port = Number(ofImage.VERDICT_HTTP_PORT)
   expect(Number(instructions.EXPOSE)).toBe(port)
   expect(container.ports).toEqual([{ name: 'health', containerPort: port }])
@@ -119,7 +119,7 @@ describe('without a majority', () => {
     expect([codeOf(container.startupProbe), codeOf(container.livenessProbe)]).toEqual([200, 200])
   })
 
-  test('none is ready', () => {
+  test('no replica is ready', () => {
     expect(codeOf(container.readinessProbe)).toBe(503)
     expect(image().healthCheck.at(-1)).toContain(container.readinessProbe.httpGet.path)
   })
@@ -146,7 +146,7 @@ test('the schema of the chart knows each of its values', () => {
   )
 })
 
-test('a replica has the time to stop that it may take', () => {
+test('the grace period is long enough for a replica to stop', () => {
   const longestMs =
     Number(valueBehind('const maxStopMs = ', 'cli')) + Number(valueBehind('const maxStopMs = ', 'telemetry'))
   const given = [
@@ -163,7 +163,7 @@ test('a volume has room for the largest store', () => {
   expect(Number(/^(\d+)Gi$/.exec(storage)?.[1]) * 1024 ** 3).toBeGreaterThan(largest)
 })
 
-test('the budget is for the pods of the group, and lets one go', () => {
+test('the disruption budget selects the pods of the group, and allows one to be unavailable', () => {
   expect(budget.spec).toEqual({ maxUnavailable: 1, selector: set.spec.selector })
   expect(set.spec.template.metadata.labels).toEqual(set.spec.selector.matchLabels)
 })

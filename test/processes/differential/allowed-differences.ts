@@ -6,7 +6,7 @@ interface Site {
   /** The steps that contain it, from the outermost. */
   readonly around: readonly Step[]
   readonly strand: number
-  /** Whether the code last waited for something other than the branch. Verdict then cannot tell which client the code belongs to. */
+  /** Whether the code last waited for something other than the branch. Verdict then cannot determine which client the code belongs to. */
   readonly followsWait: boolean
 }
 

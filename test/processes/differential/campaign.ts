@@ -1,4 +1,4 @@
-import { type Finding, type Judgement, judge, passes } from './check.ts'
+import { type CheckResult, checkProgram, type Finding, passes } from './check.ts'
 import type { Server } from './database.ts'
 import { generate, shrink } from './generator.ts'
 import { librariesOf } from './libraries.ts'
@@ -30,28 +30,28 @@ const maxHangs = 3
 /** After this time the shrinker reports the smallest program that it has found. */
 const shrinkMs = 15_000
 
-/** Generates and judges programs. Only one campaign may run in a process at a time, because warnings do not say where they come from. */
+/** Generates and checks programs. Only one campaign may run in a process at a time, because warnings do not identify their source. */
 export async function runCampaign(campaign: Campaign): Promise<Report> {
   const { server, library, mode, from, seeds, examples, onProgram } = campaign
   const open = librariesOf(server.name)[library]
   if (open === undefined) throw new Error(`There is no library ${library} for ${server.name}.`)
   let subject = await openSubject(server, open, mode)
 
-  const judgeSafely = async (program: Program): Promise<Judgement> => {
-    const { judgement, isUsable } = await judgeWithin(hangMs, subject, program)
+  const checkSafely = async (program: Program): Promise<CheckResult> => {
+    const { checkResult, isUsable } = await checkWithin(hangMs, subject, program)
     // The old subject is abandoned: its code may still hold locks and clients, so closing it could hang too.
     if (!isUsable) subject = await openSubject(server, open, mode)
-    return judgement
+    return checkResult
   }
 
-  const describe = async (program: Program, first: Judgement): Promise<string> => {
+  const describe = async (program: Program, first: CheckResult): Promise<string> => {
     const endMs = performance.now() + shrinkMs
     let { detail } = first
     const smallest = await shrink(program, async (simpler) => {
       if (performance.now() > endMs) return false
-      const judgement = await judgeSafely(simpler)
-      if (judgement.finding === first.finding) detail = judgement.detail
-      return judgement.finding === first.finding
+      const checkResult = await checkSafely(simpler)
+      if (checkResult.finding === first.finding) detail = checkResult.detail
+      return checkResult.finding === first.finding
     })
     return `${show(smallest)}${detail === undefined ? '' : `\n    ${detail}`}`
   }
@@ -60,37 +60,37 @@ export async function runCampaign(campaign: Campaign): Promise<Report> {
   const failures: string[] = []
   for (let seed = from; seed < from + seeds && counts.hang !== maxHangs; seed += 1) {
     const program = generate(`${server.name} ${library} ${seed}`, subject.traits)
-    const judgement = await judgeSafely(program)
-    const { finding } = judgement
+    const checkResult = await checkSafely(program)
+    const { finding } = checkResult
     const count = (counts[finding] ?? 0) + 1
     counts[finding] = count
     onProgram?.(`seed ${seed}, ${finding}: ${show(program)}`)
     if (count <= examples && !passes.some((pass) => pass === finding))
-      failures.push(`${finding}, seed ${seed}: ${await describe(program, judgement)}`)
+      failures.push(`${finding}, seed ${seed}: ${await describe(program, checkResult)}`)
   }
   await subject.close()
   return { counts, failures }
 }
 
-/** Also reports a hang, and an error that the judge or a callback throws. After these the state of the subject is unknown. */
-async function judgeWithin(
+/** Also reports a hang, and an error that the check or a callback throws. After these the state of the subject is unknown. */
+async function checkWithin(
   limitMs: number,
   subject: Subject,
   program: Program,
-): Promise<{ readonly judgement: Judgement; readonly isUsable: boolean }> {
-  const broken = Promise.withResolvers<Judgement>()
+): Promise<{ readonly checkResult: CheckResult; readonly isUsable: boolean }> {
+  const broken = Promise.withResolvers<CheckResult>()
   const onError = (error: unknown): void =>
     broken.resolve({ finding: 'unexpected error', detail: String(error instanceof Error ? error.stack : error) })
   const timer = setTimeout(() => broken.resolve({ finding: 'hang' }), limitMs)
   process.on('uncaughtException', onError)
   try {
     return await Promise.race([
-      broken.promise.then((judgement) => ({ judgement, isUsable: false })),
-      judge(subject, program).then(
-        (judgement) => ({ judgement, isUsable: true }),
+      broken.promise.then((checkResult) => ({ checkResult, isUsable: false })),
+      checkProgram(subject, program).then(
+        (checkResult) => ({ checkResult, isUsable: true }),
         async (error: unknown) => {
           onError(error)
-          return { judgement: await broken.promise, isUsable: false }
+          return { checkResult: await broken.promise, isUsable: false }
         },
       ),
     ])

@@ -16,7 +16,7 @@ export type Finding =
   | 'unexpected error'
   | 'hang'
 
-export interface Judgement {
+export interface CheckResult {
   readonly finding: Finding
   /** What a reader needs to understand the finding. */
   readonly detail?: string
@@ -26,25 +26,25 @@ export interface Judgement {
 const maxAttempts = 3
 
 /**
- * Runs a program in a branch, and judges the result.
+ * Runs a program in a branch, and checks the result.
  *
  * - A committed program must have the results and effects of some serial run on a plain pool. In the default mode it may differ if Verdict has warned.
  * - An aborted or refused program must leave nothing but what it wrote `outside`.
  * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
  */
-export async function judge(subject: Subject, program: Program): Promise<Judgement> {
+export async function checkProgram(subject: Subject, program: Program): Promise<CheckResult> {
   for (let attempt = 1; ; attempt += 1) {
     const startMs = performance.now()
     const run = await subject.runInBranch(program)
     // On a busy machine any statement can take as long as the lock timeout, which Verdict may then report.
     const wasSlow = performance.now() - startMs > lockTimeoutMs / 2
-    const judgement = await judgeRun(subject, program, run)
-    const isNeedless = judgement.finding === 'needless refusal' || judgement.finding === 'needless warning'
-    if (!isNeedless || !wasSlow || attempt === maxAttempts) return judgement
+    const checkResult = await checkRun(subject, program, run)
+    const isNeedless = checkResult.finding === 'needless refusal' || checkResult.finding === 'needless warning'
+    if (!isNeedless || !wasSlow || attempt === maxAttempts) return checkResult
   }
 }
 
-async function judgeRun(subject: Subject, program: Program, run: BranchRun): Promise<Judgement> {
+async function checkRun(subject: Subject, program: Program, run: BranchRun): Promise<CheckResult> {
   const { outcome, error, warnings } = run
   if (outcome !== 'committed') {
     if ((error as { code?: unknown }).code !== 'transaction-aborted')
@@ -93,14 +93,14 @@ function describeDifference(pool: Observation, branch: Observation): string | un
 }
 
 /** The serial orders of the program's units that may give different results. The order that the branch seemed to take comes first. */
-function serialOrders(program: Program, { results, finished }: BranchRun): Unit[][] {
+function serialOrders(program: Program, { results, completed }: BranchRun): Unit[][] {
   const spawnedBy = ({ step, strand }: Unit): Unit[] =>
     everyStep([step])
       .filter(({ kind, id }) => kind === 'spawn' && id in results)
       .flatMap(({ steps }) => steps.map((inner) => ({ step: inner, strand })))
   const strands = program.strands.map((steps, strand) => steps.map((step) => ({ step, strand })))
   const inversions = (order: readonly Unit[]): number => {
-    const times = order.filter(usesCell).map(({ step }) => finished.indexOf(step.id))
+    const times = order.filter(usesCell).map(({ step }) => completed.indexOf(step.id))
     return times.reduce((sum, time, at) => sum + times.slice(at).filter((later) => later < time).length, 0)
   }
   const distinct = new Map<string, Unit[]>()

@@ -84,7 +84,7 @@ export async function startServer(name: ServerName): Promise<Server> {
   const server = await (programs ? startMysql(programs) : startPostgres())
   const connect = isPostgres ? connectToPostgres : connectToMysql
   const root = connect(server.url)
-  // Programs run as an ordinary user, because Verdict checks the statements of a user who sees the server's own views in another way.
+  // Programs run as an ordinary user, because Verdict checks the statements of a user that sees the server's own views in another way.
   if (!isPostgres) await root.query(mysqlSetup(name))
   let databases = 0
   return {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { everyStep, type Kind, type Program, type Step, type Traits } from './programs.ts'
 
-/** The steps that may occur in one place, and how many. A kind that is listed twice is twice as likely. */
+/** The steps that may occur in one position, and how many. A kind that is listed twice is twice as likely. */
 interface Choice {
   readonly least: number
   readonly most: number
@@ -43,7 +43,7 @@ const innerSteps: Partial<Record<Kind, Choice>> = {
 
 const throwing: readonly Kind[] = ['transaction', 'manual', 'savepoint', 'own']
 
-/** Each program leaves out about half of these kinds, so that the remaining kinds meet often. */
+/** Each program leaves out about half of these kinds, so that the remaining kinds often occur together. */
 const optional: readonly Kind[] = [
   ...(['lock', 'add', 'read', 'invoice', 'setLocal', 'variable', 'tenant', 'pause', 'notify', 'duplicate'] as const),
   ...(['savepoint', 'manual', 'client', 'pool', 'call', 'audit', 'callback', 'book', 'procedure'] as const),
@@ -52,7 +52,7 @@ const optional: readonly Kind[] = [
 /** These usually end in a refusal, which hides the rest of the program. So most programs leave them out. */
 const rare: readonly Kind[] = ['alternate', 'declined', 'spawn']
 
-/** Each spawned statement multiplies the serial orders that the judge may have to try. */
+/** Each spawned statement multiplies the serial orders that the check may have to try. */
 const maxSpawns = 2
 
 /**
@@ -63,10 +63,10 @@ const maxSpawns = 2
 export function generate(seed: string, traits: Traits): Program {
   const below = randomNumbers(seed)
   const oneIn = (count: number): boolean => below(count) === 0
-  const places = ['operation', 'local', 'callback'] as const
-  const place = places[below(traits.joinsCallback ? 3 : 2)] ?? 'local'
+  const locations = ['operation', 'local', 'callback'] as const
+  const location = locations[below(traits.joinsCallback ? 3 : 2)] ?? 'local'
   const hasHooks = oneIn(3) && traits.hasHooks
-  const frame = { place, hasHooks, isTwoPhase: oneIn(2), aborts: oneIn(5), returnsQuery: false }
+  const frame = { location, hasHooks, isTwoPhase: oneIn(2), aborts: oneIn(5), returnsQuery: false }
   if (oneIn(40)) return { ...frame, aborts: oneIn(2), returnsQuery: true, strands: [] }
 
   const hasWriter = oneIn(5)
@@ -76,7 +76,7 @@ export function generate(seed: string, traits: Traits): Program {
     ...unsupported(traits),
     ...(hasHooks ? [] : (['tenant', 'stranger'] as const)),
     ...(hasWriter ? [] : (['balance', 'deposit'] as const)),
-    ...(place === 'operation' ? (['call'] as const) : []),
+    ...(location === 'operation' ? (['call'] as const) : []),
   ])
   let ids = 0
   let spawns = 0
@@ -142,7 +142,7 @@ function* simplerPrograms(program: Program): Generator<Program> {
   for (const step of steps) if (step.throws) yield replace(step.id, [{ ...step, throws: false }])
   for (const flag of ['hasHooks', 'isTwoPhase', 'aborts'] as const)
     if (program[flag]) yield { ...program, [flag]: false }
-  if (program.place !== 'local') yield { ...program, place: 'local' }
+  if (program.location !== 'local') yield { ...program, location: 'local' }
 }
 
 function replaceStep(steps: readonly Step[], id: number, by: readonly Step[]): Step[] {

@@ -39,8 +39,8 @@ export class Interpreter {
   readonly results: Record<number, unknown> = {}
   /** The ids of the `notify` steps whose callbacks have run. */
   readonly notified: number[] = []
-  /** The ids of the steps, in the order in which they finished. */
-  readonly finished: number[] = []
+  /** The ids of the steps, in the order in which they completed. */
+  readonly completed: number[] = []
   readonly #program: Program
   readonly #environment: Environment
   readonly #isPostgres: boolean
@@ -94,7 +94,7 @@ export class Interpreter {
 
   async #run(step: Step, scope: Scope): Promise<void> {
     this.results[step.id] = (await this.#actions[step.kind](step, scope)) ?? null
-    this.finished.push(step.id)
+    this.completed.push(step.id)
   }
 
   async #runInner(parent: Step, scope: Scope, session: Session = scope.session): Promise<void> {
@@ -161,7 +161,7 @@ export class Interpreter {
     alternate: (step, scope) => this.#alternate(step, scope),
     pool: (step, scope) => this.#runInner(step, scope, this.#environment.library.pool),
     spawn: (step, scope) => {
-      if (this.#isSerial) return // the judge runs the statement as a unit of its own
+      if (this.#isSerial) return // the check runs the statement as a separate unit
       const running = this.#runInner(step, scope, this.#environment.library.pool)
       running.catch(() => undefined) // it is reported when the strands have ended
       this.#spawned.push(running)

@@ -49,7 +49,7 @@ export interface Step {
 /** Application code that runs in one branch. */
 export interface Program {
   /** Where the code runs: in an operation, in `tx.local`, or directly in the callback of the transaction. */
-  readonly place: 'operation' | 'local' | 'callback'
+  readonly location: 'operation' | 'local' | 'callback'
   /** Whether another service writes too, so that the branch must be prepared. */
   readonly isTwoPhase: boolean
   /** Whether the transaction aborts after the code has run. */
@@ -91,8 +91,8 @@ export const cellKinds: readonly Kind[] = ['lock', 'add', 'read']
 
 /** A program on one line, such as `local, aborts: transaction(lock0(pause) throw) | add0`. */
 export function show(program: Program): string {
-  const { place, isTwoPhase, aborts, hasHooks, returnsQuery, strands } = program
-  const flags = [place, isTwoPhase && 'two-phase', aborts && 'aborts', hasHooks && 'hooks'].filter(Boolean)
+  const { location, isTwoPhase, aborts, hasHooks, returnsQuery, strands } = program
+  const flags = [location, isTwoPhase && 'two-phase', aborts && 'aborts', hasHooks && 'hooks'].filter(Boolean)
   const code = returnsQuery ? 'return a lazy query' : strands.map((units) => units.map(showStep).join(' ')).join(' | ')
   return `${flags.join(', ')}: ${code}`
 }

@@ -10,7 +10,7 @@ import { query } from '../../../infra/servers/query.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 
 const audit = join(import.meta.dirname, '..', '..', '..', 'infra', 'demo', 'audit.ts')
-/** Within it everything is ended once faults have stopped: longer than the longest pause between two inquiries. */
+/** Every transaction ends within this time after the last fault. It is longer than the longest pause between two inquiries. */
 const endTimeoutMs = 20_000
 
 export const everyStore = ['inventory', 'orders', 'payments'] as const
@@ -61,7 +61,7 @@ export class Books {
       const { paymentsDatabase, ordersDatabase } = this.#shop
       const leader = (await this.#shop.statuses()).find(({ role }) => role === 'leader')
       const open = `select query from pg_stat_activity where state like 'idle in transaction%'`
-      expect(leader).toMatchObject({ unsettled: 0 }) // first, since it takes the least to ask
+      expect(leader).toMatchObject({ unsettled: 0 }) // checked first, because it is the cheapest query
       expect({
         ...(await this.prepared()),
         open: [...(await query(paymentsDatabase, open)), ...(await query(ordersDatabase, open))],
@@ -70,7 +70,7 @@ export class Books {
     await vi.waitFor(look, { timeout: endTimeoutMs, interval: 50 })
   }
 
-  /** Has the independent audit compare the closed books with what customers were told. */
+  /** Runs the independent audit, which compares the stores with the outcomes that customers received. */
   async audit(ledger: Ledger): Promise<{ readonly code: number; readonly text: string }> {
     const file = join(this.#shop.folder, 'ledger.jsonl')
     ledger.writeTo(file)

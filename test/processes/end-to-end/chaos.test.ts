@@ -8,14 +8,14 @@ import { killLeaders } from '../../lab/chaos/leader-kills.ts'
 const chaos = join(import.meta.dirname, '..', '..', 'lab', 'chaos', 'chaos.ts')
 const kills = 3
 
-test('a client whose commit met a dying leader goes on at the next one: no abort, no doubt, no second execution', async () => {
+test('a commit continues at the next leader if the leader dies, without an abort, a doubt or a second execution', async () => {
   const seen = await killLeaders(kills, () => undefined)
   expect(seen).toMatchObject({ kills, aborted: 0, doubts: 0, executedAgain: 0, open: [], balanced: true })
   expect(seen.inFlight).toBeGreaterThan(0)
   expect(seen.committed).toBeGreaterThan(0)
 })
 
-test('money neither comes nor goes while everything breaks at random, and the audit says so', async () => {
+test('the audit confirms that random faults neither create nor lose money', async () => {
   const args = [...startOptions, chaos, '--calls', '0.2', '--seed', '1']
   const { stdout } = await promisify(execFile)(process.execPath, args)
   expect(stdout).toContain('The books balance.')

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 
-/** How a collector of telemetry treats who sends it something. */
+/** How a telemetry collector responds to its clients. */
 export type Manner =
   | 'refuses connections'
   | 'never answers'

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Service } from '../../../infra/shop/service-process.ts'
 import { Shop } from '../../../infra/shop/shop.ts'
 import { Collector, type Manner } from './collector.ts'
-import { newKey, place } from './customer.ts'
+import { newKey, submitOrder } from './customer.ts'
 import { newOrders } from './order.ts'
 
 const load = 60 // orders: more spans of checkout than its queue holds
@@ -58,7 +58,7 @@ async function placeMany(): Promise<number[]> {
     for (const order of orders) {
       const key = await newKey(shop)
       const startedAtMs = performance.now()
-      expect(await place(shop, key, order)).toMatchObject({ outcome: 'committed', replayed: false })
+      expect(await submitOrder(shop, key, order)).toMatchObject({ outcome: 'committed', replayed: false })
       waitsMs.push(performance.now() - startedAtMs)
     }
   }
@@ -76,7 +76,7 @@ async function restart(environment: Readonly<Record<string, string>>): Promise<v
   await Promise.all(exporting.map((service) => service.start(environment)))
 }
 
-/** Stops the exporting services at once, and says of each how long that took and what it ended with. */
+/** Stops the exporting services at once, and returns the duration and exit code of each stop. */
 async function terminate(): Promise<
   { readonly name: string; readonly code: number | null; readonly tookMs: number }[]
 > {
@@ -89,7 +89,7 @@ async function terminate(): Promise<
   )
 }
 
-test.each(bad)('a collector that %s fails no order, slows none, and holds up no service that stops', async (manner) => {
+test.each(bad)('a collector that %s neither fails nor slows orders, and does not delay a shutdown', async (manner) => {
   await collector.become(manner)
   await restart(telemetry)
   const waitsMs = await placeMany()
@@ -101,12 +101,12 @@ test.each(bad)('a collector that %s fails no order, slows none, and holds up no 
   expect(Math.max(...waitsMs)).toBeLessThan(maxOrderMs)
   expect(stops.map(({ name, code }) => ({ name, code }))).toEqual(stops.map(({ name }) => ({ name, code: 0 })))
   expect(Math.max(...stops.map(({ tookMs }) => tookMs))).toBeLessThan(maxStopMs)
-  // The log of a service must say why there are no traces.
+  // The log of a service must explain why there are no traces.
   for (const { name } of stops)
     expect(readFileSync(join(shop.folder, `${name}.log`), 'utf8')).toMatch(/OpenTelemetry: |telemetry/)
 })
 
-test('of what a collector does not take, a service keeps no more than its queue', async () => {
+test('a service buffers no more spans than its queue holds while the collector accepts none', async () => {
   await collector.become('never answers')
   await restart({
     ...telemetry,

@@ -10,8 +10,8 @@ import { reach, type Step } from './crash-point.ts'
 type Store = RootDatabase<Buffer, Key>
 
 /** Opens a store as lmdb does; its batches can be made to crash before or after their flush. */
-export function open(place: string | RootDatabaseOptionsWithPath, options: RootDatabaseOptions = {}): Store {
-  const store = openStore<Buffer, Key>(typeof place === 'string' ? { ...options, path: place } : place)
+export function open(target: string | RootDatabaseOptionsWithPath, options: RootDatabaseOptions = {}): Store {
+  const store = openStore<Buffer, Key>(typeof target === 'string' ? { ...options, path: target } : target)
   const put = store.put.bind(store)
   const remove = store.remove.bind(store)
   const batch = store.batch.bind(store)
@@ -41,7 +41,7 @@ export function open(place: string | RootDatabaseOptionsWithPath, options: RootD
   return Object.assign(store, watched)
 }
 
-/** The first byte of a key says what it is: `p` a prepared branch of a participant, `L` an entry of a replica's log. */
+/** The first byte of a key is its type: `p` is a prepared branch of a participant, and `L` an entry of a replica's log. */
 function stepOf(key: Key, value: Buffer): Step | undefined {
   if (spaceOf(key) === 'p') return 'flush of a prepared branch'
   return spaceOf(key) === 'L' && value.includes(decideInMessagePack) ? 'flush of a decision' : undefined

@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Order } from '../../../infra/demo/order.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 
-const askAgainMs = 100
+const retryPauseMs = 100
 const answerTimeoutMs = 20_000 // longer than a transaction's budget and its grace
 
-/** What a customer is told of an order, as an outcome. */
-export type Told =
+/** The outcome of an order, as the customer receives it. */
+export type OrderReply =
   | { readonly outcome: 'committed'; readonly id: string; readonly replayed: boolean }
   | {
       readonly outcome: 'refused'
@@ -21,21 +21,21 @@ export async function newKey(shop: Shop): Promise<string> {
   for (;;) {
     const response = await post(shop, '/keys')
     if (response !== undefined) return ((await response.json()) as { key: string }).key
-    await sleep(askAgainMs)
+    await sleep(retryPauseMs)
   }
 }
 
-/** Asks under one key until the shop tells an outcome. No answer, "in doubt" and "try again with this key" are none. */
-export async function place(shop: Shop, key: string, order: Order): Promise<Told> {
+/** Retries with the same key until the shop returns an outcome. No reply, "in doubt" and "try again with this key" are not outcomes. */
+export async function submitOrder(shop: Shop, key: string, order: Order): Promise<OrderReply> {
   for (;;) {
     const response = await post(shop, '/orders', { 'idempotency-key': key }, order)
     if (response !== undefined && [201, 409].includes(response.status)) {
-      const told = (await response.json()) as Told
-      if (told.outcome === 'committed' || told.tryAgain !== 'with-this-key') return told
+      const reply = (await response.json()) as OrderReply
+      if (reply.outcome === 'committed' || reply.tryAgain !== 'with-this-key') return reply
     } else if (response !== undefined && response.status !== 503) {
       throw new Error(`Checkout answered ${response.status}: ${await response.text()}`)
     }
-    await sleep(askAgainMs)
+    await sleep(retryPauseMs)
   }
 }
 

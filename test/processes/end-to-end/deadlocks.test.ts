@@ -37,26 +37,26 @@ async function cents(server: PostgresServer): Promise<number | undefined> {
   return (await query<{ cents: number }>(server, 'select cents from account'))[0]?.cents
 }
 
-/** Lets as many pass as have come. */
-class Meeting {
+/** Blocks its callers until the expected number has arrived. */
+class Barrier {
   readonly #wanted: number
-  readonly #met = Promise.withResolvers<void>()
-  #come = 0
+  readonly #allArrived = Promise.withResolvers<void>()
+  #arrived = 0
 
   constructor(wanted: number) {
     this.#wanted = wanted
   }
 
   arrive(): Promise<void> {
-    this.#come += 1
-    if (this.#come === this.#wanted) this.#met.resolve()
-    return this.#met.promise
+    this.#arrived += 1
+    if (this.#arrived === this.#wanted) this.#allArrived.resolve()
+    return this.#allArrived.promise
   }
 }
 
-/** Two transactions, each of which has locked what the other one asks for. Gives what became of them. */
+/** Runs two transactions, each of which has locked the row that the other needs. Returns their outcomes. */
 async function cross(verdict: Verdict, retry: 'never' | 'contention') {
-  const meeting = new Meeting(2)
+  const barrier = new Barrier(2)
   const ids: string[] = []
   const runs = [0, 0]
   const both = [
@@ -70,7 +70,7 @@ async function cross(verdict: Verdict, retry: 'never' | 'contention') {
         ids[which] ??= tx.id
         runs[which] = (runs[which] ?? 0) + 1
         await tx.on<Bank>(first).add({ cents: 1 })
-        await meeting.arrive()
+        await barrier.arrive()
         await tx.on<Bank>(second).add({ cents: 1 })
       }, options)
     }),
@@ -78,7 +78,7 @@ async function cross(verdict: Verdict, retry: 'never' | 'contention') {
   return { ids, runs, results }
 }
 
-test('a deadlock over two databases ends by a time-out that says who held what, and both transactions commit in the end', async () => {
+test('a deadlock across two databases ends with a timeout that names the lock holder, and both transactions finally commit', async () => {
   const [north, south] = await Promise.all([startBank(), startBank()])
   await using stack = new AsyncDisposableStack()
   stack.defer(async () => void (await Promise.all([north.stop(), south.stop()])))

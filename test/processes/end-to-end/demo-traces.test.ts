@@ -12,7 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), 'verdict-orders-'))
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
-test('npm run demo -- --traces tells where traces are to be seen, and without a terminal leaves nothing running', async () => {
+test('npm run demo -- --traces prints the address of the traces, and leaves nothing running without a terminal', async () => {
   const file = join(folder, 'orders.jsonl')
   const [first, ...others] = newOrders(60)
   writeFileSync(

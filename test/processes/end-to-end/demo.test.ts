@@ -21,7 +21,7 @@ const many = 500 // not placed before the interrupt comes
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
-/** The demo as a process; `text` is what it has said. */
+/** The demo as a process. `text` is its output so far. */
 class Demo {
   text = ''
   readonly #child: ChildProcess
@@ -38,11 +38,11 @@ class Demo {
     return this.#child.pid ?? 0
   }
 
-  /** Waits until it says something. @throws Error when it ends before. */
-  async says(text: string): Promise<void> {
+  /** Waits until the demo prints this text. @throws Error if it exits first. */
+  async waitForOutput(text: string): Promise<void> {
     await until(() => {
       if (this.#child.exitCode !== null && !this.text.includes(text))
-        throw new Error(`It never said ${text}: ${this.text}`)
+        throw new Error(`The demo never printed ${text}: ${this.text}`)
       return this.text.includes(text)
     })
   }
@@ -91,7 +91,7 @@ describe('npm run demo', () => {
     { when: 'while it starts', seen: 'starting NATS', orders: many, folders: 0, code: 130 },
     { when: 'while orders are placed', seen: 'Killing the leading coordinator', orders: many, folders: 3, code: 130 },
     {
-      when: 'when it was kept',
+      when: 'while it keeps running',
       seen: 'The shop is still running',
       orders: placed,
       folders: hasLoyalty ? 4 : 3,
@@ -100,7 +100,7 @@ describe('npm run demo', () => {
   ])('Ctrl-C $when leaves no process and no folder behind', async ({ seen, orders, folders, code }) => {
     const fewer = folders < 4 ? ['--no-loyalty'] : []
     const demo = new Demo('--keep', ...fewer, '--orders', orderFile('many.jsonl', newOrders(orders)))
-    await demo.says(seen)
+    await demo.waitForOutput(seen)
     const found = new StartedProcesses(demo.pid)
     expect(found.folders.size).toBeGreaterThanOrEqual(folders)
     demo.interrupt()
@@ -113,23 +113,23 @@ describe('npm run demo', () => {
   })
 
   test.each([
-    { what: 'a line that is no JSON', lines: [newOrder(), 'one apple'], says: 'line 2: this is not JSON' },
+    { what: 'a line that is no JSON', lines: [newOrder(), 'one apple'], message: 'line 2: this is not JSON' },
     {
       what: 'a line without a price',
       lines: [newOrder(), newOrder(), { ...newOrder(), cents: undefined }],
-      says: 'line 3: quantity or cents is not a whole number above 0',
+      message: 'line 3: quantity or cents is not a whole number above 0',
     },
-    { what: 'a line that is no order, after an empty one', lines: ['', 'null'], says: 'line 2: orderId' },
+    { what: 'a line that is no order, after an empty one', lines: ['', 'null'], message: 'line 2: orderId' },
     {
       what: 'an order twice',
       lines: [newOrder({ orderId: 'one' }), newOrder({ orderId: 'one' })],
-      says: 'order one twice',
+      message: 'order one twice',
     },
-    { what: 'no order', lines: [], says: 'has no orders' },
-  ])('says what is wrong with a file that has $what', async ({ lines, says }) => {
+    { what: 'no order', lines: [], message: 'has no orders' },
+  ])('reports what is wrong with a file that has $what', async ({ lines, message }) => {
     const demo = new Demo('--orders', orderFile('bad.jsonl', lines))
     expect(await demo.exitCode()).toBe(2)
-    expect(demo.text).toContain(says)
+    expect(demo.text).toContain(message)
   })
 
   test('refuses an unknown algorithm before it starts anything', async () => {

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ended, lineOf } from '../../../infra/servers/process.ts'
 import type { Service } from '../../../infra/shop/service-process.ts'
 import { Shop } from '../../../infra/shop/shop.ts'
-import { newKey, place } from './customer.ts'
+import { newKey, submitOrder } from './customer.ts'
 import { newOrder } from './order.ts'
 import { until } from './until.ts'
 
@@ -23,11 +23,11 @@ beforeAll(async () => {
 })
 afterAll(() => shop.stop())
 
-/** Places an order and returns how long its customer waited to be told. */
+/** Places an order and returns how long its customer waited for the outcome. */
 async function placeOrder(): Promise<number> {
   const key = await newKey(shop)
   const startedAtMs = performance.now()
-  expect(await place(shop, key, newOrder())).toMatchObject({ outcome: 'committed' })
+  expect(await submitOrder(shop, key, newOrder())).toMatchObject({ outcome: 'committed' })
   return performance.now() - startedAtMs
 }
 
@@ -39,7 +39,7 @@ async function followers(): Promise<Service[]> {
 test.for([
   { what: 'inventory has flushed its branch', slow: async () => [shop.inventory] },
   { what: 'a majority of the replicas has flushed the decision', slow: followers },
-])('a customer is told nothing before $what', async ({ slow }, { skip }) => {
+])('a customer receives no outcome before $what', async ({ slow }, { skip }) => {
   skip(hindrance !== undefined, hindrance)
   const services = await slow()
   const brakes = await Promise.all(services.map(({ pid = 0 }) => slowFlushes(pid)))

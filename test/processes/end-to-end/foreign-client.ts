@@ -20,7 +20,7 @@ export const hostilePayloads: Readonly<Record<string, Uint8Array>> = {
   'a packet of a later version': frameOf(changed(hello(), { at: 0, to: 9 })),
   'a packet that holds no message': frameOf(packetOf(0, Buffer.from([0xc0]))),
   'lists in lists in lists': frameOf(packetOf(0, Buffer.alloc(200_000, 0x91))),
-  'a text that says it has four gigabytes': frameOf(packetOf(0, Buffer.from([0xdb, 255, 255, 255, 255, 1]))),
+  'a string whose declared length is four gigabytes': frameOf(packetOf(0, Buffer.from([0xdb, 255, 255, 255, 255, 1]))),
   'a packet as large as NATS carries': frameOf(packetOf(0, Buffer.alloc(1024 * 1024 - 100, 0xc0))),
   'a message from elsewhere': frameOf(hello()),
 }
@@ -54,14 +54,14 @@ export class ForeignClient {
     await this.#connection.close()
   }
 
-  /** Says it, and returns once the server has it. */
-  async say(subject: string, payload: Uint8Array): Promise<void> {
+  /** Publishes a message, and returns once the server has it. */
+  async publish(subject: string, payload: Uint8Array): Promise<void> {
     this.#connection.publish(subject, payload, { reply: inbox })
     await this.#connection.flush()
   }
 
-  /** Sends a request; what is returned tells the type of its answer as soon as there is one. */
-  ask(subject: string, payload: (request: number) => Uint8Array): () => Answer['type'] | undefined {
+  /** Sends a request. The returned function gives the type of the reply once it has arrived. */
+  sendRequest(subject: string, payload: (request: number) => Uint8Array): () => Answer['type'] | undefined {
     this.#request += 1
     const request = this.#request
     this.#connection.publish(subject, payload(request), { reply: inbox })

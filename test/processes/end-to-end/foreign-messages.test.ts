@@ -31,8 +31,8 @@ afterAll(async () => {
   await server.stop()
 })
 
-/** A group of one replica, and what it tells of. */
-async function groupThatTells(events: CoordinatorEvent[]): Promise<AsyncDisposable> {
+/** Starts a group of one replica, and collects its events. */
+async function groupWithEvents(events: CoordinatorEvent[]): Promise<AsyncDisposable> {
   const bus = await connectNats({ servers: server.url, name: replica })
   const onEvent = (event: CoordinatorEvent): void => void events.push(event)
   const world = { clock: systemClock, random: systemRandom, bus }
@@ -45,11 +45,11 @@ async function groupThatTells(events: CoordinatorEvent[]): Promise<AsyncDisposab
   }
 }
 
-test('whoever speaks what is no message of Verdict is named everywhere, and by the abort that comes of it', async () => {
+test('the sender of an undecodable message is named by every receiver, and in the resulting abort', async () => {
   const warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
   const decided: CoordinatorEvent[] = []
   const served: ParticipantEvent[] = []
-  await using _group = await groupThatTells(decided)
+  await using _group = await groupWithEvents(decided)
   const orders = defineParticipant({
     name: 'orders',
     resource: memoryResource(),

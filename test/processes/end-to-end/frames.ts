@@ -11,11 +11,11 @@ export function messagesIn(frame: Uint8Array): Uint8Array[] {
   if (view.getUint8(0) !== version || view.getUint8(1) > 1)
     throw new Error('neither the version nor the flags are known')
   const messages: Uint8Array[] = []
-  for (let place = frameHeaderBytes; place < frame.length; ) {
-    const end = place + lengthBytes + view.getUint32(place)
+  for (let offset = frameHeaderBytes; offset < frame.length; ) {
+    const end = offset + lengthBytes + view.getUint32(offset)
     if (end > frame.length) throw new Error('a message ends behind its frame')
-    messages.push(frame.subarray(place + lengthBytes, end))
-    place = end
+    messages.push(frame.subarray(offset + lengthBytes, end))
+    offset = end
   }
   return messages
 }
@@ -29,7 +29,7 @@ export function packetsIn(frame: Uint8Array): Packet[] {
   }
 }
 
-/** One NATS message that holds these messages, as a bus sends them that asks for no hints. */
+/** Packs these messages into one NATS message, as a bus does that requests no hints. */
 export function frameOf(...messages: readonly Uint8Array[]): Uint8Array {
   const parts = messages.flatMap((message) => {
     const length = Buffer.alloc(lengthBytes)

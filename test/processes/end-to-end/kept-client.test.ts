@@ -14,10 +14,10 @@ let env: NodeJS.ProcessEnv
 
 beforeAll(async () => {
   const nats = resources.use(await startNats())
-  // All that the programs are told stands in their environment.
+  // The programs read their whole configuration from the environment.
   const settings = {
     [natsVariables.servers]: nats.url,
-    [placeVariables.namespace]: 'kept',
+    [placeVariables.namespace]: 'clients',
     [placeVariables.group]: 'shop',
   }
   for (const [name, value] of Object.entries(settings)) vi.stubEnv(name, value)
@@ -27,7 +27,7 @@ beforeAll(async () => {
   const manifest = makeManifest('shop', ['n1'], systemRandom)
   const coordinator = await startGroup(
     { clock: systemClock, random: systemRandom, bus },
-    { manifest, namespace: 'kept' },
+    { manifest, namespace: 'clients' },
   )
   resources.defer(() => coordinator.stop())
   resources.use(await payments.serve())
@@ -67,6 +67,6 @@ test('a script does not end before it has changed a setting that others change, 
   expect(await run('counter.ts')).toBe('10')
 })
 
-test('a client that went with its module says so to whoever uses it later', async () => {
+test('a client that was disposed of with its module reports that when it is used later', async () => {
   expect(await run('disposed.ts')).toContain('`await using` has ended')
 })

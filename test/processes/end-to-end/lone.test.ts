@@ -23,7 +23,7 @@ let payments: Service
 let verdict: Verdict
 const logFolder = mkdtempSync(join(tmpdir(), 'verdict-lone-'))
 
-/** A group, which a client needs to know who it is, and payments as a process with a PostgreSQL server. */
+/** Starts a group, which a client needs to connect, and payments as a process with a PostgreSQL server. */
 beforeAll(async () => {
   ;[nats, database] = await Promise.all([startNats(), startPostgres()])
   world = { clock: systemClock, random: systemRandom, bus: await connectNats({ servers: nats.url, name: 'test' }) }
@@ -48,7 +48,7 @@ afterAll(async () => {
 })
 
 let orders = 0
-/** An account of its own, and what is to be charged to it. */
+/** Creates a new account, and a charge for it. */
 async function newCharge(): Promise<{ orderId: string; account: string; cents: number }> {
   orders += 1
   const account = `customer-${orders}`
@@ -63,7 +63,7 @@ const ways = {
     verdict.submit([verdict.call<Payments>('payments').charge(charge)]),
 }
 
-describe.each(Object.keys(ways) as (keyof typeof ways)[])('a lone transaction %s', (way) => {
+describe.each(Object.keys(ways) as (keyof typeof ways)[])('a one-phase transaction %s', (way) => {
   test('is decided by its participant: no log entry, no prepared transaction, one row', async () => {
     const charge = await newCharge()
     const { receipt } = await ways[way](charge)
@@ -77,24 +77,27 @@ describe.each(Object.keys(ways) as (keyof typeof ways)[])('a lone transaction %s
     expect(await query(database, 'select gid from pg_prepared_xacts')).toEqual([])
   })
 
-  test.each<{ point: CrashPoint; told: 'committed' | 'aborted' }>([
-    { point: 'before COMMIT', told: way === 'by a call' ? 'aborted' : 'committed' }, // a one-shot is sent again, and runs
-    { point: 'after COMMIT', told: 'committed' },
-    { point: 'before loneDecided', told: 'committed' },
-    { point: 'after loneDecided', told: 'committed' },
-  ])('is told $told, and charged accordingly, when payments is killed $point', async ({ point, told }) => {
-    const charge = await newCharge()
-    const crash = armCrash([payments], point)
-    const running = ways[way](charge).then(
-      () => 'committed',
-      (error: unknown) => (isTransactionAborted(error) ? 'aborted' : Promise.reject(error)),
-    )
-    await (await crash.victim()).start()
-    expect(await running).toBe(told)
-    const [account] = await query(database, 'select cents from account where id = $1', [charge.account])
-    expect(Number(account?.['cents'])).toBe(told === 'committed' ? opening - charge.cents : opening)
-    expect(await query(database, 'select 1 from payment where order_id = $1', [charge.orderId])).toHaveLength(
-      told === 'committed' ? 1 : 0,
-    )
-  })
+  test.each<{ point: CrashPoint; expected: 'committed' | 'aborted' }>([
+    { point: 'before COMMIT', expected: way === 'by a call' ? 'aborted' : 'committed' }, // a one-shot is sent again, and runs
+    { point: 'after COMMIT', expected: 'committed' },
+    { point: 'before loneDecided', expected: 'committed' },
+    { point: 'after loneDecided', expected: 'committed' },
+  ])(
+    'is reported as $expected, and charged accordingly, when payments is killed $point',
+    async ({ point, expected }) => {
+      const charge = await newCharge()
+      const crash = armCrash([payments], point)
+      const running = ways[way](charge).then(
+        () => 'committed',
+        (error: unknown) => (isTransactionAborted(error) ? 'aborted' : Promise.reject(error)),
+      )
+      await (await crash.victim()).start()
+      expect(await running).toBe(expected)
+      const [account] = await query(database, 'select cents from account where id = $1', [charge.account])
+      expect(Number(account?.['cents'])).toBe(expected === 'committed' ? opening - charge.cents : opening)
+      expect(await query(database, 'select 1 from payment where order_id = $1', [charge.orderId])).toHaveLength(
+        expected === 'committed' ? 1 : 0,
+      )
+    },
+  )
 })

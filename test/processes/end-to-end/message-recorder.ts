@@ -24,7 +24,7 @@ const placeholders: Readonly<Record<string, string>> = {
   x: token,
 }
 
-/** What replicas say to each other, in a format of their own. */
+/** Messages between replicas, which have a separate format. */
 const replicasOwn = 'raft'
 
 /** A row of the table of messages. */
@@ -34,25 +34,25 @@ interface Row {
   readonly subjects: ReadonlyMap<string, RegExp>
 }
 
-export interface Heard {
+export interface RecordedMessage {
   readonly subject: string
   readonly reply: string
 }
 
-/** Listens to everything that is said over NATS, and holds it against the table of messages in docs/internals/wire.md. */
+/** Records all NATS messages, and compares them with the table of messages in docs/internals/wire.md. */
 export class MessageRecorder {
   /** What is not in the table, as subject and reason. */
   readonly strangers: string[] = []
-  /** The messages of the table that were heard. */
+  /** The messages of the table that were received. */
   readonly messages: Set<string> = new Set()
   /** The newest message on each subject of the table, as the document writes that. */
-  readonly heard: Map<string, Heard> = new Map()
+  readonly received: Map<string, RecordedMessage> = new Map()
   readonly #rows = readTable()
   readonly #connection: NatsConnection
 
   private constructor(connection: NatsConnection) {
     this.#connection = connection
-    connection.subscribe('>', { callback: (_, message) => this.#hear(message) })
+    connection.subscribe('>', { callback: (_, message) => this.#record(message) })
   }
 
   static async on(url: string): Promise<MessageRecorder> {
@@ -65,18 +65,18 @@ export class MessageRecorder {
     await this.#connection.close()
   }
 
-  #hear({ subject, reply = '', data }: Msg): void {
+  #record({ subject, reply = '', data }: Msg): void {
     if (data.length === 0) return // a check of NATS permissions, which no receiver takes for a message
     const found = this.#rows.flatMap((row) =>
       [...row.subjects].filter(([, pattern]) => pattern.test(subject)).map(([written]) => ({ row, written })),
     )
-    for (const { written } of found) this.heard.set(written, { subject, reply })
+    for (const { written } of found) this.received.set(written, { subject, reply })
     const messages = found.flatMap(({ row }) => row.messages)
     if (found.length === 0) this.#note(subject, 'no such subject')
     for (const why of [strangeContent(data, messages), this.#strangeReply(reply, data)]) {
       if (why !== undefined) this.#note(subject, why)
     }
-    for (const message of messages) if (isHeard(message, data)) this.messages.add(message)
+    for (const message of messages) if (containsMessage(message, data)) this.messages.add(message)
   }
 
   /** A reply subject must be an inbox, or a subject of the receiver, perhaps followed by the bus's own number. */
@@ -86,12 +86,12 @@ export class MessageRecorder {
     if (isNumbered && !/\.\d+$/.test(reply)) return `the reply subject ${reply} has no number`
     const plain = isNumbered ? reply.replace(/\.\d+$/, '') : reply
     const isInbox = new RegExp(`^${placeholders['v']}\\.ans\\.${name}\\.${token}$`).test(plain)
-    const isSpoken = this.#rows.some(
+    const isDocumented = this.#rows.some(
       ({ messages, subjects }) =>
         messages.some((message) => ['vote', 'raft', 'standing'].includes(message)) &&
         [...subjects.values()].some((pattern) => pattern.test(plain)),
     )
-    return isInbox || isSpoken ? undefined : `the reply subject ${reply}`
+    return isInbox || isDocumented ? undefined : `the reply subject ${reply}`
   }
 
   #note(subject: string, why: string): void {
@@ -99,7 +99,7 @@ export class MessageRecorder {
   }
 }
 
-function isHeard(message: string, data: Uint8Array): boolean {
+function containsMessage(message: string, data: Uint8Array): boolean {
   return message === replicasOwn || packetsIn(data).some((packet) => packet.message.type === message)
 }
 
@@ -130,7 +130,7 @@ function readTable(): Row[] {
   })
 }
 
-/** `p` and `g` before a name of their own kind are the letters themselves. */
+/** `p` and `g` are literal letters if they precede a name of the same kind. */
 function patternOf(written: string): RegExp {
   const tokens = written.split('.')
   const patterns = tokens.map((part, at) => (tokens[at + 1] === `<${part}>` ? part : (placeholders[part] ?? part)))

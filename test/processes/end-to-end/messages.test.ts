@@ -9,7 +9,7 @@ import { Ledger } from '../../../infra/demo/ledger.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
 import { Shop } from '../../../infra/shop/shop.ts'
 import { Books } from './books.ts'
-import { newKey, place } from './customer.ts'
+import { newKey, submitOrder } from './customer.ts'
 import { ForeignClient, hostilePayloads, unreadable } from './foreign-client.ts'
 import { frameOf } from './frames.ts'
 import { MessageRecorder } from './message-recorder.ts'
@@ -19,7 +19,7 @@ import { until } from './until.ts'
 const root = join(import.meta.dirname, '..', '..', '..')
 const inFlight = 16
 
-/** What a shop says in half a minute whatever happens; `abort`, `hazard` and sweeps take more than that. */
+/** The messages that a shop always sends within half a minute. `abort`, `hazard` and sweeps are rarer. */
 const everyday = [
   ...['hello', 'call', 'release', 'commit', 'look', 'status', 'prepare', 'outcome', 'vote', 'ack', 'announce', 'raft'],
   ...['result', 'decided'],
@@ -45,7 +45,7 @@ afterAll(async () => {
   await shop.stop()
 })
 
-test('all that is said stands in the table of messages, while services are killed and come back', async () => {
+test('every message is in the table of messages, also while services are killed and restarted', async () => {
   const orders = [newOrder({ customer: penniless }), ...newOrders(60)]
   const placing = placeOrders(orders, inFlight, () => shop.checkoutUrl, ledger, over.signal)
   await until(() => ledger.entries.length > 10)
@@ -66,18 +66,18 @@ test.each([
   { what: 'a subject that is not in the table', subject: 'verdict.v1.gossip.main', message: 'hello' },
   { what: 'a message on the subject of another one', subject: 'verdict.v1.hello.main.stranger', message: 'status' },
 ] as const)('and $what would be noticed', async ({ subject, message }) => {
-  await stranger.say(subject, frameOf(encodePacket({ request: 0, message: { type: message } })))
+  await stranger.publish(subject, frameOf(encodePacket({ request: 0, message: { type: message } })))
   await until(() => tap.strangers.some((found) => found.startsWith(subject)))
 })
 
-describe('what nobody can use', () => {
-  test.each(Object.entries(hostilePayloads))('%s harms nobody, on any subject', async (_, payload) => {
+describe('an undecodable message', () => {
+  test.each(Object.entries(hostilePayloads))('does no harm on any subject: %s', async (_, payload) => {
     const pids = shop.services().map(({ pid }) => pid)
-    const subjects = [...tap.heard.values()].map(({ subject }) => subject)
+    const subjects = [...tap.received.values()].map(({ subject }) => subject)
     expect(subjects.length).toBeGreaterThan(everyday.length - 3)
-    for (const subject of subjects) await stranger.say(subject, payload)
+    for (const subject of subjects) await stranger.publish(subject, payload)
     const order = newOrder()
-    const { outcome } = await place(shop, await newKey(shop), order)
+    const { outcome } = await submitOrder(shop, await newKey(shop), order)
     ledger.record({ order, outcome }, 0)
     expect(outcome).toBe('committed')
     expect(shop.services().map(({ pid }) => pid)).toEqual(pids)
@@ -92,11 +92,11 @@ describe('what nobody can use', () => {
     'v.status.g.r.o',
   ]
 
-  test.each(requests)('is answered with a failure where it asks on %s', async (written) => {
-    const { subject } = await until(() => tap.heard.get(written))
+  test.each(requests)('is answered with a failure if it is a request on %s', async (written) => {
+    const { subject } = await until(() => tap.received.get(written))
     const own = subject.replace(/\.[^.]+$/, '.stranger')
     for (const payload of Object.values(unreadable)) {
-      const answer = stranger.ask(own, payload)
+      const answer = stranger.sendRequest(own, payload)
       expect(await until(answer)).toBe('failure')
     }
   })
@@ -106,7 +106,7 @@ describe('what nobody can use', () => {
     expect(logs.join('\n')).toMatch(/"dropped":\d+,"msg":"dropped an unusable message"/)
   })
 
-  test('has changed nothing: the books balance', async () => {
+  test('changes no data, so the books balance', async () => {
     await books.closed()
     expect(await books.audit(ledger)).toMatchObject({ code: 0 })
   })

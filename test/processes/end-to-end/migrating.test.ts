@@ -6,7 +6,7 @@ import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { startGroup } from './group.ts'
 
-test('a migration as a service starts gets the table that a branch of its last life had locked', async () => {
+test('a migration at startup gets a table that a branch of the previous process had locked', async () => {
   await using resources = new AsyncDisposableStack()
   const nats = resources.use(await startNats())
   const database = resources.use(await startPostgres())

@@ -43,7 +43,7 @@ afterAll(async () => {
   folder.remove()
 })
 
-test('NATS that goes away in the middle is named in the error, and told by the services', async ({ skip }) => {
+test('a NATS outage during a transaction is named in the error, and reported by the services', async ({ skip }) => {
   skip(!nats.owned, 'NATS_URL names a server that is not ours to kill')
   const both = (between: () => Promise<void>) =>
     client.transaction(
@@ -56,8 +56,8 @@ test('NATS that goes away in the middle is named in the error, and told by the s
     )
   const lost = `The connection to NATS at ${nats.url} is lost. Check that a server is running there.`
   const aborted: unknown = await both(() => nats.kill()).catch((error: unknown) => error)
-  const told = expect.stringMatching(new RegExp(`was spent before south.add answered\\. ${lost}$`))
-  expect(aborted).toMatchObject({ message: told, reason: { message: told } })
+  const expected = expect.stringMatching(new RegExp(`was spent before south.add answered\\. ${lost}$`))
+  expect(aborted).toMatchObject({ message: expected, reason: { message: expected } })
   await expect(client.look(client.newId(), { budgetMs: 100 })).rejects.toThrow(lost)
   expect(events).toContainEqual(expect.objectContaining({ kind: 'failed', what: 'the connection to NATS' }))
   await nats.restart()

@@ -101,7 +101,7 @@ for (const { type, start: startServer, isInstalled } of servers) {
         return stack
       }
 
-      test('commits the branch of a committed transaction, finishes its migration and accepts calls', async () => {
+      test('commits the branch of a committed transaction, completes its migration and accepts calls', async () => {
         await using stack = await crash('committed')
         const warn = vi.spyOn(Logger.prototype, 'warn')
         const verdict = VerdictModule.forRootAsync({ owner: 'web', inject: [DataSource], useFactory: definePayments })

@@ -5,7 +5,7 @@ import { Shop } from '../../../infra/shop/shop.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { Books } from './books.ts'
 import { armCrash } from './crash-point.ts'
-import { newKey, place } from './customer.ts'
+import { newKey, submitOrder } from './customer.ts'
 import { documentedCommands, run } from './documented-commands.ts'
 import { newOrder } from './order.ts'
 import { until } from './until.ts'
@@ -53,11 +53,11 @@ async function hazardOf(id: string): Promise<{ kind: string; participant: string
 }
 
 describe('R16: a branch that was ended by hand against the outcome', () => {
-  test('rolled back though committed: a hazard, until somebody has mended it and says so', async () => {
+  test('is a hazard if it was rolled back although committed, until an operator records the repair', async () => {
     const order = newOrder()
     const key = await newKey(shop)
     const crash = armCrash([shop.orders], 'after vote')
-    const placing = place(shop, key, order)
+    const placing = submitOrder(shop, key, order)
     await crash.victim()
     expect(await placing).toMatchObject({ outcome: 'committed' })
     await query(shop.ordersDatabase, `rollback prepared '${await heldByOrders(key)}'`)
@@ -76,14 +76,14 @@ describe('R16: a branch that was ended by hand against the outcome', () => {
     expect(out).toMatch(/^ +by alice \(as ops\) at .*: entered order again from the customer's mail$/m)
     expect((await hazards()).hazardous).toBe(0)
     await books.closed()
-    expect(await place(shop, key, order)).toMatchObject({ outcome: 'committed', replayed: true })
+    expect(await submitOrder(shop, key, order)).toMatchObject({ outcome: 'committed', replayed: true })
   })
 
-  test('committed though an operator has aborted it: a hazard as well', async () => {
+  test('is a hazard if it was committed although an operator has aborted it', async () => {
     const order = newOrder()
     const key = await newKey(shop)
     const crash = armCrash([shop.inventory], 'before vote')
-    const placing = place(shop, key, order)
+    const placing = submitOrder(shop, key, order)
     await crash.victim()
     await query(shop.ordersDatabase, `commit prepared '${await heldByOrders(key)}'`)
     expect(await follow('abort', key)).toMatch(/^by +alice, an operator \(as ops\)$/m)
@@ -97,9 +97,9 @@ describe('R16: a branch that was ended by hand against the outcome', () => {
   })
 })
 
-test('R16: an operator who aborts what is committed is shown that, and told no', async () => {
+test("R16: an operator's abort of a committed transaction is refused, and the outcome is shown", async () => {
   const key = await newKey(shop)
-  await place(shop, key, newOrder())
+  await submitOrder(shop, key, newOrder())
   const [command = []] = documentedCommands('abort', key)
   const { code, out, err } = await run(shop, command)
   expect(code).toBe(5)
@@ -108,11 +108,11 @@ test('R16: an operator who aborts what is committed is shown that, and told no',
   await books.closed()
 })
 
-test('R16: a participant that never comes back is waited for no longer once an operator says so', async () => {
+test('R16: the group stops waiting for a lost participant once an operator resolves its branch', async () => {
   const order = newOrder()
   const key = await newKey(shop)
   const crash = armCrash([shop.orders], 'after vote')
-  const placing = place(shop, key, order)
+  const placing = submitOrder(shop, key, order)
   await crash.victim()
   expect(await placing).toMatchObject({ outcome: 'committed' })
   expect(await follow('gone', key)).toContain('resolved at orders: never-acknowledged')
@@ -122,7 +122,7 @@ test('R16: a participant that never comes back is waited for no longer once an o
   expect(await books.storesWith(order.orderId)).toContain('orders')
 })
 
-test('`verdict doctor` finds what is wrong with replicas and databases, and nothing once that is mended', async () => {
+test('`verdict doctor` finds problems of replicas and databases, and finds none after they are fixed', async () => {
   const address = `postgres://shop:s3cret@127.0.0.1:${await freePort()}/shop`
   const environment = { VERDICT_NATS_URL: shop.nats.url, VERDICT_OWNER: 'ops', NO_COLOR: '1', LOST_URL: address }
   const leader = await shop.leader()

@@ -6,7 +6,7 @@ import { query } from '../../../infra/servers/query.ts'
 import { Shop } from '../../../infra/shop/shop.ts'
 import { Books, everyStore } from './books.ts'
 import { armCrash } from './crash-point.ts'
-import { newKey, place, type Told } from './customer.ts'
+import { newKey, type OrderReply, submitOrder } from './customer.ts'
 import { newOrder, newOrders, penniless, soldOut } from './order.ts'
 import { until } from './until.ts'
 
@@ -27,8 +27,8 @@ afterAll(async () => {
   await shop.stop()
 })
 
-async function placeOnce(order: Order): Promise<Told> {
-  return place(shop, await newKey(shop), order)
+async function placeOnce(order: Order): Promise<OrderReply> {
+  return submitOrder(shop, await newKey(shop), order)
 }
 
 /** Places many orders and, once a quarter of them is decided, lets something happen; returns when all are decided. */
@@ -44,20 +44,20 @@ async function placeManyWhile(strike: () => Promise<void>): Promise<void> {
   await expectBalance()
 }
 
-/** Nothing stays prepared, open or unsettled, and the independent audit agrees with what the customers were told. */
+/** Checks that nothing stays prepared, open or unsettled, and that the audit agrees with the outcomes that customers received. */
 async function expectBalance(): Promise<void> {
   await books.closed()
   expect(await books.audit(ledger)).toMatchObject({ code: 0 })
 }
 
 describe('an order', () => {
-  test('is in all three stores when it was told committed, and charged once', async () => {
+  test('is in all three stores and is charged once if it was reported as committed', async () => {
     const order = newOrder()
     const before = await books.balance(order.customer)
-    const told = await placeOnce(order)
-    ledger.record({ order, outcome: told.outcome }, 0)
+    const reply = await placeOnce(order)
+    ledger.record({ order, outcome: reply.outcome }, 0)
     await books.closed()
-    expect(told).toMatchObject({ outcome: 'committed', replayed: false })
+    expect(reply).toMatchObject({ outcome: 'committed', replayed: false })
     expect(await books.storesWith(order.orderId)).toEqual(everyStore)
     expect(await books.balance(order.customer)).toBe(before - order.cents)
     expect(await books.audit(ledger)).toMatchObject({ code: 0 })
@@ -67,45 +67,45 @@ describe('an order', () => {
     { participant: 'inventory', code: 'out-of-stock', order: newOrder({ sku: soldOut }) },
     { participant: 'payments', code: 'insufficient-funds', order: newOrder({ customer: penniless }) },
   ])('is in no store when $participant refuses it: $code', async ({ participant, code, order }) => {
-    const told = await placeOnce(order)
-    ledger.record({ order, outcome: told.outcome }, 0)
-    expect(told).toMatchObject({ outcome: 'refused', participant, code, tryAgain: 'no' })
+    const reply = await placeOnce(order)
+    ledger.record({ order, outcome: reply.outcome }, 0)
+    expect(reply).toMatchObject({ outcome: 'refused', participant, code, tryAgain: 'no' })
     expect(await books.storesWith(order.orderId)).toEqual([])
     await expectBalance()
   })
 
-  test('is in no other store when orders refuses it, which has it already', async () => {
+  test('is in no other store if orders refuses it as a duplicate', async () => {
     const order = newOrder()
     const before = await books.balance(order.customer)
     const written = [order.orderId, order.customer, order.sku, order.quantity, order.cents]
     await query(shop.ordersDatabase, 'insert into placed_order values ($1, $2, $3, $4, $5)', written)
-    const told = await placeOnce(order)
+    const reply = await placeOnce(order)
     await books.closed()
-    expect(told).toMatchObject({ outcome: 'refused', participant: 'orders', tryAgain: 'no' })
+    expect(reply).toMatchObject({ outcome: 'refused', participant: 'orders', tryAgain: 'no' })
     expect(await books.storesWith(order.orderId)).toEqual(['orders'])
     expect(await books.balance(order.customer)).toBe(before)
     await query(shop.ordersDatabase, 'delete from placed_order where id = $1', [order.orderId])
     await expectBalance()
   })
 
-  test('that is asked for under the same key again is not placed again', async () => {
+  test('is not placed again if it is repeated with the same key', async () => {
     const order = newOrder()
     const before = await books.balance(order.customer)
     const key = await newKey(shop)
-    const first = await place(shop, key, order)
+    const first = await submitOrder(shop, key, order)
     ledger.record({ order, outcome: first.outcome }, 0)
-    expect(await place(shop, key, order)).toMatchObject({ outcome: 'committed', id: key, replayed: true })
+    expect(await submitOrder(shop, key, order)).toMatchObject({ outcome: 'committed', id: key, replayed: true })
     await expectBalance()
     expect(await books.balance(order.customer)).toBe(before - order.cents)
   })
 
-  test('that is asked for twice at once under one key is placed once, and both are told so', async () => {
+  test('is placed once if it is sent twice concurrently with one key, and both requests get that outcome', async () => {
     const order = newOrder()
     const before = await books.balance(order.customer)
     const key = await newKey(shop)
-    const told = await Promise.all([place(shop, key, order), place(shop, key, order)])
+    const reply = await Promise.all([submitOrder(shop, key, order), submitOrder(shop, key, order)])
     ledger.record({ order, outcome: 'committed' }, 0)
-    for (const { outcome, id } of told) expect({ outcome, id }).toEqual({ outcome: 'committed', id: key })
+    for (const { outcome, id } of reply) expect({ outcome, id }).toEqual({ outcome: 'committed', id: key })
     await expectBalance()
     expect(await books.balance(order.customer)).toBe(before - order.cents)
   })
@@ -153,9 +153,9 @@ test('a participant that is down when its transaction is decided finishes it lat
   const crash = armCrash([shop.orders], 'after vote')
   const placing = placeOnce(order)
   await crash.victim()
-  const told = await placing
-  ledger.record({ order, outcome: told.outcome }, 0)
-  expect(told.outcome).toBe('committed')
+  const reply = await placing
+  ledger.record({ order, outcome: reply.outcome }, 0)
+  expect(reply.outcome).toBe('committed')
   await shop.checkout.kill()
   expect((await books.prepared()).orders).toHaveLength(1)
   expect(await books.storesWith(order.orderId)).not.toContain('orders')
@@ -169,7 +169,7 @@ describe('the independent audit', () => {
   test.each([
     { what: 'another price', text: 'update placed_order set cents = cents + 1 where id = $1' },
     { what: 'no row', text: 'delete from placed_order where id = $1' },
-  ])('names an order of which one store has $what', async ({ text }) => {
+  ])('reports an order for which one store has $what', async ({ text }) => {
     const order = newOrder()
     const { outcome } = await placeOnce(order)
     ledger.record({ order, outcome }, 0)

@@ -48,7 +48,7 @@ function definePayments(store: string) {
   })
 }
 
-/** Serves payments on a store for one payment; tells why it does not start. */
+/** Serves payments on a store for one payment. Returns the reason if it does not start. */
 async function payOn(store: string): Promise<string> {
   let serving: Serving
   try {
@@ -77,7 +77,7 @@ async function verdict(...args: string[]): Promise<{ readonly code: number; read
   return { code, out }
 }
 
-test('R9: a service that comes back alone on another store is refused, until an operator says that it has moved', async () => {
+test('R9: a service that restarts on another store is refused until an operator records the move', async () => {
   expect([await payOn('right'), await payOn('right')]).toEqual(['paid', 'paid'])
   const refusal = await payOn('wrong')
   expect(refusal).toMatch(/according to the group main: it used .*\/right on .*, and now .*\/wrong on /)

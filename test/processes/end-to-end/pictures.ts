@@ -15,7 +15,7 @@ import { until } from './until.ts'
 
 const folder = join(import.meta.dirname, '..', '..', '..', 'docs', 'pictures')
 const warmUpOrders = 30
-const settleMs = 1_500 // some times as long as a service keeps its spans
+const quietMs = 1_500 // several times as long as a service buffers its spans
 const pageWidth = 1_500 // with a menu, which is left out
 const barPixels = 32 // above the picture
 const paddingPixels = 12 // between its left side and the names
@@ -42,19 +42,19 @@ async function photographTraces(browser: Browser): Promise<void> {
   for (let order = 0; order < warmUpOrders; order += 1) await committed(shop)
   for (const story of [committed, refused, recovered]) {
     const id = await story(shop)
-    await photograph(browser, backend, await settled(() => traceOf(backend, id)), story.name)
+    await photograph(browser, backend, await waitForStableTrace(() => traceOf(backend, id)), story.name)
   }
   const id = await takenUp(shop, backend)
-  await photograph(browser, backend, await settled(() => takeUpOf(backend, id)), 'taken-up', 'take up')
+  await photograph(browser, backend, await waitForStableTrace(() => takeUpOf(backend, id)), 'taken-up', 'take up')
 }
 
-/** The trace once nothing is added to it any more: no service tells which of its spans is the last. */
-async function settled(look: () => Promise<Trace | undefined>): Promise<Trace> {
+/** Waits until the trace stops growing, because no service marks its last span. */
+async function waitForStableTrace(look: () => Promise<Trace | undefined>): Promise<Trace> {
   for (let count = 0; ; ) {
     const { spans, ...trace } = await until(look)
     if (spans.length === count) return { spans, ...trace }
     count = spans.length
-    await sleep(settleMs)
+    await sleep(quietMs)
   }
 }
 
@@ -73,7 +73,7 @@ async function photograph(
   await page.goto(backend.pageOf(traceId))
   const corner = page.getByText('Span Name')
   await corner.waitFor()
-  await page.getByText('512.0 MB').waitFor() // the menu is as wide as what it says of the backend's memory
+  await page.getByText('512.0 MB').waitFor() // the width of the menu depends on this text about the backend's memory
   await page.evaluate(widenNames)
   if (linked !== undefined) await showLinks(page, linked)
   const left = ((await corner.boundingBox())?.x ?? 0) - paddingPixels
@@ -83,7 +83,7 @@ async function photograph(
   console.log(path)
 }
 
-/** Opens what is told of a span, and of that only the links. */
+/** Opens the details of a span, and shows only its links. */
 async function showLinks(page: Page, span: string): Promise<void> {
   await page.getByText(span, { exact: true }).last().click()
   for (const section of ['Timing', /^Attributes \(/, /^Links \(/]) await page.getByText(section).last().click()

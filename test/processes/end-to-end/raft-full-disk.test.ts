@@ -28,7 +28,7 @@ test.for(['raft', 'paxos'] as const)(
     await group.replica(doomed).service.gone()
     await load.progress(someProposals)
     await load.stop()
-    const words = group.replica(doomed).lastWords()
+    const words = group.replica(doomed).exitReport()
     expect(words).toMatchObject({ name: 'StoreError', code: 'failed' })
     const expected = /the disk is full; \d MiB are free\. The write was not acknowledged\. Free disk space/
     expect(words?.message).toMatch(expected)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { joinOverThinLink } from '../raft/joining.ts'
 
-test('a replica joins over a thin link while others write, with one snapshot, and no store grows by more than that', async () => {
+test('a replica joins over a slow link during writes with one snapshot, and no store grows by more than the snapshot', async () => {
   const { snapshots, snapshotBytes, grownBytes } = await joinOverThinLink({
     commands: 5_000,
     load: 50,

@@ -34,7 +34,7 @@ test('kill -9 of leaders, followers and two at once under load loses nothing tha
   await expectFlawless()
 })
 
-test('a follower that stands still for longer than an election does not disturb the others, and catches up', async () => {
+test('a follower that is paused for longer than an election does not disturb the others, and catches up', async () => {
   const before = await group.leader()
   const follower = otherThan(before.id)
   group.replica(follower).suspend()
@@ -46,7 +46,7 @@ test('a follower that stands still for longer than an election does not disturb 
   await expectFlawless()
 })
 
-test('a leader whose followers stand still acknowledges nothing, as its end right then shows', async () => {
+test('a leader acknowledges nothing while its followers are paused, as killing it then shows', async () => {
   const { id: leader } = await group.leader()
   const followers = [...group.replicas.keys()].filter((id) => id !== leader)
   for (const id of followers) group.replica(id).suspend()
@@ -58,7 +58,7 @@ test('a leader whose followers stand still acknowledges nothing, as its end righ
   await expectFlawless()
 })
 
-test('a leader that stands still for longer than an election is followed no more, and what it acknowledged stays', async () => {
+test('a leader that is paused for longer than an election is replaced, and its acknowledged commands survive', async () => {
   const before = await group.leader()
   group.replica(before.id).suspend()
   const successor = await group.until('another leads', async () => {
@@ -71,7 +71,7 @@ test('a leader that stands still for longer than an election is followed no more
   await expectFlawless()
 })
 
-test.skipIf(process.env['NATS_URL'])('after a restart of NATS the group goes on by itself', async () => {
+test.skipIf(process.env['NATS_URL'])('the group recovers automatically after a restart of NATS', async () => {
   await group.nats.kill()
   await pause(2 * electionTimeoutMaxMs)
   await group.nats.restart()
@@ -79,12 +79,12 @@ test.skipIf(process.env['NATS_URL'])('after a restart of NATS the group goes on 
   await expectFlawless()
 })
 
-test('a new replica catches up from nothing under load, and takes the place of one that is removed', async () => {
+test('an empty replica catches up under load, and replaces a removed replica', async () => {
   const { id: leader, term } = await group.leader()
   const [newcomer, old] = ['n4' as ReplicaId, otherThan(leader)]
   await group.join(newcomer)
   expect((await group.change('add', newcomer)).voters).toContain(newcomer)
-  // So little of the log stays here that it would need one after the other, did its leader's log not wait for it while it catches up.
+  // The log is so short that the replica would need one snapshot after another if the leader did not retain entries while it catches up.
   const leaders = 1 + (await group.leader()).term - term
   const snapshots = (await group.status(newcomer))?.snapshotsInstalled
   expect(snapshots).toBeGreaterThanOrEqual(1)

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 
-// What a caller is told when an operation fails, kind by kind: the cause, who met it, whether trying again helps, and nothing of what it brought.
+// The error for each kind of failed operation names the cause, the participant and whether a retry helps, and contains none of the caller's values.
 
 const secret = 'hunter2'
 
@@ -110,8 +110,8 @@ async function whileLocked(work: () => Promise<unknown>): Promise<void> {
   }
 }
 
-/** One statement each, with a value of the caller's where it takes one, and what is told of it. Trying again is in vain. */
-const statements: [what: string, text: string, told: string, value?: unknown][] = [
+/** Statements that fail permanently, each with the expected message and an optional value from the caller. */
+const statements: [what: string, text: string, expected: string, value?: unknown][] = [
   ['a table that is not there', 'select * from acount where id = $1', 'that this is the right database', secret],
   ['a column that is not there', 'select colour from account', '"colour" does not exist'],
   ['a function that is not there', 'select totals(cents) from account', 'totals(integer) does not exist'],
@@ -141,7 +141,7 @@ const works: Readonly<Record<string, Work>> = {
     await sql.query("set local statement_timeout = '50ms'")
     await sql.query('select pg_sleep(5)')
   },
-  'a lock that somebody else has': (sql) =>
+  'a lock that another session holds': (sql) =>
     whileLocked(() => sql.query("update account set cents = 7 where id = 'bob'")),
   'a lock that is not waited for': (sql) => whileLocked(() => sql.query('select * from account for update nowait')),
   'a change since the snapshot': async (sql) => {
@@ -164,22 +164,22 @@ const works: Readonly<Record<string, Work>> = {
   'a COMMIT': (sql) => sql.query('commit'),
 }
 
-describe('the caller is told why, by whom, and whether to try again, of', () => {
-  const check = ({ reason, message }: TransactionAborted, code: string, retryable: boolean, told: string): void => {
+describe('the error names the cause, the participant and whether to retry, for', () => {
+  const check = ({ reason, message }: TransactionAborted, code: string, retryable: boolean, expected: string): void => {
     expect(reason).toMatchObject({ code, retryable, participant: 'payments', operation: 'charge' })
     expect(message).toContain('by payments.charge')
-    expect(message.toLowerCase()).toContain(told.toLowerCase())
+    expect(message.toLowerCase()).toContain(expected.toLowerCase())
     expect(message).not.toMatch(/hunter2|99999999999|current transaction is aborted/)
   }
 
-  test.each(statements)('%s', async (_, text, told, value) => {
+  test.each(statements)('%s', async (_, text, expected, value) => {
     const failure = await fail((sql) => sql.query(text, value === undefined ? [] : [value]))
-    check(failure, 'resource-refused', false, told)
+    check(failure, 'resource-refused', false, expected)
   })
 
   test.each([
     ['a statement that takes too long', 'resource-refused', true, '«select pg_sleep(…)»: canceling statement'],
-    ['a lock that somebody else has', 'lock-timeout', true, '3000 ms (settings.lockTimeoutMs of serve)'],
+    ['a lock that another session holds', 'lock-timeout', true, '3000 ms (settings.lockTimeoutMs of serve)'],
     ['a lock that is not waited for', 'lock-timeout', true, 'waiting for a lock'],
     ['a change since the snapshot', 'not-serializable', true, 'other transactions'],
     ['a session that is ended', 'resource-refused', true, 'administrator command'],
@@ -190,11 +190,11 @@ describe('the caller is told why, by whom, and whether to try again, of', () => 
     ['what is no error', 'operation-failed', false, 'with the fields status'],
     ['a value that cannot be sent', 'operation-failed', false, 'circular structure'],
     ['a COMMIT', 'operation-failed', false, 'COMMIT is not allowed in an operation'],
-  ])('%s', async (what, code, retryable, told) => {
-    check(await fail(works[what] ?? neverFails), code, retryable, told)
+  ])('%s', async (what, code, retryable, expected) => {
+    check(await fail(works[what] ?? neverFails), code, retryable, expected)
   })
 
-  test('a constraint that is checked at the end, which no operation meets', async () => {
+  test('a deferred constraint, which fails after all operations have returned', async () => {
     const { reason, message } = await fail((sql) => sql.query('insert into line (late) values ($1)', [secret]))
     expect(reason).toMatchObject({ code: 'resource-refused', retryable: false, participant: 'payments' })
     expect(message).toContain('line_late_fkey')
@@ -216,7 +216,7 @@ describe('the caller is told why, by whom, and whether to try again, of', () => 
   })
 })
 
-test('a transaction that waits for itself is final at once, also where its services are processes of their own', async () => {
+test('a transaction that waits for itself fails at once without a retry, also if its services are separate processes', async () => {
   vi.resetModules() // this copy knows as little of the sessions of the other one as another process does
   await serve('billing', (await import('@verdict/postgres')).postgres)
   let runs = 0

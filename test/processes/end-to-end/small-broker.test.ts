@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, '..', '..', '..')
 
 afterEach(() => void vi.unstubAllEnvs())
 
-test('the shop sells over the small broker, though that is killed meanwhile', async () => {
+test('the shop sells over the built-in broker, even if the broker is killed meanwhile', async () => {
   vi.stubEnv('NATS_URL', undefined)
   vi.stubEnv('NATS_BROKER', 'own')
   await using shop = await Shop.start()

@@ -18,13 +18,13 @@ import { query } from '../../../infra/servers/query.ts'
 import { ReplicaProcess, runReplica, verdict } from '../../../packages/cli/test/replica/replica.ts'
 import { startGroup } from './group.ts'
 
-/** A start that fails, says why and what to do, and succeeds unchanged once that is done. */
+/** A start that fails with the cause and the remedy, and succeeds unchanged after the fix. */
 interface Trouble {
   readonly start: () => Promise<AsyncDisposable>
   /** The first start, where it is not made like the second. */
   readonly fail?: () => Promise<never>
-  readonly says: RegExp
-  readonly mend: () => Promise<unknown>
+  readonly message: RegExp
+  readonly fix: () => Promise<unknown>
 }
 
 const resources = new AsyncDisposableStack()
@@ -50,18 +50,18 @@ function serving(resource: Resource<object>, servers = nats.url): () => Promise<
 const stock = (name: string) => lmdb({ path: join(folder, name), durability: 'weak' })
 
 /** A NATS server that is down, and comes up on its port. */
-async function natsThatIsDown({ skip }: TestContext): Promise<Pick<Trouble, 'mend'> & { readonly servers: string }> {
+async function natsThatIsDown({ skip }: TestContext): Promise<Pick<Trouble, 'fix'> & { readonly servers: string }> {
   const server = resources.use(await startNats())
   skip(!server.owned, 'NATS_URL names a server that is not ours to kill')
   await server.kill()
-  return { servers: server.url, mend: () => server.restart() }
+  return { servers: server.url, fix: () => server.restart() }
 }
 
-/** A NATS server that knows another password, until it is told ours. */
-async function natsThatRefuses(): Promise<Pick<Trouble, 'mend'> & { readonly servers: string }> {
+/** A NATS server that expects another password until it is reconfigured. */
+async function natsThatRefuses(): Promise<Pick<Trouble, 'fix'> & { readonly servers: string }> {
   const admitting = (password: string) => `authorization { user: shop, password: ${password} }`
   const server = resources.use(await startConfiguredNats(admitting('another')))
-  return { servers: `nats://shop:ours@127.0.0.1:${server.port}`, mend: () => server.reconfigure(admitting('ours')) }
+  return { servers: `nats://shop:ours@127.0.0.1:${server.port}`, fix: () => server.reconfigure(admitting('ours')) }
 }
 
 async function serveGroup(namespace: string, servers: string): Promise<void> {
@@ -75,13 +75,13 @@ async function serveGroup(namespace: string, servers: string): Promise<void> {
 const outOfReach = /No connection to NATS at .*(ECONNREFUSED|refused).*\. .*/
 const notAdmitted = /the server rejected the user shop .*Check the secret/
 
-// Elsewhere: what NATS does not permit an instance to hear (packages/participant/test/permissions.test.ts); replicas on a store that another
+// Tested elsewhere: subscriptions that NATS denies to an instance (packages/participant/test/permissions.test.ts); replicas on a store that another
 // process has, or without theirs, and those that wait for NATS (services/coordinator/test); what PostgreSQL lacks (packages/postgres/test/starting.test.ts).
 const troubles: Readonly<Record<string, (context: TestContext) => Promise<Trouble>>> = {
   async 'a service whose PostgreSQL is down'() {
     await database.kill()
     const start = serving(postgres({ connectionString: database.url }))
-    return { start, says: /could not be reached: .*Check that the server is running/, mend: () => database.restart() }
+    return { start, message: /could not be reached: .*Check that the server is running/, fix: () => database.restart() }
   },
   async 'a service that PostgreSQL does not admit'() {
     const [{ file } = { file: '' }] = await query<{ file: string }>(
@@ -92,8 +92,8 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
     await query(database, "create role clerk login superuser password 'another'")
     await query(database, 'select pg_reload_conf()')
     const start = serving(postgres({ connectionString: database.url.replace('postgres@', 'clerk:ours@') }))
-    const mend = () => query(database, "alter role clerk password 'ours'")
-    return { start, says: /password authentication failed .*Check the password/, mend }
+    const fix = () => query(database, "alter role clerk password 'ours'")
+    return { start, message: /password authentication failed .*Check the password/, fix }
   },
   async 'a service whose LMDB store another process has'() {
     const program = `
@@ -105,70 +105,74 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
     const args = ['--conditions=@verdict/source', '--input-type=module', '--eval', program, join(folder, 'held')]
     const other = spawn(process.execPath, args, { cwd: import.meta.dirname, stdio: ['ignore', 'pipe', 'inherit'] })
     await once(other.stdout, 'data')
-    const mend = () => {
+    const fix = () => {
       other.kill()
       return once(other, 'exit')
     }
     return {
       start: serving(stock('held')),
-      says: new RegExp(`in use by process ${other.pid} .*Stop that process first`),
-      mend,
+      message: new RegExp(`in use by process ${other.pid} .*Stop that process first`),
+      fix,
     }
   },
   async 'a service whose LMDB store this very process has'() {
     const before = await serving(stock('reloaded'))()
-    const says = /already in use by this process.*Pass takeOver: true to serve/
-    return { start: serving(stock('reloaded')), says, mend: async () => before[Symbol.asyncDispose]() }
+    const message = /already in use by this process.*Pass takeOver: true to serve/
+    return { start: serving(stock('reloaded')), message, fix: async () => before[Symbol.asyncDispose]() }
   },
   async 'a service whose LMDB store cannot have its folder'() {
     const inTheWay = join(folder, 'file')
     writeFileSync(inTheWay, '')
     return {
       start: serving(stock('file/store')),
-      says: /cannot be opened: ENOTDIR.*Check that this process may write to the directory/,
-      mend: async () => rmSync(inTheWay),
+      message: /cannot be opened: ENOTDIR.*Check that this process may write to the directory/,
+      fix: async () => rmSync(inTheWay),
     }
   },
   async 'a service whose NATS is down'(context) {
-    const { servers, mend } = await natsThatIsDown(context)
-    return { start: serving(memoryResource(), servers), says: outOfReach, mend }
+    const { servers, fix } = await natsThatIsDown(context)
+    return { start: serving(memoryResource(), servers), message: outOfReach, fix }
   },
   async 'a service that NATS does not admit'() {
-    const { servers, mend } = await natsThatRefuses()
-    return { start: serving(memoryResource(), servers), says: notAdmitted, mend }
+    const { servers, fix } = await natsThatRefuses()
+    return { start: serving(memoryResource(), servers), message: notAdmitted, fix }
   },
   async 'a client whose NATS is down'(context) {
-    const { servers, mend } = await natsThatIsDown(context)
+    const { servers, fix } = await natsThatIsDown(context)
     const start = () => connect({ servers, owner: 'checkout' })
-    return { start, says: outOfReach, mend: () => mend().then(() => serveGroup('verdict', servers)) }
+    return { start, message: outOfReach, fix: () => fix().then(() => serveGroup('verdict', servers)) }
   },
   async 'a client that NATS does not admit'() {
-    const { servers, mend } = await natsThatRefuses()
+    const { servers, fix } = await natsThatRefuses()
     const start = () => connect({ servers, owner: 'checkout' })
-    return { start, says: notAdmitted, mend: () => mend().then(() => serveGroup('verdict', servers)) }
+    return { start, message: notAdmitted, fix: () => fix().then(() => serveGroup('verdict', servers)) }
   },
   async 'a client whose group is not there when its patience ends'() {
     const namespace = 'late'
     const start = () => connect({ servers: nats.url, owner: 'checkout', namespace, signal: AbortSignal.timeout(1_000) })
     return {
       start,
-      says: /group main .*namespace late.*Run `verdict status/,
-      mend: () => serveGroup(namespace, nats.url),
+      message: /group main .*namespace late.*Run `verdict status/,
+      fix: () => serveGroup(namespace, nats.url),
     }
   },
   async 'a replica whose manifest is not there'() {
     const { manifest, ...started } = await replica()
     const away = `${manifest}.away`
     renameSync(manifest, away)
-    const mend = async () => renameSync(away, manifest)
-    return { ...started, says: /manifest\.json cannot be read.*VERDICT_GROUP_FILE/, mend }
+    const fix = async () => renameSync(away, manifest)
+    return { ...started, message: /manifest\.json cannot be read.*VERDICT_GROUP_FILE/, fix }
   },
   async 'a replica whose port is taken'() {
     const other = createServer().listen(0, '127.0.0.1')
     await once(other, 'listening')
     const { port } = other.address() as AddressInfo
-    const mend = () => new Promise((resolve) => other.close(resolve))
-    return { ...(await replica({ VERDICT_HTTP_PORT: `${port}` })), says: /cannot listen on .*VERDICT_HTTP_PORT/, mend }
+    const fix = () => new Promise((resolve) => other.close(resolve))
+    return {
+      ...(await replica({ VERDICT_HTTP_PORT: `${port}` })),
+      message: /cannot listen on .*VERDICT_HTTP_PORT/,
+      fix,
+    }
   },
 }
 
@@ -197,11 +201,11 @@ async function replica(more: Readonly<Record<string, string>> = {}) {
 }
 
 test.for(Object.entries(troubles))(
-  '%s says so, and starts unchanged once that is mended',
+  '%s reports the problem, and starts unchanged once it is fixed',
   async ([, make], context) => {
-    const { start, fail = start, says, mend } = await make(context)
-    await expect(fail()).rejects.toThrow(says)
-    await mend()
+    const { start, fail = start, message, fix } = await make(context)
+    await expect(fail()).rejects.toThrow(message)
+    await fix()
     await using _started = await start()
   },
 )

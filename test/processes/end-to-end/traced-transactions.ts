@@ -2,7 +2,7 @@ import type { Service } from '../../../infra/shop/service-process.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import type { Trace, TraceBackend } from '../../../infra/traces/backend.ts'
 import { armCrash } from './crash-point.ts'
-import { newKey, place } from './customer.ts'
+import { newKey, submitOrder } from './customer.ts'
 import { newOrder, penniless } from './order.ts'
 import { until } from './until.ts'
 
@@ -12,14 +12,14 @@ const takeUpMs = 30_000 // the budget of an order, and as much again for its spa
 
 export async function committed(shop: Shop): Promise<string> {
   const key = await newKey(shop)
-  await place(shop, key, newOrder())
+  await submitOrder(shop, key, newOrder())
   return key
 }
 
 /** Payments refuses the charge because the customer has no money. Inventory has reserved by then. */
 export async function refused(shop: Shop): Promise<string> {
   const key = await newKey(shop)
-  await place(shop, key, newOrder({ customer: penniless }))
+  await submitOrder(shop, key, newOrder({ customer: penniless }))
   return key
 }
 
@@ -27,23 +27,23 @@ export async function refused(shop: Shop): Promise<string> {
 export async function recovered(shop: Shop): Promise<string> {
   const key = await newKey(shop)
   const crash = armCrash([await leaderOf(shop)], 'before decided')
-  const placing = place(shop, key, newOrder())
+  const placing = submitOrder(shop, key, newOrder())
   await (await crash.victim()).start()
   await placing
   return key
 }
 
 /**
- * Leader and customer's side crash when the votes are asked for: another leader takes it up when a participant inquires. On a busy machine the
+ * The leader and checkout crash during prepare, and another leader resumes the commit when a participant inquires. On a busy machine the
  * transaction's time may be over before another replica leads, and it is aborted without that. Then another order is placed.
  */
 export async function takenUp(shop: Shop, backend: TraceBackend): Promise<string> {
   const key = await newKey(shop)
   const crash = armCrash([await leaderOf(shop)], 'after prepare')
-  const placing = place(shop, key, newOrder())
+  const placing = submitOrder(shop, key, newOrder())
   await crash.victim()
   await shop.checkout.kill()
-  // Seen before its customer can ask again.
+  // Checked before the customer can retry.
   const isTakenUp = await until(() => takeUpOf(backend, key), takeUpMs).then(
     () => true,
     () => false,

@@ -6,7 +6,7 @@ import { committed, recovered, refused, takenUp, takeUpOf, traceOf } from './tra
 import { until } from './until.ts'
 
 const participants = ['inventory', 'orders', 'payments'] as const
-const clockMs = 1 // a span starts at a whole millisecond, and ends that plus what it took: each end may be told as early as that
+const clockMs = 1 // a span's start is rounded down to a millisecond, so its end may be reported this much too early
 
 /** What every order looks for first: its key may have been used before. */
 const lookOutline = ['    checkout coordinator/look CLIENT', '      coordinator coordinator/look SERVER']
@@ -72,7 +72,7 @@ const refusedOutline = [
   ...openInPostgres.map((line) => `          payments ${line}`),
 ]
 
-/** What the next leader delivers, each in a trace of its own. */
+/** The outcomes that the next leader delivers, each in a separate trace. */
 const outcomeOutline = [
   'coordinator inventory/outcome CLIENT',
   '  inventory inventory/outcome SERVER',
@@ -111,7 +111,7 @@ interface Linked {
   readonly root: Span
 }
 
-/** Roots in traces of their own that are linked to this one. */
+/** The root spans of other traces that are linked to this trace. */
 async function linkedTo({ traceId }: Trace): Promise<Linked[]> {
   const traces = await backend.traces(`link.trace_id = "${traceId}"`)
   return traces.flatMap((trace) =>
@@ -153,7 +153,7 @@ describe('an order that is committed', () => {
     expect(outlineOf(trace)).toEqual(committedOutline)
   })
 
-  test('says what came of it, of each vote and of each branch', () => {
+  test('has spans with the outcome of the transaction, of each vote and of each branch', () => {
     const { spans } = trace
     expect(named(spans, 'transaction').attributes).toMatchObject({
       'verdict.outcome': 'committed',
@@ -184,7 +184,7 @@ describe('an order that is committed', () => {
     }
   })
 
-  test('has a decision that a majority keeps, and is linked, both ways, with the append of the leader', async () => {
+  test("has a decision that a majority stores, and is linked in both directions with the leader's append", async () => {
     const { spans, traceId } = await traceWith(await committed(shop), isDecided)
     const decide = named(spans, 'decide')
     expect(decide.events.map(({ name }) => name)).toContain('replicated')
@@ -204,7 +204,7 @@ describe('an order that is committed', () => {
 })
 
 describe('an order that is refused', () => {
-  test('shows red where it was refused and at who began it, and nowhere between', async () => {
+  test('has error spans at the refusing service and at the client, and nowhere between', async () => {
     const id = await refused(shop)
     const trace = await traceWith(id, (spans) => spans.length >= refusedOutline.length)
     expect(outlineOf(trace)).toEqual(refusedOutline)
@@ -218,16 +218,16 @@ describe('an order that is refused', () => {
   })
 })
 
-describe('an order whose leader is killed when it is decided, before anybody is told', () => {
-  test('is one trace for its customer, and what the next leader delivers is linked with it', async () => {
+describe('an order whose leader is killed after the decision, before the outcome is sent', () => {
+  test('is one trace for its customer, to which the deliveries of the next leader are linked', async () => {
     const id = await recovered(shop)
     const trace = await traceWith(id, isAnswered)
     const { spans } = trace
     expect(named(spans, 'transaction').attributes).toMatchObject({ 'verdict.outcome': 'committed' })
-    const asked = named(spans, 'coordinator/commit', 'CLIENT')
-    expect(asked.events.map(({ name }) => name)).toContain('resent')
-    const answered = named(spans, 'coordinator/commit', 'SERVER') // that of the killed leader went with it
-    expect(answered.parentSpanId).toBe(asked.spanId)
+    const clientSpan = named(spans, 'coordinator/commit', 'CLIENT')
+    expect(clientSpan.events.map(({ name }) => name)).toContain('resent')
+    const serverSpan = named(spans, 'coordinator/commit', 'SERVER') // that of the killed leader went with it
+    expect(serverSpan.parentSpanId).toBe(clientSpan.spanId)
     for (const participant of participants)
       expect(named(spans, `${participant}/prepare`, 'SERVER').attributes).toMatchObject({ 'verdict.vote': 'prepared' })
 
@@ -239,13 +239,13 @@ describe('an order whose leader is killed when it is decided, before anybody is 
     expect(outcomes.toSorted(byName).flatMap((outcome) => outlineOf(outcome.trace))).toEqual(outcomeOutline)
     for (const { root } of outcomes) {
       expect(root.attributes).toMatchObject({ 'verdict.transaction.id': id, 'verdict.outcome': 'committed' })
-      expect(root.attributes['service.instance.id']).toBe(answered.attributes['service.instance.id'])
+      expect(root.attributes['service.instance.id']).toBe(serverSpan.attributes['service.instance.id'])
     }
   })
 })
 
-describe('an order whose leader and whose customer are killed while it is asked for votes', () => {
-  test('is taken up by another leader in a trace of its own, linked with the first', async () => {
+describe('an order whose leader and client are killed during prepare', () => {
+  test('is resumed by another leader in a separate trace that is linked with the first', async () => {
     const id = await takenUp(shop, backend)
     const trace = await until(async () => {
       const found = await takeUpOf(backend, id)

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 const pollMs = 5
 const maxPollMs = 200
-const share = 5 // a look that takes long, such as one at all traces, is repeated so that looking takes a fifth of the time
-const patienceMs = 150_000 // well within a test's time, so that the reason is told and not only that time is over
+const share = 5 // a slow check, such as one of all traces, is repeated so that checking takes a fifth of the time
+const patienceMs = 150_000 // well below the test's timeout, so that a failure shows its reason
 
-/** Looks until there is something to see. @throws Error when there is nothing in time. */
+/** Polls until there is a result. @throws Error if there is none in time. */
 export async function until<T>(
   look: () => T | Promise<T>,
   withinMs = patienceMs,

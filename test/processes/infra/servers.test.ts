@@ -42,14 +42,14 @@ test('two PostgreSQL servers run side by side, and stop removes their data', asy
   const servers = await Promise.all([startPostgres(), startPostgres({ maxPreparedTransactions: 7 })])
   const shown = []
   for (const server of servers) {
-    const asked = `select current_setting('max_prepared_transactions') as prepared, current_setting('data_directory') as folder,
+    const statement = `select current_setting('max_prepared_transactions') as prepared, current_setting('data_directory') as folder,
       system_identifier as system from pg_control_system()`
-    shown.push(...(await query<{ prepared: string; folder: string; system: string }>(server, asked)))
+    shown.push(...(await query<{ prepared: string; folder: string; system: string }>(server, statement)))
     await server.stop()
     await server.stop()
   }
   expect(shown.map((row) => row.prepared)).toEqual(['256', '7'])
-  expect(new Set(shown.map((row) => row.system)).size).toBe(2) // by which Verdict tells databases apart
+  expect(new Set(shown.map((row) => row.system)).size).toBe(2) // Verdict distinguishes databases by this id
   for (const row of shown) expect(existsSync(row.folder)).toBe(false)
 })
 

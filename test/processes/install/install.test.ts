@@ -81,7 +81,7 @@ test('each link of a packed page leads to a packed file', () => {
   expect(missing).toEqual([])
 })
 
-test('a replica starts, and `verdict status` sees it lead', async () => {
+test('a replica starts, and `verdict status` shows it as the leader', async () => {
   const status = await statusOfNewReplica(user, process.execPath)
   expect(status).toMatchObject({ group: expect.stringContaining('main'), leader: 'n1' })
 })
@@ -101,11 +101,14 @@ test('`verdict console` has its page, though NATS does not answer', async () => 
   }
 })
 
-test.each(['verdict', 'verdict/client', 'verdict/participant'])('%s says which Node it needs', async (entry) => {
-  const asOldNode = ['--import', 'data:text/javascript,delete Promise.withResolvers']
-  const loaded = user.run('node', ...asOldNode, '-e', `require('${entry}')`)
-  await expect(loaded).rejects.toThrow(`This is Node ${process.versions.node}, and Node >=22.13 is needed.`)
-})
+test.each(['verdict', 'verdict/client', 'verdict/participant'])(
+  '%s reports the required Node version',
+  async (entry) => {
+    const asOldNode = ['--import', 'data:text/javascript,delete Promise.withResolvers']
+    const loaded = user.run('node', ...asOldNode, '-e', `require('${entry}')`)
+    await expect(loaded).rejects.toThrow(`This is Node ${process.versions.node}, and Node >=22.13 is needed.`)
+  },
+)
 
 test('with the tools of a usual project, programs run, types are right, and tests in Vitest and Jest pass, those of NestJS, too', async () => {
   const tools = ['pg', '@types/node@24', 'vitest', 'jest', 'typescript@7']

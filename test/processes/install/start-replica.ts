@@ -3,7 +3,7 @@ import { startNats } from '../../../infra/servers/nats.ts'
 import { ended, Guard, lineOf } from '../../../infra/servers/process.ts'
 import type { newProject } from './new-project.ts'
 
-/** Makes a group of one replica in a user's project, starts it with this Node, and returns what `verdict status` then says. */
+/** Creates a group of one replica in a user's project, starts it with this Node, and returns the output of `verdict status`. */
 export async function statusOfNewReplica(user: ReturnType<typeof newProject>, node: string): Promise<object> {
   await using nats = await startNats()
   await user.run('npx', 'verdict', 'group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', 'group')

@@ -11,7 +11,7 @@ import { z } from 'zod'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { type Shop, shops, tables } from './shops.ts'
 
-// What an operation does wrong with its library is refused: it is never told committed of less, or more, than is there.
+// An operation that misuses its library is refused, so a transaction is never reported as committed with missing or extra writes.
 
 let testDb: TestDatabase
 let verdict: InProcess
@@ -29,7 +29,7 @@ afterAll(async () => {
 })
 beforeEach(() => testDb.sql('update account set cents = 100'))
 
-/** Runs operations at the same time, each in a transaction of its own: `committed`, or why not. */
+/** Runs operations concurrently, each in a separate transaction. Returns `committed` or the reason of the abort for each. */
 async function run<Db>(db: (pool: pg.Pool) => Db, ...works: ((db: Db) => unknown)[]): Promise<readonly string[]> {
   const till = defineParticipant({
     name: 'till',
@@ -47,7 +47,7 @@ async function run<Db>(db: (pool: pg.Pool) => Db, ...works: ((db: Db) => unknown
 const cents = () => Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))
 
 // The first test of the file: Prisma's engine is loaded once in a process.
-test('a statement that nobody waits for refuses also where Prisma still has to load itself for it', async () => {
+test('a statement that is not awaited aborts the transaction, also if Prisma still has to load its engine', async () => {
   expect(await run(shops.prisma, (shop) => void shop.take('a1'))).toEqual([
     expect.stringContaining('Await every query'),
   ])
@@ -55,7 +55,7 @@ test('a statement that nobody waits for refuses also where Prisma still has to l
 })
 
 describe.each(Object.entries(shops))('%s', (_, db) => {
-  test('a transaction inside that went on after a failure does not count as committed', async () => {
+  test('an inner transaction that continued after a failure does not count as committed', async () => {
     const careless = (shop: Shop) =>
       shop.inside(async (inner) => {
         await inner.take('a1')
@@ -64,15 +64,15 @@ describe.each(Object.entries(shops))('%s', (_, db) => {
     expect(await run(db, careless)).toEqual([expect.stringContaining('A constraint was violated at account')])
   })
 
-  test('a db that was kept for longer than its operation writes nothing in the transaction of another one', async () => {
-    let kept: Shop | undefined
+  test("a db that is used after its operation has returned writes nothing in another operation's transaction", async () => {
+    let retained: Shop | undefined
     const [both, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const first = async (): Promise<void> => {
       await both.promise
-      await kept?.take('a1').finally(done.resolve)
+      await retained?.take('a1').finally(done.resolve)
     }
     const second = async (shop: Shop): Promise<void> => {
-      kept = shop
+      retained = shop
       both.resolve()
       await done.promise
       await shop.take('a2')
@@ -88,18 +88,18 @@ describe.each(Object.entries(shops))('%s', (_, db) => {
 test.each<[string, (sql: Sql, work: (sql: Sql) => Promise<void>) => Promise<unknown>]>([
   ['sql', (sql, work) => work(sql)],
   ['transaction', (sql, work) => sql.begin((tx) => work(tx as unknown as Sql))],
-])('what another operation asks of a %s is not written there either where postgres.js queues it', async (_, inside) => {
+])('a query of another operation on a %s is not written there, even if postgres.js queues it', async (_, inside) => {
   const db = postgresJs((branch) => createSql({ ...branch, max: 1 }))
   const pay = (on: Sql, id: string) => on`update account set cents = cents - 1 where id = ${id}`.execute()
-  const [asked, done] = [Promise.withResolvers<Sql>(), Promise.withResolvers<void>()]
+  const [captured, done] = [Promise.withResolvers<Sql>(), Promise.withResolvers<void>()]
   const first = async (): Promise<void> => {
-    const kept = await asked.promise
-    await (async () => pay(kept, 'a1'))().finally(done.resolve)
+    const retained = await captured.promise
+    await (async () => pay(retained, 'a1'))().finally(done.resolve)
   }
   const second = async (own: Sql): Promise<void> => {
     await own`select 1`
     const paying = pay(own, 'a2')
-    asked.resolve(own)
+    captured.resolve(own)
     await Promise.all([paying, done.promise])
   }
   expect(await run(db, first, (sql) => inside(sql, second))).toEqual([
@@ -111,7 +111,7 @@ test.each<[string, (sql: Sql, work: (sql: Sql) => Promise<void>) => Promise<unkn
 
 const take = (id: string) => sql`update account set cents = cents - 1 where id = ${id}`
 
-test('what Drizzle sends late for a transaction that was rolled back is not written without it', async () => {
+test('a statement that Drizzle sends after its transaction was rolled back is not written', async () => {
   const late = Promise.withResolvers<void>()
   const ends = await run(drizzle, async (db) => {
     const inside = db.transaction(async (tx) => {
@@ -125,7 +125,7 @@ test('what Drizzle sends late for a transaction that was rolled back is not writ
   expect(await cents()).toEqual([100, 100])
 })
 
-test("Drizzle's transactions beside each other in another one take nothing of each other back", async () => {
+test("parallel nested transactions of Drizzle do not roll back each other's writes", async () => {
   const ends = await run(drizzle, (db) =>
     db.transaction(async (tx) => {
       const isTaken = Promise.withResolvers<void>()
@@ -140,7 +140,7 @@ test("Drizzle's transactions beside each other in another one take nothing of ea
   expect(ends).toEqual([expect.stringContaining('parallel transactions were begun inside another transaction')])
 })
 
-test('nor do those of postgres.js, which may have parts of their own one after another', async () => {
+test("parallel savepoints of postgres.js do not roll back each other's writes, and sequential savepoints work", async () => {
   const pay = (on: TransactionSql) => on`update account set cents = cents - 1 where id = ${'a1'}`
   const beside = (sql: Sql) =>
     sql.begin(async (tx) => {

@@ -44,7 +44,7 @@ async function serve(resource: Resource<PostgresSession>, name = 'shop') {
 }
 
 async function chooseTenant(client: unknown): Promise<void> {
-  await (client as pg.Client).query("select set_config('app.tenant', $1, false)", [tenant.getStore() ?? 'nobody'])
+  await (client as pg.Client).query("select set_config('app.tenant', $1, false)", [tenant.getStore() ?? 'none'])
 }
 
 /** A service that takes each connection through `checkOut`, which gets the library's own way to a connection. */

@@ -8,26 +8,26 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
-/** A service whose library tells it of commits. */
-interface Told {
+/** A service whose library notifies it of commits. */
+interface NotifiedService {
   readonly resource: Resource<PostgresSession>
   /** Adds a row in a transaction of the library, which then throws if it shall fail. */
   readonly add: (text: string, fails?: boolean) => Promise<unknown>
   readonly end: () => Promise<unknown>
 }
 
-const told: string[] = []
+const notifications: string[] = []
 const fail = (): never => {
   throw new Error('no')
 }
 
-const services: Readonly<Record<string, (url: string) => Promise<Told>>> = {
+const services: Readonly<Record<string, (url: string) => Promise<NotifiedService>>> = {
   async 'subscribers of TypeORM'(url) {
     const columns = { id: { type: Number, primary: true, generated: true }, text: { type: String } } as const
     const Note = new EntitySchema<{ id: number; text: string }>({ name: 'note', columns })
     const source = new DataSource({ type: 'postgres', url, entities: [Note] })
     await source.initialize()
-    source.subscribers.push({ afterTransactionCommit: () => void told.push('committed') })
+    source.subscribers.push({ afterTransactionCommit: () => void notifications.push('committed') })
     const add = (text: string, fails = false) =>
       source.transaction((manager) => manager.save(Note, { text }).then(() => fails && fail()))
     return { resource: postgres(source, { capacity: 4 }), add, end: () => source.destroy() }
@@ -37,7 +37,7 @@ const services: Readonly<Record<string, (url: string) => Promise<Told>>> = {
     const Note = sequelize.define('note', { text: DataTypes.TEXT }, { freezeTableName: true, timestamps: false })
     const add = (text: string, fails = false) =>
       sequelize.transaction(async (transaction) => {
-        transaction.afterCommit(() => void told.push('committed'))
+        transaction.afterCommit(() => void notifications.push('committed'))
         await Note.create({ text }, { transaction })
         if (fails) fail()
       })
@@ -65,7 +65,7 @@ test('a branch that only read in a transaction of TypeORM ends as such, since no
 })
 
 describe.each(Object.entries(services))('%s', (_, make) => {
-  let add: Told['add']
+  let add: NotifiedService['add']
   let run: (work: () => Promise<unknown>) => Promise<unknown>
   beforeAll(async () => {
     const end = new AsyncDisposableStack()
@@ -82,25 +82,25 @@ describe.each(Object.entries(services))('%s', (_, make) => {
     return () => end.disposeAsync()
   })
   beforeEach(() => {
-    told.length = 0
+    notifications.length = 0
   })
 
-  test('are told of a commit once the whole transaction is committed', async () => {
+  test('are notified once the whole transaction is committed', async () => {
     await run(async () => {
       await add('a')
-      expect(told).toEqual([])
+      expect(notifications).toEqual([])
     })
-    expect(told).toEqual(['committed'])
+    expect(notifications).toEqual(['committed'])
   })
 
-  test('are told nothing if it is aborted afterwards, or a part of it was rolled back', async () => {
+  test('are not notified if the transaction is aborted later, or their part of it was rolled back', async () => {
     await expect(run(() => add('a').then(fail))).rejects.toMatchObject({ code: 'transaction-aborted' })
     await run(() => add('b', true).catch(() => undefined))
-    expect(told).toEqual([])
+    expect(notifications).toEqual([])
   })
 
-  test('are told at once outside of transactions', async () => {
+  test('are notified at once outside of transactions', async () => {
     await add('a')
-    expect(told).toEqual(['committed'])
+    expect(notifications).toEqual(['committed'])
   })
 })

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
-vi.setConfig({ testTimeout: 120_000 }) // some seventy lives of a service, with connections of their own
+vi.setConfig({ testTimeout: 120_000 }) // the service starts about seventy times, with new connections each time
 
 let testDb: TestDatabase
 beforeAll(async () => {

@@ -38,7 +38,7 @@ beforeEach(async () => {
   await testDb.sql('delete from account')
 })
 
-/** Serves `run` as an operation. Returns a function that calls it in a transaction, which aborts afterwards if it is told to. */
+/** Serves `run` as an operation. Returns a function that calls it in a transaction, and optionally aborts afterwards. */
 async function serve(resource: Resource<object>, run: () => Promise<unknown>, readOnly = false) {
   const operations = { run: { input: z.undefined(), readOnly, run: () => run() } }
   const shop = defineParticipant({ name: 'shop', resource, operations })
@@ -89,9 +89,9 @@ describe('extensions of Prisma', () => {
     ['both clients have them', withBoth, withBoth, (prisma: PrismaClient) => prisma],
     ['the own client has one more', withA, withBoth, (prisma: PrismaClient) => prisma],
     ['they extend the result of follow', plain, plain, (prisma: PrismaClient) => stamped(stamped(prisma, 'a'), 'b')],
-  ])('run once and in order in an operation if %s', async (_, db, own, finish) => {
+  ])('run once and in order in an operation if %s', async (_, db, own, extend) => {
     const resource = database(db)
-    const prisma = finish(follow(resource, own(pool)))
+    const prisma = extend(follow(resource, own(pool)))
     const call = await serve(resource, create(prisma))
     await expect(call(true)).rejects.toThrow('changed my mind')
     expect(await accounts()).toEqual([])

@@ -135,7 +135,7 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
         'committed',
         'a',
       ],
-      'a write that nobody awaits': [async () => void add('a').catch(() => undefined), 'aborted', ''],
+      'a write that is not awaited': [async () => void add('a').catch(() => undefined), 'aborted', ''],
     }
 
     test.each(Object.entries(cases))('%s', async (_, [work, outcome, left]) => {
@@ -154,7 +154,7 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
       expect([await run(work), await notes()]).toEqual(['aborted', ''])
     })
 
-    test('a transaction of Verdict inside one of the library, which might roll back what was written before it', async ({
+    test('a Verdict transaction inside a transaction of the library, which might roll back earlier writes', async ({
       skip,
     }) => {
       skip(!service.isNoticed, 'the library does not show where its transactions are')
@@ -163,7 +163,7 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
       expect(await notes()).toBe('')
     })
 
-    test('statements of several transactions in the same turns stay in their own', async () => {
+    test('interleaved statements of several transactions each run in the right transaction', async () => {
       const works = Array.from({ length: 6 }, (_, n) => async () => {
         for (const m of [0, 1, 2]) await Promise.all([add(`${n}${m}`), new Promise(setImmediate)])
         await transaction(async (put) => [await put(`${n}3`), await put(`${n}4`)])

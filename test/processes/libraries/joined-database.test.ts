@@ -78,10 +78,10 @@ function poolTo(connectionString: string): pg.Pool {
   return pool
 }
 
-/** Runs work as an operation of the shop, and as the function of a transaction. */
-const places: Readonly<Record<string, (work: () => Promise<unknown>) => Promise<unknown>>> = {
+/** Runs work as an operation of the shop, and as a transaction callback. */
+const contexts: Readonly<Record<string, (work: () => Promise<unknown>) => Promise<unknown>>> = {
   'an operation': (work) => client.transaction((tx) => tx.local(shop, async () => void (await work()))),
-  'the function of a transaction': (work) => client.transaction(async () => void (await work())),
+  'the transaction callback': (work) => client.transaction(async () => void (await work())),
 }
 
 const aborted = (message: RegExp) => ({
@@ -120,7 +120,7 @@ test('a pool is refused in a transaction of another version of Verdict', async (
 
 const throughAnother = /to its own database through another connection, so the statement was not run/
 
-test.each(Object.entries(places))('%s writes by the repository that the service has', async (_, run) => {
+test.each(Object.entries(contexts))("%s writes through the service's existing repository", async (_, run) => {
   await run(() => save('a'))
   const failing = run(async () => {
     await save('b')
@@ -130,7 +130,7 @@ test.each(Object.entries(places))('%s writes by the repository that the service 
   expect(await notes()).toBe('a')
 })
 
-test.each(Object.entries(places))(
+test.each(Object.entries(contexts))(
   '%s cannot use the manager of a transaction that was begun around it',
   async (_, run) => {
     const around = source.transaction((manager) => outside(() => run(() => save('a', manager))))
@@ -153,7 +153,7 @@ test('a transaction is refused inside one of the library, which might roll back 
   expect(await notes()).toBe('c')
 })
 
-test.each(Object.entries(places))(
+test.each(Object.entries(contexts))(
   '%s cannot use another DataSource of the same database, in production and with its error ignored',
   async (_, run) => {
     vi.stubEnv('NODE_ENV', 'production')
@@ -199,7 +199,7 @@ test('the database is known under any name of its server, and behind a pooler', 
   await testDb.sql('truncate note', urlOf('reports'))
 })
 
-test.each(Object.entries(places))('%s may use another database, and its own one outside', async (_, run) => {
+test.each(Object.entries(contexts))('%s may use another database, and its own one outside', async (_, run) => {
   const own = poolTo(testDb.server.url)
   const reports = poolTo(urlOf('reports'))
   const failing = run(async () => {
@@ -214,7 +214,7 @@ test.each(Object.entries(places))('%s may use another database, and its own one 
   await testDb.sql('truncate note', urlOf('reports'))
 })
 
-test('what the function writes into a database that takes no part is warned of, unless it is written outside', async () => {
+test('a write of the transaction callback to a database that takes no part causes a warning, unless it uses outside', async () => {
   const warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
   const reports = poolTo(urlOf('reports'))
   await client.transaction(async () => {
@@ -222,9 +222,9 @@ test('what the function writes into a database that takes no part is warned of, 
     await outside(() => reports.query("insert into note values ('meant')"))
     await reports.query("insert into note (text) values ('forgotten')")
   })
-  const told = warned.mock.calls.map(([text]) => String(text))
+  const messages = warned.mock.calls.map(([text]) => String(text))
   warned.mockRestore()
-  expect(told).toEqual([
+  expect(messages).toEqual([
     expect.stringMatching(/insert into note \(text\).*That database is not part of the transaction/s),
   ])
   expect(await notes(urlOf('reports'))).toBe('forgotten meant')
@@ -243,7 +243,7 @@ test('an operation cannot use the joined database of another participant', async
   expect(await notes()).toBe('')
 })
 
-test('the function of a transaction cannot use a joined database that the process does not serve', async () => {
+test('the transaction callback cannot use a joined database that the process does not serve', async () => {
   const pool = poolTo(urlOf('reports'))
   postgres(pool)
   const insert = (): Promise<unknown> => pool.query("insert into note values ('a')")
@@ -290,7 +290,7 @@ test('a query through another connection is not run after its operation either, 
 test('a timer that an operation has begun uses the service’s own connections once the transaction is committed', async () => {
   const isCommitted = Promise.withResolvers<void>()
   const later = Promise.withResolvers<unknown>()
-  await places['an operation']?.(async () => {
+  await contexts['an operation']?.(async () => {
     await save('a')
     void isCommitted.promise.then(() => save('b')).then(later.resolve, later.reject)
   })
@@ -299,7 +299,7 @@ test('a timer that an operation has begun uses the service’s own connections o
   expect(await notes()).toBe('a b')
 })
 
-test("others: 'warn' lets other connections go on, and tells of them in production, too", async () => {
+test("others: 'warn' allows other connections, and warns about them in production too", async () => {
   vi.stubEnv('NODE_ENV', 'production')
   const [own, other] = [poolTo(urlOf('reports')), poolTo(urlOf('reports'))]
   const reports = defineParticipant({ name: 'reports', resource: postgres(own, { others: 'warn' }) })
@@ -316,7 +316,7 @@ test("others: 'warn' lets other connections go on, and tells of them in producti
   expect(await notes(urlOf('reports'))).toBe('w')
 })
 
-test('an object of follow says in the function of a transaction that it needs tx.local', async () => {
+test('an object from follow reports that it needs tx.local in the transaction callback', async () => {
   const database = postgres({ connectionString: urlOf('reports'), db: postgresJs(createSql) })
   const sql = follow(database, createSql(urlOf('reports')))
   closing.push(() => sql.end())
@@ -398,7 +398,7 @@ test('findOrCreate of Sequelize reports a duplicate as on the pool, and parallel
 
 test.each(['an operation', "the caller's own branch"])(
   'a repository of TypeORM locks a row in %s until the outcome',
-  async (place) => {
+  async (context) => {
     const { id } = await save('a')
     const lockedByOthers = () =>
       outside(() => testDb.sql('select from note for update skip locked')).then(({ length }) => length === 0)
@@ -406,7 +406,7 @@ test.each(['an operation', "the caller's own branch"])(
       await source.getRepository(Note).findOneOrFail({ where: { id }, lock: { mode: 'pessimistic_write' } })
       return lockedByOthers()
     }
-    const { value } = await client.transaction((tx) => (place === 'an operation' ? tx.local(shop, work) : work()))
+    const { value } = await client.transaction((tx) => (context === 'an operation' ? tx.local(shop, work) : work()))
     expect([value, await lockedByOthers()]).toEqual([true, false])
   },
 )
@@ -427,7 +427,7 @@ test('TypeORM still requires a transaction for a lock outside of branches, and s
   expect(await notes()).toBe('a c')
 })
 
-test('a save that the function did not await does not end the process', async () => {
+test('a save that the callback did not await does not end the process', async () => {
   const program = join(import.meta.dirname, 'programs/forgotten-save.ts')
   const run = promisify(execFile)(process.execPath, ['--conditions=@verdict/source', program, urlOf('reports')])
   const { stdout, stderr } = await run
@@ -445,14 +445,14 @@ interface Address {
   readonly database: string
 }
 
-interface Asking {
+interface QueryableService {
   readonly resource: Resource<PostgresSession>
-  readonly ask: (text: string) => Promise<unknown>
+  readonly execute: (text: string) => Promise<unknown>
   readonly end: () => Promise<unknown>
 }
 
 /** Services that set up their connections by what their library offers for that. */
-const makers: Readonly<Record<string, (address: Address) => Asking>> = {
+const makers: Readonly<Record<string, (address: Address) => QueryableService>> = {
   sequelize(address) {
     const options = { ...address, username: 'clerk', password: 'old', dialect: 'postgres', logging: false } as const
     const sequelize = new Sequelize({ ...options, timezone: '+09:00', dialectOptions: { application_name: 'orders' } })
@@ -462,7 +462,7 @@ const makers: Readonly<Record<string, (address: Address) => Asking>> = {
     })
     return {
       resource: postgres(sequelize),
-      ask: async (text) => (await sequelize.query(text))[0],
+      execute: async (text) => (await sequelize.query(text))[0],
       end: () => sequelize.close(),
     }
   },
@@ -476,15 +476,15 @@ const makers: Readonly<Record<string, (address: Address) => Asking>> = {
           connection.query("set app.service = 'orders'", done),
       },
     })
-    return { resource: postgres(db), ask: async (text) => (await db.raw(text)).rows, end: () => db.destroy() }
+    return { resource: postgres(db), execute: async (text) => (await db.raw(text)).rows, end: () => db.destroy() }
   },
 }
 
 test.each(Object.entries(makers))('%s sets up the sessions of branches as its own connections', async (name, make) => {
   const { hostname: host, port } = new URL(testDb.server.url)
-  const { resource, ask, end } = make({ host, port: Number(port), database: 'hooked' })
+  const { resource, execute, end } = make({ host, port: Number(port), database: 'hooked' })
   closing.push(end)
-  const expected = await ask(state)
+  const expected = await execute(state)
   expect(expected).toMatchObject([
     { name: 'orders', service: 'orders', who: 'clerk', path: expect.stringMatching(/shop/) },
   ])
@@ -493,15 +493,15 @@ test.each(Object.entries(makers))('%s sets up the sessions of branches as its ow
   for (const _ of ['first', 'second']) {
     await client.transaction((tx) =>
       tx.local(participant, async () => {
-        expect(await ask(state)).toEqual(expected)
-        await ask('set search_path = nowhere')
-        await ask("set time zone 'UTC'")
+        expect(await execute(state)).toEqual(expected)
+        await execute('set search_path = nowhere')
+        await execute("set time zone 'UTC'")
       }),
     )
   }
 })
 
-test.each(Object.entries(makers))('%s cannot reach its database, and serve says so', async (name, make) => {
+test.each(Object.entries(makers))('serve reports that %s cannot reach its database', async (name, make) => {
   const { resource, end } = make({ host: '127.0.0.1', port: 1, database: 'hooked' })
   closing.push(end)
   const serving = defineParticipant({ name, resource }).serve({ world: verdict.world })

@@ -3,7 +3,7 @@ import type { Resource } from '@verdict/participant'
 import { follow, type PostgresSession, postgres, postgresJs } from '@verdict/postgres'
 import { PrismaClient } from './programs/generated/prisma/client.ts'
 
-/** Adds a row with a text of its own to the table `note`, or to `account` where that is in the library's schema. */
+/** Adds a row with this text to the table `note`, or to `account` if that is in the library's schema. */
 export type AddNote = (text: string) => Promise<unknown>
 
 /** The code of a service that knows nothing of Verdict, and its database object, which takes part. */

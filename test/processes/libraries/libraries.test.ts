@@ -39,7 +39,7 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     expect(await branch.prepare(makeNote())).toEqual({ kind: 'read-only' })
   })
 
-  test('writes with the branch, and reads it there alone', async () => {
+  test('writes in the branch, and the write is visible only there', async () => {
     await shop.take('a1')
     await branch.session.sql.query("update account set cents = cents - 1 where id = 'a1'")
     expect(await shop.take('a1')).toEqual([{ id: 'a1', cents: 97 }])
@@ -81,7 +81,7 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     reason: { message: expect.stringContaining('other code had worked in the same branch') },
   }
 
-  test('loses no work with a transaction beside it that is taken back: the branch is refused', async () => {
+  test('refuses the branch instead of losing work if a parallel transaction is rolled back', async () => {
     const failing = shop.inside(async (inner) => {
       await inner.take('a1')
       await shop.take('a2')
@@ -92,7 +92,7 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     expect(await testDb.cents('a2')).toBe(100)
   })
 
-  test('has a transaction taken back alone where it began last, and others did nothing since', async () => {
+  test('rolls back only the latest transaction if no other has done anything since it began', async () => {
     const both = [Promise.withResolvers<void>(), Promise.withResolvers<void>()] as const
     const first = shop.inside(async (inner) => {
       await inner.take('a1')
@@ -122,19 +122,19 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     expect(await Promise.all(['a1', 'a3'].map((id) => testDb.cents(id)))).toEqual([99, 99])
   })
 
-  test('gets the isolation that its transaction asks for, or is told why not', async () => {
+  test('gets the isolation level that its transaction requests, or an error with the reason', async () => {
     await shop.inside((inner) => inner.take('a1'), 'repeatable read')
     const { rows } = await branch.session.sql.query('show transaction_isolation')
     expect(rows).toEqual([{ transaction_isolation: 'repeatable read' }])
     const late = await resource.open({ lockTimeoutMs: 200 })
     await late.session.db.take('a2')
     await expect(late.session.db.inside((inner) => inner.take('a2'), 'repeatable read')).rejects.toSatisfy(
-      saying(/asks for the isolation repeatable read, but the branch has read committed/),
+      withMessage(/asks for the isolation repeatable read, but the branch has read committed/),
     )
     await late.rollback()
   })
 
-  test('is refused for what the database refused, in words without values', async () => {
+  test("is refused with the database's error, without the values", async () => {
     const failure: unknown = await shop.add('a1', 4321).catch((error: unknown) => error)
     expect(resource.explain(failure, branch.session)).toEqual({
       code: 'resource-refused',
@@ -143,7 +143,7 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     })
   })
 
-  test('may be tried again when a lock was not free', async () => {
+  test('may be retried after a lock timeout', async () => {
     const other = await resource.open({ lockTimeoutMs: 200 })
     await other.session.db.take('a1')
     const failure: unknown = await shop.take('a1').catch((error: unknown) => error)
@@ -151,7 +151,7 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     await other.rollback()
   })
 
-  test('may be tried again when it could not be serialized, also where it has taken its own part back', async () => {
+  test('may be retried after a serialization failure, even if it has rolled back its inner transaction', async () => {
     await shop.inside((inner) => inner.entries(), 'repeatable read')
     await testDb.sql("update account set cents = 50 where id = 'a1'")
     const failure: unknown = await shop.inside((inner) => inner.take('a1')).catch((error: unknown) => error)
@@ -168,15 +168,15 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     })
   })
 
-  test('works no more once the branch has ended', async () => {
+  test('stops working once the branch has ended', async () => {
     await branch.rollback()
-    await expect(shop.take('a1')).rejects.toSatisfy(saying(/The branch has ended/))
-    await expect(shop.inside((inner) => inner.take('a1'))).rejects.toSatisfy(saying(/The branch has ended/))
+    await expect(shop.take('a1')).rejects.toSatisfy(withMessage(/The branch has ended/))
+    await expect(shop.inside((inner) => inner.take('a1'))).rejects.toSatisfy(withMessage(/The branch has ended/))
   })
 })
 
-/** Whether an error, or what caused it, says something. */
-function saying(text: RegExp): (error: unknown) => boolean {
+/** Whether the message of an error or of one of its causes matches. */
+function withMessage(text: RegExp): (error: unknown) => boolean {
   return (error) => {
     for (let one = error; one instanceof Error; one = one.cause) if (text.test(one.message)) return true
     return false

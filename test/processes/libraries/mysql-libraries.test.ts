@@ -163,7 +163,7 @@ describe.skipIf(programs === undefined)('on a server', () => {
     const run = (work: () => PromiseLike<unknown>): Promise<unknown> =>
       client.transaction((tx) => tx.local(shop, async () => void (await work())))
 
-    test('commits what it wrote, also in the function of a transaction, and outside as before', async () => {
+    test('commits what it wrote, also in the transaction callback, and outside as before', async () => {
       await run(() => service.add('a'))
       await client.transaction(async () => void (await service.add('b')))
       await service.add('c')
@@ -229,6 +229,6 @@ test.each<[object: () => object, advice: RegExp]>([
     /a Sequelize with the dialect postgres, but mysql\(\) requires the dialect mysql/,
   ],
   [() => ({ source: new DataSource({ type: 'mysql' }) }), /as in mysql\(source\)/],
-])('an object that cannot take part is refused with what to do (%#)', (make, advice) => {
+])('an object that cannot take part is refused with advice (%#)', (make, advice) => {
   expect(() => mysql(make())).toThrow(advice)
 })

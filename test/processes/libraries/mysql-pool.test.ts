@@ -56,10 +56,10 @@ const ways: Readonly<Record<string, (text: string) => Promise<unknown>>> = {
     }),
 }
 
-/** Runs work as an operation of the shop, and as the function of a transaction. */
-const places: Readonly<Record<string, (work: () => Promise<unknown>) => Promise<unknown>>> = {
+/** Runs work as an operation of the shop, and as a transaction callback. */
+const contexts: Readonly<Record<string, (work: () => Promise<unknown>) => Promise<unknown>>> = {
   'an operation': (work) => client.transaction((tx) => tx.local(shop, async () => void (await work()))),
-  'the function of a transaction': (work) => client.transaction(async () => void (await work())),
+  'the transaction callback': (work) => client.transaction(async () => void (await work())),
 }
 
 const aborted = (message: RegExp) => ({
@@ -99,7 +99,7 @@ describe.each([
   })
   beforeEach(() => other.query('delete from note'))
 
-  describe.each(Object.entries(places))('%s', (_, run) => {
+  describe.each(Object.entries(contexts))('%s', (_, run) => {
     test.each(Object.entries(ways))('writes by %s of the service', async (_, write) => {
       await run(() => write('a'))
       const failing = run(async () => {
@@ -121,7 +121,7 @@ describe.each([
       expect(await notes()).toBe('a')
     })
 
-    test('takes a part back by the rollback of a connection, and what afterCommit was given there', async () => {
+    test('a rollback on a connection undoes its writes and drops its afterCommit callbacks', async () => {
       const sent: string[] = []
       await run(async () => {
         const connection = await pool.getConnection()

@@ -29,7 +29,7 @@ afterAll(async () => {
 })
 beforeEach(() => testDb.sql('update account set cents = 100'))
 
-/** Runs one operation in a one-shot of its own. */
+/** Runs one operation in a separate one-shot transaction. */
 async function once<Db>(name: string, db: (pool: pg.Pool) => Db, run: (db: Db) => unknown): Promise<unknown> {
   const resource = postgres({ connectionString: testDb.server.url, db })
   const operations = { work: { input: z.unknown(), run: async (_: unknown, session: { db: Db }) => run(session.db) } }
@@ -77,14 +77,14 @@ describe.each(Object.entries(shops))('%s', (name, db) => {
     ['its only one', (shop) => void shop.take('a1')],
     ['one after another', async (shop) => void ((await shop.take('a2')) && shop.take('a1'))],
     ['one beside another', (shop) => void [shop.entries(), shop.take('a1')]],
-  ])('is never told committed of a statement that its operation did not wait for: %s', async (_, run) => {
+  ])('never reports a commit if its operation did not await a statement: %s', async (_, run) => {
     await expect(once(name.replaceAll(' ', '-'), db, run)).rejects.toMatchObject({
       reason: { code: 'operation-failed', message: expect.stringContaining('Await every query') },
     })
     expect(await Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))).toEqual([100, 100])
   })
 
-  test('is found where it works on the old pool inside of an operation, once', async () => {
+  test('is reported once if it uses the old pool inside an operation', async () => {
     const { shop: old, end } = oldShop(name, testDb.server.url)
     await old.take('a2') // outside of any
     const participant = name.replaceAll(' ', '-')
@@ -101,7 +101,7 @@ describe.each(Object.entries(shops))('%s', (name, db) => {
 })
 
 test.each(['drizzle', 'prisma', 'postgres-js'] as const)(
-  'a write on the old client of %s is found in the function of a transaction, too',
+  'a write on the old client of %s is found in the transaction callback, too',
   async (name) => {
     const { shop: old, end } = oldShop(name, testDb.server.url)
     const resource = postgres({ connectionString: testDb.server.url, db: shops[name] })
@@ -119,7 +119,7 @@ test.each(['drizzle', 'prisma', 'postgres-js'] as const)(
   },
 )
 
-test('postgres.js is not told committed of a statement that waits for its client to find out who the user is', async () => {
+test('postgres.js never reports a commit while a statement still waits for its client to resolve the user', async () => {
   const user = () => new Promise<string>((resolve) => setTimeout(() => resolve('shop'), 50))
   const db = postgresJs((branch) => createSql({ ...branch, user }))
   const run = (sql: Sql) => void sql`update account set cents = 7 where id = 'a1'`.execute()
@@ -138,7 +138,7 @@ afterEach(() => {
   warnings.splice(0)
 })
 
-test('an operation that takes db and sends nothing is told of, once: an await may have been forgotten', async () => {
+test('an operation that takes db and sends nothing causes one warning, because an await may be missing', async () => {
   for (const _ of ['first', 'second']) await once('forgetful', shops.drizzle, () => undefined)
   for (const [name, db] of Object.entries(shops)) {
     await once(`busy-${name.replaceAll(' ', '-')}`, db, (shop) => shop.take('a1'))
@@ -148,7 +148,7 @@ test('an operation that takes db and sends nothing is told of, once: an await ma
   ])
 })
 
-test('so is each line that takes the client of Prisma by follow, and sends nothing', async () => {
+test("each line that takes Prisma's client from follow and sends nothing causes a warning", async () => {
   const database = postgres({ connectionString: testDb.server.url, db: shops.prisma })
   const { shop, end } = oldShop('prisma', testDb.server.url)
   const prisma = follow(database, shop)
@@ -165,7 +165,7 @@ test('so is each line that takes the client of Prisma by follow, and sends nothi
 const line =
   /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\.$/
 
-test('code far below an operation finds its session', async () => {
+test('code that is deeply nested in an operation finds its session', async () => {
   const database = postgres({ connectionString: testDb.server.url, db: shops.drizzle })
   const other = postgres({ connectionString: testDb.server.url })
   const deep = async (id: string): Promise<unknown> => currentSession(database).db.take(id)

@@ -38,7 +38,7 @@ const thing = {
 }
 
 test.each(['outside of a transaction', 'in a transaction'])(
-  'values go and come as on a connection of its own, %s',
+  'values are sent and returned as on a plain connection, %s',
   async (where) => {
     const store = (on: Sql) =>
       on`insert into thing ${on(thing)} returning *, ${'ü\u{1f600}'}::text as text, ${null}::int as nothing`
@@ -63,9 +63,9 @@ describe('is refused', () => {
     ['a cursor', /Cursors and streams/, (on) => on`select 1`.cursor(1, () => undefined)],
     ['copying out', /COPY TO STDOUT is not supported/, (on) => on`copy account to stdout`.readable()],
     ['copying in', /COPY FROM STDIN gets no rows/, (on) => on`copy account from stdin`.writable()],
-  ])('%s, and so is the branch', async (_, words, ask) => {
+  ])('%s, and so is the branch', async (_, words, execute) => {
     await sql`update account set cents = 7 where id = ${'a1'}`
-    const failure: unknown = await ask(sql).then(undefined, (error: unknown) => error)
+    const failure: unknown = await execute(sql).then(undefined, (error: unknown) => error)
     expect(failure).toMatchObject({ message: expect.stringMatching(words) })
     expect(resource.explain(failure, branch.session)?.message).toMatch(words)
     expect(await testDb.cents('a1')).toBe(100)
@@ -82,7 +82,7 @@ describe('is refused', () => {
     expect(await testDb.gids()).toEqual([])
   })
 
-  test('what would name statements at the server, with the cure', async () => {
+  test('an option that would create named statements on the server, with the remedy', async () => {
     const named = postgres({
       connectionString: testDb.server.url,
       db: postgresJs((options) => createSql({ ...options, prepare: true })),
@@ -94,7 +94,7 @@ describe('is refused', () => {
     await named.stop()
   })
 
-  test('a library that is not the option itself, or has a pool of its own', async () => {
+  test('a library that is not the option itself, or that has a separate pool', async () => {
     const library = postgresJs(createSql)
     const wrapped = postgres({ connectionString: testDb.server.url, db: (pool) => library(pool) })
     await wrapped.start({ participant: payments })
@@ -107,13 +107,13 @@ describe('is refused', () => {
 })
 
 test('statements of both sessions run in the branch, each with its own answer', async () => {
-  const ask = async (n: number): Promise<unknown> => {
+  const execute = async (n: number): Promise<unknown> => {
     if (n % 3 === 0) return (await branch.session.sql.query('select $1::int as n', [n])).rows[0]
     return n % 3 === 1
       ? (await sql`select ${n}::int as n`)[0]
       : (await sql`select ${`${n}`}::int as n, ${'text'} as t`)[0]
   }
-  const found = await Promise.all(Array.from({ length: 60 }, (_, n) => ask(n)))
+  const found = await Promise.all(Array.from({ length: 60 }, (_, n) => execute(n)))
   expect(found).toEqual(found.map((_, n) => (n % 3 === 2 ? { n, t: 'text' } : { n })))
   expect(await branch.prepare(makeNote())).toEqual({ kind: 'read-only' })
 })
@@ -135,7 +135,7 @@ test('cancelling a statement stops neither it nor anything else', async () => {
   expect(await sql`select 1 as n`).toMatchObject([{ n: 1 }])
 })
 
-test('a session that the server ends is told as one, and may be tried again', async () => {
+test('a session that the server ends is reported as lost, and may be retried', async () => {
   const [row] = await sql<{ pid: number }[]>`select pg_backend_pid() as pid`
   await own`select pg_terminate_backend(${row?.pid ?? 0}, 1000)`
   const failure: unknown = await sql`select 1`.catch((error: unknown) => error)

@@ -64,7 +64,7 @@ const refused = {
   reason: { message: expect.stringMatching(/^This object of .* was saved by an attempt that is aborted/) },
 }
 
-test('an object of Sequelize that an aborted attempt has saved is refused, and not left out of the next one', async () => {
+test('a Sequelize object that an aborted attempt has saved is refused instead of being skipped in the next attempt', async () => {
   const sequelize = new Sequelize(testDb.server.url, { logging: false })
   closing.push(() => sequelize.close())
   const options = { timestamps: false, freezeTableName: true }

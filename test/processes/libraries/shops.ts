@@ -113,7 +113,7 @@ export const shops = {
   'drizzle on postgres-js': postgresJs(createSql, (sql) => drizzled(drizzleOnPostgresJs(sql) as never)),
 }
 
-/** The same shop on connections of its own, as it was before it joined, until `end`. */
+/** The same shop on plain connections, as it was before it joined, until `end`. */
 export function oldShop(name: string, url: string): { readonly shop: Shop; readonly end: () => Promise<void> } {
   if (name.endsWith('postgres-js')) {
     const sql = createSql(url)

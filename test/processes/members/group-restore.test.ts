@@ -11,14 +11,14 @@ import { Load } from './load.ts'
 import { Machines } from './machines.ts'
 
 const patience = { timeout: 60_000, interval: 200 }
-const timeout = 180_000 // processes beside others, and participants that ask in their own time
+const timeout = 180_000 // the processes share the machine, and participants inquire only periodically
 
 async function more(load: Load): Promise<void> {
   const before = load.committed
   await vi.waitFor(() => expect(load.committed).toBeGreaterThan(before + 50), patience)
 }
 
-/** Starts a restored replica in this process, with less time for participants to speak up than a person would wait. */
+/** Starts a restored replica in this process, with a shorter wait for the participants' reports. */
 async function run(site: Machines, { manifest, dataFolder }: RestoredReplica): Promise<AsyncDisposable> {
   const identity = await identifyLmdbStore(dataFolder)
   if (identity === undefined) throw new Error(`${dataFolder} has no store.`)
@@ -90,7 +90,16 @@ test.each([
     await vi.waitFor(async () => {
       const { unaccounted } = await site.command<UnaccountedTransactions>('group', 'reconcile')
       for (const { id } of unaccounted.filter(({ ageMs }) => ageMs > 6_000))
-        await site.command('txn', 'commit', id, '--by', 'alice', '--because', 'they may have been told so', '--yes')
+        await site.command(
+          'txn',
+          'commit',
+          id,
+          '--by',
+          'alice',
+          '--because',
+          'the client may have received a commit',
+          '--yes',
+        )
       expect(unaccounted).toEqual([])
       await load.gain()
     }, patience)

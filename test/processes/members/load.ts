@@ -22,7 +22,7 @@ const bank = (name: string) => defineParticipant({ name, resource: memoryResourc
 type Bank = ReturnType<typeof bank>
 const banks = ['alice', 'bob'] as const
 
-interface Place {
+interface ConnectionOptions {
   readonly servers: string
   readonly namespace: string
 }
@@ -37,9 +37,9 @@ export class Load implements AsyncDisposable {
   readonly #customers: readonly Promise<void>[]
   #stopping = false
 
-  static async start(place: Place): Promise<Load> {
-    const serving = await Promise.all(banks.map((name) => bank(name).serve(place)))
-    return new Load(await connect({ ...place, owner: 'customers' }), serving)
+  static async start(connection: ConnectionOptions): Promise<Load> {
+    const serving = await Promise.all(banks.map((name) => bank(name).serve(connection)))
+    return new Load(await connect({ ...connection, owner: 'customers' }), serving)
   }
 
   private constructor(client: Verdict, banks: readonly Serving[]) {
@@ -48,7 +48,7 @@ export class Load implements AsyncDisposable {
     this.#customers = customers.map((customer) => this.#transfer(customer))
   }
 
-  /** Lets the customers finish. */
+  /** Waits until the customers have completed their transfers. */
   async stop(): Promise<void> {
     this.#stopping = true
     await Promise.all(this.#customers)

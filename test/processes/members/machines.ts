@@ -45,7 +45,7 @@ export class Machines implements AsyncDisposable {
 
   /** Runs a command that has to succeed, and returns what it prints. */
   async command<T>(...args: string[]): Promise<T> {
-    const asked = offline.includes(args[1]) ? [] : ['--servers', this.nats.url, '--namespace', this.namespace]
+    const connectionArgs = offline.includes(args[1]) ? [] : ['--servers', this.nats.url, '--namespace', this.namespace]
     let [out, err] = ['', '']
     const terminal = {
       out: (text: string) => {
@@ -57,7 +57,7 @@ export class Machines implements AsyncDisposable {
       paint: (_: string, text: string) => text,
     }
     const context = { terminal, wallMs: Date.now, random: systemRandom, withGroupClient }
-    const code = await runProgram([...args, ...asked, '--json'], '1.2.3', context)
+    const code = await runProgram([...args, ...connectionArgs, '--json'], '1.2.3', context)
     expect({ code, err }, args.join(' ')).toMatchObject({ code: 0 })
     return JSON.parse(out) as T
   }

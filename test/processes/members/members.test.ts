@@ -42,7 +42,9 @@ test('a lost disk is replaced under load, and no transaction fails for it', { ti
   ])
 })
 
-test('a group of one becomes three, five and three again under load, led by whom it is told', { timeout }, async () => {
+test('a group grows from one replica to three and five and shrinks to three under load, and transfers leadership on request', {
+  timeout,
+}, async () => {
   await using site = await Machines.begin('n1')
   await using load = await Load.start(site.place)
   const joined: string[] = []
@@ -62,7 +64,7 @@ test('a group of one becomes three, five and three again under load, led by whom
   expect(await load.gain()).toBe(0)
 })
 
-test('a group on Paxos decides on after its leader died, and refuses other members', { timeout }, async () => {
+test('a group on Paxos keeps deciding after its leader dies, and refuses membership changes', { timeout }, async () => {
   await using site = await Machines.beginOn('paxos', 'n1', 'n2', 'n3')
   await using load = await Load.start(site.place)
   await goesOn(load)

@@ -62,7 +62,7 @@ let nats: ConfiguredNats
 let database: PostgresServer
 let client: Verdict
 
-/** All may do anything, but for what the user of the services may not hear. */
+/** Allows everything, except that the services' user may not subscribe to this subject. */
 const permissions = (denied: string) =>
   `authorization { users: [{ user: all, password: a }, { user: shop, password: s, permissions: { subscribe: { deny: "${denied}" } } }] }`
 const servers = (user: 'all:a' | 'shop:s') => `nats://${user}@127.0.0.1:${nats.port}`
@@ -146,24 +146,24 @@ const isWellAgain = () => expect.poll(() => work().then(() => 'well', String), {
 interface BadDay {
   /** What happens, and a transaction meanwhile. */
   readonly happens: () => unknown
-  /** What its caller is told: an error, or the receipt of the commit. */
-  readonly told: string | Partial<Receipt>
+  /** What the caller receives: an error message, or the receipt of the commit. */
+  readonly result: string | Partial<Receipt>
   readonly code?: string
   readonly retryable?: boolean
   /** What stands in the logs, or is an event. */
   readonly logged: readonly RegExp[]
-  readonly mend?: () => Promise<unknown>
+  readonly fix?: () => Promise<unknown>
 }
 
 /** From bad to worse: what the last ones break stays broken. */
 const badDays: Readonly<Record<string, BadDay>> = {
   'PostgreSQL crashes in the middle': {
     happens: () => work(() => database.kill(), ['bank', 'bank']),
-    told: 'The connection to PostgreSQL was lost',
+    result: 'The connection to PostgreSQL was lost',
     code: 'resource-refused',
     retryable: true,
     logged: [/the store refused a branch.*The connection to PostgreSQL was lost/s],
-    mend: () => database.restart().then(isWellAgain),
+    fix: () => database.restart().then(isWellAgain),
   },
   'the clock of a service is wrong by an hour': {
     happens: async () => {
@@ -177,7 +177,7 @@ const badDays: Readonly<Record<string, BadDay>> = {
       await using _late = await defineInMemory('late').serve({ world, onEvent, settings })
       return await work(undefined, ['late', 'shop'])
     },
-    told: { path: 'logged' },
+    result: { path: 'logged' },
     logged: [],
   },
   'a service is killed between its vote and the outcome': {
@@ -197,47 +197,48 @@ const badDays: Readonly<Record<string, BadDay>> = {
       await expect.poll(() => stock.value('done'), { timeout: 20_000 }).toBe(1)
       return done
     },
-    told: { applied: false },
+    result: { applied: false },
     logged: [/finished committed/],
   },
   'a permission of NATS is withdrawn': {
     happens: () => nats.reconfigure(permissions('verdict.v1.call.shop.>')).then(() => work()),
-    told: 'No instance of shop was connected',
+    result: 'No instance of shop was connected',
     code: 'unreachable',
     retryable: true,
     logged: [/failed: the connection to NATS.*does not let the user shop subscribe to verdict\.v1\.call\.shop/s],
-    mend: () => nats.reconfigure(permissions('nothing')).then(isWellAgain),
+    fix: () => nats.reconfigure(permissions('nothing')).then(isWellAgain),
   },
   'the leading coordinator dies': {
     happens: () => work(() => leader()?.close()),
-    told: { path: 'logged' },
+    result: { path: 'logged' },
     logged: [/"msg":"leading"/],
   },
   'all coordinators die': {
     happens: () => work(() => Promise.all([...buses.values()].map((bus) => bus.close())), undefined, 2_000),
-    told: 'the coordinator group had no leader that could be reached. Call verdict.outcome(error.doubt) to get the outcome',
+    result:
+      'the coordinator group had no leader that could be reached. Call verdict.outcome(error.doubt) to get the outcome',
     code: 'in-doubt',
     retryable: false,
     logged: [/stepped down because a majority of the replicas do not answer/],
   },
   'NATS dies': {
     happens: () => work(() => nats.kill(), undefined, 2_000),
-    told: 'is lost. Check that a server is running there',
+    result: 'is lost. Check that a server is running there',
     code: 'budget-spent',
     retryable: true,
     logged: [/failed: the connection to NATS.*is lost/s],
   },
 }
 
-test.each(Object.entries(badDays))('%s', async (_, { happens, told, logged, mend, ...expected }) => {
+test.each(Object.entries(badDays))('%s', async (_, { happens, result, logged, fix, ...expected }) => {
   logs.length = 0
-  if (typeof told === 'string') {
-    const heard = await firstMessageOf(happens)
-    expect(heard.message).toContain(told)
-    expect(heard).toMatchObject(expected)
+  if (typeof result === 'string') {
+    const reported = await firstMessageOf(happens)
+    expect(reported.message).toContain(result)
+    expect(reported).toMatchObject(expected)
   } else {
-    expect(await happens()).toMatchObject({ outcome: 'committed', receipt: told })
+    expect(await happens()).toMatchObject({ outcome: 'committed', receipt: result })
   }
   for (const line of logged) await expect.poll(() => logs.join('\n'), { timeout: 20_000 }).toMatch(line)
-  await mend?.()
+  await fix?.()
 })

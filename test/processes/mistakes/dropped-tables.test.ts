@@ -103,12 +103,13 @@ describe.each([
 
   const drop = (tables: readonly string[]) =>
     kind.run(url, `drop table ${tables.map((table) => kind.prefix + table).join(', ')}`)
-  const place = async ({ sql }: Session): Promise<void> => void (await sql.query("insert into orders values ('mug')"))
+  const insertOrder = async ({ sql }: Session): Promise<void> =>
+    void (await sql.query("insert into orders values ('mug')"))
   const define = () =>
     defineParticipant({
       name: 'orders',
       resource: kind.resource(url),
-      operations: { place: (_: null, session: Session) => place(session) },
+      operations: { place: (_: null, session: Session) => insertOrder(session) },
     })
   const serve = (world: World) => define().serve({ world })
 
@@ -120,7 +121,7 @@ describe.each([
 
   async function commit(resource: Resource<Session>, note: BranchNote = makeNote()) {
     const branch = await resource.open({ lockTimeoutMs: 1_000 })
-    await place(branch.session)
+    await insertOrder(branch.session)
     return await branch.commit({ ...note, rowAlways: true })
   }
 
@@ -179,11 +180,11 @@ describe.each([
 
   test.each(['another instance', 'an administrator'])(
     'R9: an instance neither aborts nor repeats a commit after %s has replaced its journal',
-    async (who) => {
+    async (actor) => {
       const { resource } = await start()
       const note = makeNote()
       expect(await commit(resource, note)).toEqual({ kind: 'committed' })
-      if (who === 'another instance') await drop(['branch']).then(() => start())
+      if (actor === 'another instance') await drop(['branch']).then(() => start())
       else await kind.run(url, `${kind.dropAll}; ${kind.schema}`)
       await expect(resource.tombstone(note.id, note.digest)).rejects.toThrow()
       const reason = { message: expect.stringContaining('replaced while this instance was running') }

@@ -30,9 +30,9 @@ import { readAccess } from '../../../packages/runtime/src/nats/access.ts'
 import { PrismaClient } from '../libraries/programs/generated/prisma/client.ts'
 import { firstMessageOf } from './first-message.ts'
 
-// Ordinary mistakes of people who use Verdict for the first time. Each is made here as they make it, and is told with its cause and the cure.
+// Common mistakes of new users. Each must be reported with its cause and its remedy.
 
-// A program in JavaScript, or one whose author said `as any`, gets past the compiler.
+// A program in JavaScript, or one that uses `as any`, gets past the compiler.
 const loosely = <T>(value: unknown): T => value as T
 
 const anything = z.any()
@@ -137,7 +137,7 @@ interface Mistake {
 
 const mistakes: Readonly<Record<string, Mistake>> = {
   // first steps
-  'no variable says where NATS is': {
+  'no variable has the address of NATS': {
     make: () => readAccess({}, {}),
     cause: 'no server is configured: set VERDICT_NATS_URL, or servers',
     cure: 'For development, `npx verdict dev` starts one',
@@ -357,7 +357,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
 
   // transactions
-  'an error is caught, and the function goes on': {
+  'an error is caught, and the callback continues': {
     make: () =>
       client.transaction(async (tx) => {
         await tx
@@ -371,7 +371,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     code: 'resource-refused',
     retryable: false,
   },
-  'a call comes after the function has returned': {
+  'a call comes after the callback has returned': {
     make: async () => {
       const { value } = await client.transaction((tx) => ({
         pay: () => tx.on<Bank>('bank').pay({ from: 'a', cents: 1 }),
@@ -415,7 +415,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
 
   // ids
-  'a kept id is used for other work': {
+  'an idempotency key is reused for other work': {
     make: async () => {
       const id = client.newId()
       await client.submit([client.call<Bank>('bank').pay({ from: 'anna', cents: 1 })], { id, wait: 'decided' })
@@ -446,7 +446,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     cure: 'Expected an id made by newId()',
     code: 'bad-id',
   },
-  'the outcome is asked for by the error': {
+  'the outcome is requested with the error': {
     make: () => client.outcome(loosely(new Error('in doubt'))),
     cause: 'outcome was given an object',
     cure: 'verdict.outcome(error.doubt)',
@@ -657,10 +657,10 @@ const mistakes: Readonly<Record<string, Mistake>> = {
 }
 
 test.each(Object.entries(mistakes))('%s', async (_, { make, cause, cure, ...expected }) => {
-  const told = await firstMessageOf(make)
-  expect(told.message).toContain(cause)
-  expect(told.message).toContain(cure)
-  expect(told).toMatchObject(expected)
+  const reported = await firstMessageOf(make)
+  expect(reported.message).toContain(cause)
+  expect(reported.message).toContain(cure)
+  expect(reported).toMatchObject(expected)
 })
 
 test('a stack leads to the line that made the mistake, at the caller and in the log of the service', async () => {
@@ -710,7 +710,7 @@ test('a stack leads to the line that made the mistake, at the caller and in the 
   expect(stackOf(await waitingTooShortly().catch((error) => error))).toContain('waitingTooShortly')
 })
 
-test('what only looks like a mistake is done as it was meant', async () => {
+test('code that only looks like a mistake works as intended', async () => {
   const balance = await client.transaction((tx) => tx.on<Bank>('bank').pay({ from: 'carl', cents: 0 }))
   expect(balance.value).toBe(0)
   await client.transaction((tx) => void tx.on<Bank>('bank').pay({ from: 'carl', cents: -1 })) // no await

@@ -20,15 +20,15 @@ import { withGroupClient } from '../../../packages/cli/src/requests/connection.t
 import { runReplica, verdict } from '../../../packages/cli/test/replica/replica.ts'
 import { Recorded } from '../../../packages/participant/test/recorded.ts'
 
-// Whatever is wrong with a setting that may be a secret, nothing that Verdict says has any part of it. Each is given here in each of the forms in which
-// platforms, editors and people leave it, to all that take it.
+// No output of Verdict may contain any part of an invalid setting that could be a secret. Each setting is tested in each of the forms in which
+// platforms, editors and users leave it, with every component that reads it.
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-secrets-'))
 const recorded = new Recorded()
-let nobody: string
+let closedAddress: string
 
 beforeAll(async () => {
-  nobody = `127.0.0.1:${await freePort()}`
+  closedAddress = `127.0.0.1:${await freePort()}`
 })
 afterAll(() => folder.remove())
 afterEach(() => {
@@ -67,9 +67,9 @@ const pieceLength = 10
 /** Letters and digits alone: ends of lines, escapes and quotes change on the way. */
 const bare = (text: string): string => text.toLowerCase().replace(/[^a-z0-9]/g, '')
 
-/** A part of the secret that stands in what was said. */
-function partIn(said: string, secret: string): string | undefined {
-  const [all, whole] = [bare(said), bare(secret.replace(/-+(BEGIN|END).*?-+/gi, ''))]
+/** Returns a part of the secret that occurs in the output. */
+function partIn(output: string, secret: string): string | undefined {
+  const [all, whole] = [bare(output), bare(secret.replace(/-+(BEGIN|END).*?-+/gi, ''))]
   const pieces = Array.from({ length: Math.max(0, whole.length - pieceLength + 1) }, (_, at) =>
     whole.slice(at, at + pieceLength),
   )
@@ -82,8 +82,8 @@ function inspectDeeply(error: unknown): string {
   return text + inspect(error, { depth: 10, showHidden: true, maxStringLength: null })
 }
 
-/** What is said while `run` goes on: by what it throws, by warnings and on both streams. */
-async function said(run: () => Promise<unknown>): Promise<string> {
+/** Collects the output during `run`: thrown errors, warnings, stdout and stderr. */
+async function outputOf(run: () => Promise<unknown>): Promise<string> {
   const all: string[] = []
   const note = (...texts: readonly unknown[]): boolean => {
     all.push(...texts.map((text) => (typeof text === 'string' ? text : inspectDeeply(text))))
@@ -103,7 +103,7 @@ async function said(run: () => Promise<unknown>): Promise<string> {
   return all.join('\n')
 }
 
-/** A service that starts, and tells what happens by events. */
+/** Starts a service that reports its events. */
 async function serve(): Promise<void> {
   const events: unknown[] = []
   const stock = defineParticipant({ name: 'stock', resource: memoryResource(), operations: {} })
@@ -114,7 +114,7 @@ async function serve(): Promise<void> {
 }
 
 /** `verdict status --json`, in this process. */
-const status = (): Promise<unknown> => command('status', '--json', '--servers', nobody)
+const status = (): Promise<unknown> => command('status', '--json', '--servers', closedAddress)
 
 async function command(...args: readonly string[]): Promise<unknown> {
   const terminal = {
@@ -143,9 +143,9 @@ const settings: Readonly<Record<string, string>> = {
 }
 
 describe.each(Object.entries(settings))('%s', (variable, secret) => {
-  test.each(Object.entries(forms))('%s stands in nothing that is said', async (_, form) => {
+  test.each(Object.entries(forms))('%s appears in no output', async (_, form) => {
     const value = form(secret)
-    vi.stubEnv('VERDICT_NATS_URL', `nats://${nobody}`)
+    vi.stubEnv('VERDICT_NATS_URL', `nats://${closedAddress}`)
     vi.stubEnv('VERDICT_NATS_USER', 'shop')
     vi.stubEnv(variable, value)
     const file = join(folder.path, 'given')
@@ -153,7 +153,7 @@ describe.each(Object.entries(settings))('%s', (variable, secret) => {
     for (const given of [value, file]) {
       vi.stubEnv(variable, given)
       for (const run of [serve, status]) {
-        const all = await said(run)
+        const all = await outputOf(run)
         expect(all).toMatch(/No connection to NATS/)
         expect([partIn(all, value), partIn(all, secret)]).toEqual([undefined, undefined])
       }
@@ -161,7 +161,7 @@ describe.each(Object.entries(settings))('%s', (variable, secret) => {
   })
 })
 
-test('a key or certificate that TLS itself finds unusable stands in nothing that is said', async () => {
+test('a key or certificate that TLS itself finds unusable appears in no output', async () => {
   const { cert, key: keyFile } = certificates.server
   await using nats = await startConfiguredNats(
     `tls { cert_file: "${cert}", key_file: "${keyFile}", ca_file: "${certificates.ca}", verify: true }`,
@@ -172,7 +172,7 @@ test('a key or certificate that TLS itself finds unusable stands in nothing that
   const cut = key.replace(/.{9}\n/, '\n')
   for (const value of [cut, key.replace('PRIVATE', 'PUBLIC'), ...Object.values(forms).map((form) => form(cut))]) {
     vi.stubEnv('VERDICT_NATS_TLS_KEY', value)
-    const all = await said(serve)
+    const all = await outputOf(serve)
     expect(all).toMatch(/No connection to NATS/)
     expect(partIn(all, value)).toBeUndefined()
   }
@@ -187,7 +187,7 @@ const passwords = [
   '[correct]horse,battery',
 ]
 
-/** What may not be said of an address: its password, and all of it where it is encoded. */
+/** The parts of an address that must not be printed: its password, and the whole address if it is encoded. */
 const partOf = (all: string, address: string, secret: string): string | undefined =>
   partIn(all, secret) ?? (address.includes('://') ? undefined : partIn(all, address))
 
@@ -195,10 +195,10 @@ const partOf = (all: string, address: string, secret: string): string | undefine
 const formsOfAddresses = Object.entries(forms).filter(([form]) => !form.includes('UTF-16'))
 
 describe.each(passwords)('the password %s in an address', (secret) => {
-  test.each(formsOfAddresses)('%s stands in nothing that is said: NATS', async (_, form) => {
-    const value = form(`nats://shop:${secret}@${nobody}/`)
+  test.each(formsOfAddresses)('%s appears in no output: NATS', async (_, form) => {
+    const value = form(`nats://shop:${secret}@${closedAddress}/`)
     vi.stubEnv('VERDICT_NATS_URL', value)
-    const all = await said(serve)
+    const all = await outputOf(serve)
     expect(all).toMatch(/No connection to NATS/)
     expect(partOf(all, value, secret)).toBeUndefined()
   })
@@ -216,22 +216,22 @@ describe('PostgreSQL', () => {
   })
   afterAll(() => server.stop())
 
-  /** What is said of a database that is not there, or whose address or login is wrong. */
+  /** The output for a database that does not exist, or whose address or login is wrong. */
   const start = (options: PostgresOptions): Promise<string> => {
     vi.stubEnv('PGHOST', '127.0.0.1') // for what an address has lost
     vi.stubEnv('PGPORT', String(server.port))
-    return said(() => postgres(options).start({ participant: participantName('orders') }))
+    return outputOf(() => postgres(options).start({ participant: participantName('orders') }))
   }
 
   describe.each(passwords)('the password %s', (secret) => {
-    test.each(formsOfAddresses)('%s stands in nothing that is said', async (_, form) => {
-      const place = `127.0.0.1:${server.port}`
-      const value = form(`postgres://shop:${secret}@${place}/nowhere`)
+    test.each(formsOfAddresses)('%s appears in no output', async (_, form) => {
+      const host = `127.0.0.1:${server.port}`
+      const value = form(`postgres://shop:${secret}@${host}/nowhere`)
       const ways: readonly PostgresOptions[] = [
         { connectionString: value },
         { pool: new pg.Pool({ connectionString: value }) },
-        { connectionString: `postgres://${encodeURIComponent(form(secret))}@${place}/nowhere` },
-        { connectionString: `postgres://shop@${place}/nowhere?sslkey=${encodeURIComponent(form(secret))}` },
+        { connectionString: `postgres://${encodeURIComponent(form(secret))}@${host}/nowhere` },
+        { connectionString: `postgres://shop@${host}/nowhere?sslkey=${encodeURIComponent(form(secret))}` },
         { host: '127.0.0.1', port: server.port, user: 'shop', database: 'nowhere', password: form(secret) },
         { host: value, port: server.port },
       ]
@@ -243,7 +243,7 @@ describe('PostgreSQL', () => {
     })
   })
 
-  test.each(Object.entries(forms))('a key for TLS, %s, stands in nothing that is said', async (_, form) => {
+  test.each(Object.entries(forms))('a key for TLS, %s, appears in no output', async (_, form) => {
     const all = await start({ connectionString: server.url, ssl: { key: form(key), cert: form(key) } })
     expect(all).not.toContain('nothing went wrong')
     expect([partIn(all, key), partIn(all, form(key))]).toEqual([undefined, undefined])
@@ -271,7 +271,7 @@ describe('a replica', () => {
     ['VERDICT_NATS_URL', encoded('base64')(password), encoded('base64')(password)],
     ['VERDICT_CONFIG', `{ "natsPassword": "${password}" }`, password],
     ['VERDICT_CONFIG', file, password],
-  ])('that cannot use %s ends, and shows nothing of it', async (variable, value, secret) => {
+  ])('that cannot use %s exits without printing the value', async (variable, value, secret) => {
     const { code, out, err } = await runReplica({ ...needed, VERDICT_LOG_LEVEL: 'debug', [variable]: value })
     expect({ code, err }).toEqual({ code: 2, err: expect.stringMatching(/VERDICT_|such as nats:/) })
     expect(partIn(out + err, secret)).toBeUndefined()
@@ -283,30 +283,33 @@ test.each([
   `--password=${password}`,
   `nats://shop:${password}@127.0.0.1`,
 ])('a command line that cannot be read is not repeated with its secret: %s', async (typed) => {
-  const all = await said(() => command('status', typed))
+  const all = await outputOf(() => command('status', typed))
   expect(all).toContain('verdict status --help')
   expect(partIn(all, password)).toBeUndefined()
 })
 
-const wrongPlaces: Readonly<Record<string, (address: string) => unknown>> = {
+const wrongSettings: Readonly<Record<string, (address: string) => unknown>> = {
   'the name of a participant': (name) => defineParticipant({ name, resource: memoryResource() }),
   'the owner of a client': (owner) => connect({ owner }),
   'a namespace': (namespace) => connect({ owner: 'shop', namespace }),
   durability: (address) => postgres({ durability: address as 'full' }).start({ participant: participantName('shop') }),
 }
-test.each(Object.entries(wrongPlaces))('an address in the place of %s is shown without its login', async (_, give) => {
-  const all = await said(async () => give(`nats://shop:${password}@${nobody}`))
-  expect(all).toContain('://…@')
-  expect(partIn(all, password)).toBeUndefined()
-})
+test.each(Object.entries(wrongSettings))(
+  'an address that is passed as %s is shown without its login',
+  async (_, give) => {
+    const all = await outputOf(async () => give(`nats://shop:${password}@${closedAddress}`))
+    expect(all).toContain('://…@')
+    expect(partIn(all, password)).toBeUndefined()
+  },
+)
 
-test('a seed as the bytes of its file, and an address as a URL, are as good as texts', async () => {
+test('a seed may be passed as bytes, and an address as a URL', async () => {
   const credentials = { nkey: Buffer.from(makeNkey().seed) as unknown as string }
-  const servers = new URL(`nats://${nobody}`) as unknown as string
-  expect(await said(() => connect({ owner: 'shop', servers, credentials }))).toContain('connection refused')
+  const servers = new URL(`nats://${closedAddress}`) as unknown as string
+  expect(await outputOf(() => connect({ owner: 'shop', servers, credentials }))).toContain('connection refused')
 })
 
-test('spans have nothing of all that', () => {
+test('spans contain none of these secrets', () => {
   const all = inspectDeeply(recorded.spans)
   for (const secret of [...Object.values(settings), ...passwords]) expect(partIn(all, secret)).toBeUndefined()
 })

@@ -15,7 +15,7 @@ export interface Audit {
 
 export const flawless: Audit = { lost: [], twice: [], strange: [], differing: [] }
 
-/** Holds the ledgers of all replicas that run against what was told, and against each other. */
+/** Compares the ledgers of all running replicas with the replies to proposals, and with each other. */
 export async function audit(group: Group, load: Load): Promise<Audit> {
   const running = [...group.replicas.values()].filter(({ service }) => service.running)
   const ledgers = await Promise.all(running.map(({ id }) => group.ledgerOf(id)))
@@ -25,6 +25,6 @@ export async function audit(group: Group, load: Load): Promise<Audit> {
     lost: [...load.acknowledged].filter((command) => !first.has(command)),
     twice: [...[...first].filter(([, times]) => times !== 1).map(([command]) => command), ...load.appliedAgain],
     strange: [...first.keys()].filter((command) => !load.sent.has(command)),
-    differing: running.filter((_, place) => JSON.stringify([...(ledgers[place] ?? [])]) !== text).map(({ id }) => id),
+    differing: running.filter((_, index) => JSON.stringify([...(ledgers[index] ?? [])]) !== text).map(({ id }) => id),
   }
 }

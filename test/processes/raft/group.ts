@@ -6,7 +6,7 @@ import type { Membership, RaftSettings, ReplicaId } from '@verdict/raft'
 import { connectNats, type NatsBus } from '@verdict/runtime'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { ReplicaProcess, type ReplicaProcessOptions } from './replica-process.ts'
-import { askSubject, type Question, type Reply, type Status } from './wire.ts'
+import { type Question, type Reply, requestSubject, type Status } from './wire.ts'
 
 const founders = ['n1', 'n2', 'n3'] as ReplicaId[]
 /** A replica that is up answers within this, on a machine that is busy with other things too. */
@@ -25,7 +25,7 @@ export interface GroupOptions {
   readonly environment?: Readonly<Record<string, string>>
 }
 
-/** Three replicas as processes of their own, over a NATS server of their own. */
+/** Three replicas as separate processes, with a dedicated NATS server. */
 export class Group implements AsyncDisposable {
   readonly nats: NatsServer
   /** The test's own connection, for proposals and requests. */
@@ -34,7 +34,7 @@ export class Group implements AsyncDisposable {
   readonly #folder: string
   readonly #options: GroupOptions
   readonly #answers: string
-  readonly #asked = new Map<string, (reply: Reply) => void>()
+  readonly #pending = new Map<string, (reply: Reply) => void>()
   #questions = 0
 
   private constructor(nats: NatsServer, bus: NatsBus, options: GroupOptions) {
@@ -44,7 +44,7 @@ export class Group implements AsyncDisposable {
     this.#folder = mkdtempSync(join(tmpdir(), 'verdict-raft-'))
     this.#answers = `test.answers.${process.pid}`
     bus.subscribe(`${this.#answers}.*`, ({ subject, payload }) => {
-      this.#asked.get(subject)?.(JSON.parse(Buffer.from(payload).toString()) as Reply)
+      this.#pending.get(subject)?.(JSON.parse(Buffer.from(payload).toString()) as Reply)
     })
   }
 
@@ -94,9 +94,9 @@ export class Group implements AsyncDisposable {
     return replica
   }
 
-  /** What a replica says of itself; undefined when it does not answer. */
+  /** The status of a replica, or undefined if it does not answer. */
   async status(id: ReplicaId): Promise<Status | undefined> {
-    const reply = await this.#ask(id, { kind: 'status' }, answerTimeoutMs)
+    const reply = await this.#request(id, { kind: 'status' }, answerTimeoutMs)
     return reply?.kind === 'done' ? (reply.value as Status) : undefined
   }
 
@@ -114,11 +114,11 @@ export class Group implements AsyncDisposable {
     })
   }
 
-  /** Asks the leader until it does what it is asked; refusals that may pass are tried again. */
+  /** Sends a request to the leader, and retries after temporary refusals. */
   async change(kind: 'add' | 'remove' | 'transfer', replica: ReplicaId): Promise<Membership> {
     return this.until(`"${kind} ${replica}" is done`, async () => {
       const { id } = await this.leader()
-      const reply = await this.#ask(id, { kind, replica }, patienceMs)
+      const reply = await this.#request(id, { kind, replica }, patienceMs)
       return reply?.kind === 'done' ? ((reply.value ?? { voters: [], learners: [] }) as Membership) : undefined
     })
   }
@@ -126,13 +126,13 @@ export class Group implements AsyncDisposable {
   /** The whole ledger of a replica, once it has applied everything that was committed before. */
   async ledgerOf(id: ReplicaId): Promise<ReadonlyMap<string, number>> {
     const appliedIndex = await this.until('the leader is confirmed', async () => {
-      const reply = await this.#ask((await this.leader()).id, { kind: 'confirm' }, answerTimeoutMs)
+      const reply = await this.#request((await this.leader()).id, { kind: 'confirm' }, answerTimeoutMs)
       return reply?.kind === 'done' ? (reply.value as number) : undefined
     })
     const ledger = new Map<string, number>()
     for (let after = ''; ; ) {
       const page = await this.until(`${id} has applied everything`, async () => {
-        const reply = await this.#ask(id, { kind: 'list', after, appliedIndex }, answerTimeoutMs)
+        const reply = await this.#request(id, { kind: 'list', after, appliedIndex }, answerTimeoutMs)
         return reply?.kind === 'done' ? (reply.value as [string, number][]) : undefined
       })
       for (const [command, times] of page) ledger.set(command, times)
@@ -142,7 +142,7 @@ export class Group implements AsyncDisposable {
     }
   }
 
-  /** Looks until there is something to see. @throws Error that says what was not seen. */
+  /** Polls until there is a result. @throws Error that names what was awaited. */
   async until<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
     for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await pause(pollMs)) {
       const found = await look()
@@ -177,12 +177,12 @@ export class Group implements AsyncDisposable {
     return replica
   }
 
-  async #ask(id: ReplicaId, question: Question, timeoutMs: number): Promise<Reply | undefined> {
+  async #request(id: ReplicaId, question: Question, timeoutMs: number): Promise<Reply | undefined> {
     const replyTo = `${this.#answers}.${++this.#questions}`
     const { promise, resolve } = Promise.withResolvers<Reply | undefined>()
-    this.#asked.set(replyTo, resolve)
+    this.#pending.set(replyTo, resolve)
     const timer = setTimeout(resolve, timeoutMs, undefined)
-    this.bus.publish(askSubject(id), Buffer.from(JSON.stringify(question)), {
+    this.bus.publish(requestSubject(id), Buffer.from(JSON.stringify(question)), {
       replyTo,
       onNoResponders: () => resolve(undefined),
     })
@@ -190,7 +190,7 @@ export class Group implements AsyncDisposable {
       return await promise
     } finally {
       clearTimeout(timer)
-      this.#asked.delete(replyTo)
+      this.#pending.delete(replyTo)
     }
   }
 }

@@ -18,7 +18,7 @@ export interface JoiningOptions {
   readonly load: number
   readonly linkBytesPerSecond: number
   readonly withinMs: number
-  /** Told now and then. */
+  /** Called periodically with a progress report. */
   readonly onProgress?: (text: string) => void
 }
 
@@ -86,7 +86,7 @@ async function watch(
   group: Group,
   before: ReadonlyMap<ReplicaId, number>,
   state: { readonly isOver: boolean; snapshotBytes: number; grownBytes: number },
-  tell: (text: string) => void,
+  report: (text: string) => void,
 ): Promise<void> {
   for (let look = 0; !state.isOver; look++) {
     const sizes = [...before].map(([id, bytes]) => ({ id, ...group.bytesOf(id), bytes }))
@@ -97,7 +97,7 @@ async function watch(
     if (look % 50 === 0) {
       const newcomers = group.replicas.has(newcomer) ? group.bytesOf(newcomer).store : 0
       const mib = (bytes: number): string => (bytes / 2 ** 20).toFixed(1)
-      tell(
+      report(
         `MiB of stores: ${sizes.map(({ id, store }) => `${id} ${mib(store)}`).join(', ')}, ${newcomer} ${mib(newcomers)}`,
       )
     }

@@ -19,7 +19,7 @@ export class Load {
   readonly acknowledged = new Set<string>()
   /** All commands that were sent, once each. */
   readonly sent = new Set<string>()
-  /** Of the acknowledged, those that the ledger says it applied more than once. */
+  /** Acknowledged commands that the ledger applied more than once. */
   readonly appliedAgain = new Set<string>()
   readonly #bus: Bus
   readonly #name: string

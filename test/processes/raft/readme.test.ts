@@ -18,7 +18,7 @@ test('the page of the log shows the replicated counter that is type-checked and 
   expect(checked.trimEnd().split('\n').length).toBeLessThan(40)
 })
 
-test('the replicated counter counts on all that was proposed, and reads what it counted', async () => {
+test('the replicated counter applies all proposals, and reads their sum', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'verdict-counter-'))
   await using nats = await startNats()
   try {

@@ -18,14 +18,14 @@ export interface ReplicaProcessOptions {
   readonly environment?: Readonly<Record<string, string>>
 }
 
-/** What a replica says when it stops by itself. */
-export interface LastWords {
+/** What a replica prints when it stops by itself. */
+export interface ExitReport {
   readonly name: string
   readonly code?: string
   readonly message: string
 }
 
-/** A replica as a process of its own, with a store that was made for it. */
+/** A replica as a separate process, with a new store. */
 export class ReplicaProcess {
   readonly id: ReplicaId
   readonly service: Service
@@ -69,11 +69,11 @@ export class ReplicaProcess {
     this.#signal('SIGCONT')
   }
 
-  /** What it said when it stopped by itself, if it did. */
-  lastWords(): LastWords | undefined {
+  /** What the replica printed if it stopped by itself. */
+  exitReport(): ExitReport | undefined {
     const lines = readFileSync(this.#logFile, 'utf8').split('\n')
     const last = lines.findLast((line) => line.startsWith('{"msg":"failed"'))
-    return last === undefined ? undefined : (JSON.parse(last) as LastWords)
+    return last === undefined ? undefined : (JSON.parse(last) as ExitReport)
   }
 
   #signal(signal: NodeJS.Signals): void {

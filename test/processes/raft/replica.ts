@@ -14,7 +14,6 @@ import { type BusMessage, connectNats, type Subscription, systemClock, systemRan
 import { ledger, listLedger } from './ledger.ts'
 import { registers } from './registers.ts'
 import {
-  askSubject,
   encodeAnswer,
   leaderQueue,
   proposalHeaderBytes,
@@ -23,12 +22,13 @@ import {
   type Question,
   type Reply,
   replicaSubject,
+  requestSubject,
   type Status,
 } from './wire.ts'
 
 const ledgerPage = 2_000
-/** A replica that failed lives on for so long: whatever it still acknowledged would be heard. */
-const lastWordsMs = 200
+/** A failed replica keeps running for this long, so that the test would receive any further acknowledgement. */
+const exitDelayMs = 200
 
 const { REPLICA = '', MEMBERS = '', FOLDER = '', NATS_URL = '', MACHINE = '', SETTINGS = '{}' } = process.env
 const id = REPLICA as ReplicaId
@@ -47,7 +47,7 @@ const replica: Replica<number> = await startReplica({
   settings: JSON.parse(SETTINGS) as Partial<RaftSettings>,
   onEvent: notice,
 })
-bus.subscribe(askSubject(id), (message) => {
+bus.subscribe(requestSubject(id), (message) => {
   void answer(message)
 })
 await bus.flush()
@@ -124,5 +124,5 @@ function giveUp(error: Error): void {
   const { name, message } = error
   const code = error instanceof StoreError ? error.code : undefined
   console.log(JSON.stringify({ msg: 'failed', name, code, message }))
-  setTimeout(() => process.exit(1), lastWordsMs)
+  setTimeout(() => process.exit(1), exitDelayMs)
 }

@@ -3,7 +3,7 @@ import { mkdtempSync, rmdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/** A file system of its own, so small that it is soon full. */
+/** A separate file system that is small enough to fill up quickly. */
 export class SmallDisk implements Disposable {
   readonly folder: string
 
@@ -11,7 +11,7 @@ export class SmallDisk implements Disposable {
     this.folder = folder
   }
 
-  /** Mounts one; returns the reason, for people, when this machine does not permit that. */
+  /** Mounts the file system. Returns the reason if this machine does not permit that. */
   static mount(bytes: number): SmallDisk | string {
     const folder = mkdtempSync(join(tmpdir(), 'verdict-small-'))
     try {

@@ -9,9 +9,9 @@ export function replicaSubject(from: ReplicaId, to: ReplicaId): string {
   return `test.raft.${from}.${to}`
 }
 
-/** Where a replica is asked for what is no proposal. */
-export function askSubject(id: ReplicaId): string {
-  return `test.ask.${id}`
+/** The subject of all requests to a replica except proposals. */
+export function requestSubject(id: ReplicaId): string {
+  return `test.request.${id}`
 }
 
 export type Question =
@@ -33,7 +33,7 @@ export type Reply =
   | { readonly kind: 'notYet' }
   | { readonly kind: 'error'; readonly name: string; readonly message: string }
 
-/** What became of a proposal. `refused` says that it is certainly not in the log. */
+/** The result of a proposal. `refused` means that it is certainly not in the log. */
 export const outcomes = ['committed', 'refused', 'uncertain'] as const
 export type Outcome = (typeof outcomes)[number]
 
@@ -57,7 +57,7 @@ export function decodeAnswer(answer: Uint8Array): {
 } {
   const view = new DataView(answer.buffer, answer.byteOffset, answer.byteLength)
   const outcome = outcomes[view.getUint8(4)]
-  if (outcome === undefined) throw new Error(`An answer says ${view.getUint8(4)}, which is no outcome.`)
+  if (outcome === undefined) throw new Error(`A reply has the code ${view.getUint8(4)}, which is no outcome.`)
   return { number: view.getUint32(0), outcome, result: view.getUint32(5) }
 }
 

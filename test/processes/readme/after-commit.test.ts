@@ -237,9 +237,9 @@ function start(program: string, env: Readonly<Record<string, string>>) {
 
 test('a process that is killed between the request and its commit has not charged the card twice', async () => {
   const order = await newOrder()
-  const asked = Promise.withResolvers<void>()
+  const requested = Promise.withResolvers<void>()
   await using provider = await startHttp((_, times) => {
-    asked.resolve()
+    requested.resolve()
     return times === 1 ? undefined : 200
   })
   process.env['CARDS_URL'] = provider.url
@@ -248,7 +248,7 @@ test('a process that is killed between the request and its commit has not charge
   const [servers = ''] = Object.values(dev.setting)
   await using client = await connect<{ cards: Cards }>({ owner: 'shop', servers })
   await client.transaction((tx) => tx.after('cards').charge({ order, cents: 900 }))
-  await asked.promise
+  await requested.promise
   service.kill('SIGKILL')
   await query(database, 'update verdict.call set due = now()') // Otherwise another instance would wait for 15 s.
   await using _next = await defineCards(database.url).serve({ servers, settings: { callLookMs: 50 } })

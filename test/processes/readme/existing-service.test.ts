@@ -43,7 +43,7 @@ async function left(): Promise<readonly unknown[]> {
   return [mug?.free, orders.map(({ quantity }) => quantity)]
 }
 
-/** A copy of an example, as a project of its own. */
+/** Copies an example into a separate project. */
 function copyOf(example: string) {
   const folder = mkdtempDisposableSync(join(tmpdir(), `verdict-${example}-`))
   cpSync(join(examples, example), folder.path, { recursive: true })
@@ -134,7 +134,7 @@ test('the page shows the services of the other frameworks, which sell as the pat
   expect(await left()).toEqual([0, [10]])
 })
 
-test('the page shows every line that changes, and says how many there are', () => {
+test('the page shows every line that changes, and states how many there are', () => {
   for (const { text } of patches) expect(page).toContain(`\`\`\`diff\n${text}\`\`\``)
   expect(page).toContain(
     `// orders/participant.ts\n${readFileSync(join(examples, 'shop/orders/participant.ts'), 'utf8')}\`\`\``,

@@ -13,7 +13,7 @@ export interface KafkaServer extends AsyncDisposable {
   read(): Promise<readonly { readonly value: string; readonly headers: string }[]>
 }
 
-/** Starts the mock cluster of librdkafka by its command line, `kcat`. Where that cannot be had, the test is skipped and says why. */
+/** Starts the mock cluster of librdkafka with its command line, `kcat`. If that is not available, the test is skipped with the reason. */
 export async function startKafka(topic: string): Promise<KafkaServer> {
   const kcat = kcatProgram()
   const options = ['-X', 'test.mock.num.brokers=1', '-d', 'mock']

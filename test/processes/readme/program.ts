@@ -9,9 +9,9 @@ export const root: string = join(import.meta.dirname, '..', '..', '..')
 
 type Environment = Readonly<Record<string, string>>
 
-/** A program that goes on until its end is asked for. */
+/** A program that runs until it is stopped. */
 export interface Program extends AsyncDisposable {
-  /** The line that said that it is ready. */
+  /** The line with which it reported that it is ready. */
   readonly line: string
 }
 

@@ -50,8 +50,10 @@ test('the index of the manual links to every page except the runbooks', () => {
 })
 
 test('each command is in CONTRIBUTING.md, or in the list that `npm run lab` prints', async () => {
-  const told = `${read('README.md')}${read('CONTRIBUTING.md')}${await printedBy('lab')}`
-  const missing = Object.keys(scripts).filter((name) => !new RegExp(`npm (run )?(-s )?${name}(?![\\w:])`).test(told))
+  const documented = `${read('README.md')}${read('CONTRIBUTING.md')}${await printedBy('lab')}`
+  const missing = Object.keys(scripts).filter(
+    (name) => !new RegExp(`npm (run )?(-s )?${name}(?![\\w:])`).test(documented),
+  )
   expect(missing.filter((name) => !name.startsWith('check:') && name !== 'prepare')).toEqual([])
   const listed = [...(await printedBy('lab')).matchAll(/npm run (\S+)/g)].map(([, name = '']) => name)
   expect(listed.filter((name) => !(name in scripts))).toEqual([])

@@ -39,7 +39,7 @@ test('the documented limits of a transaction are those of the protocol', () => {
   expect(limits).toContain(`| All arguments of one \`submit\` | ${kib(maxOperationsBytes)} |`)
 })
 
-test('the programs of the guides print what the guides say, and a refused order leaves no row', async () => {
+test('the programs of the guides print the documented output, and a refused order leaves no row', async () => {
   const data = join(root, '.tools', 'data') // the system's temporary folder may be in memory, where no vote is durable
   mkdirSync(data, { recursive: true })
   using folder = mkdtempDisposableSync(join(data, 'transactions-'))

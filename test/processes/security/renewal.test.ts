@@ -31,8 +31,8 @@ const { users } = usersOf(manifest, { participants: services, clients: [owner], 
 /** What a part has on its disk to log in with. */
 const files = { nkey: 'user.nk', ca: 'ca.pem', cert: 'cert.pem', key: 'key.pem' } as const
 type Files = Record<keyof typeof files, string>
-const filesIn = (...place: readonly string[]): Files => {
-  const path = (name: string): string => join(folder.path, ...place, name)
+const filesIn = (...folders: readonly string[]): Files => {
+  const path = (name: string): string => join(folder.path, ...folders, name)
   return { nkey: path(files.nkey), ca: path(files.ca), cert: path(files.cert), key: path(files.key) }
 }
 const copy = (from: Files, to: Files): void => {
@@ -150,9 +150,9 @@ test('certificates and logins of all parts are replaced under load, and no trans
   await more()
 
   // A participant whose certificate is not replaced.
-  const told: string[] = []
+  const errors: string[] = []
   const onStatus = (status: NatsStatus): void => {
-    if (status.kind === 'error') told.push(status.error.message)
+    if (status.kind === 'error') errors.push(status.error.message)
   }
   const { cert, key } = filesIn('old', owner)
   const late = await connectNats({ name: 'late', servers, onStatus, ...accessWith({ ...filesIn(owner), cert, key }) })
@@ -168,7 +168,7 @@ test('certificates and logins of all parts are replaced under load, and no trans
 
   for (const account of accounts) expect(await transfer(account, 0)).toEqual([-done[account], done[account]])
   for (const lines of logs) expect(lines.map(({ msg }) => msg)).toContain('reconnected to NATS')
-  await until(() => told.some((message) => message.includes('rejected the client certificate')))
+  await until(() => errors.some((message) => message.includes('rejected the client certificate')))
   for (const { user } of users) {
     const { nkey } = filesIn('old', user)
     const refused = connectNats({ name: user, servers, ...accessWith({ ...filesIn(user), nkey }) })

@@ -26,8 +26,8 @@ export class Catalogue {
       for (const name of Object.keys(span.attributes)) entry.attributes.add(name)
       for (const { name, attributes } of span.events) {
         entry.events.add(name)
-        const told = entryOf(this.#events, name, () => new Set<string>())
-        for (const key of Object.keys(attributes ?? {})) told.add(key)
+        const keys = entryOf(this.#events, name, () => new Set<string>())
+        for (const key of Object.keys(attributes ?? {})) keys.add(key)
       }
       for (const { context } of span.links) {
         const to = names.get(context.spanId)

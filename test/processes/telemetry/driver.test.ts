@@ -7,7 +7,7 @@ import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/serve
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 
-interface Told {
+interface ExportedSpan {
   readonly id: string
   readonly parent?: string
   readonly name: string
@@ -18,8 +18,8 @@ interface Told {
 
 const folder = join(import.meta.dirname, 'driver')
 
-/** The spans of a program in a process of its own, whose driver is instrumented before anything of it is loaded. */
-async function spansOf(url: string, options: object, program = 'service.ts'): Promise<readonly Told[]> {
+/** The spans of a program in a separate process, whose driver is instrumented before it is loaded. */
+async function spansOf(url: string, options: object, program = 'service.ts'): Promise<readonly ExportedSpan[]> {
   const instrumented = ['--import', join(folder, 'instrumentation.ts')]
   const args = ['--conditions=@verdict/source', ...instrumented, join(folder, program), url]
   const { stdout } = await promisify(execFile)(process.execPath, args, {
@@ -29,12 +29,12 @@ async function spansOf(url: string, options: object, program = 'service.ts'): Pr
   return stdout
     .trim()
     .split('\n')
-    .map((line) => JSON.parse(line) as Told)
+    .map((line) => JSON.parse(line) as ExportedSpan)
 }
 
 // To add its comment, the instrumentation replaces each query object by a plain copy.
 test.each([{}, { addSqlCommenterCommentToQueries: true }])(
-  "the driver's own spans are parts of the operation, and say nothing twice that Verdict's say, with %j",
+  "the driver's spans are children of the operation, and do not duplicate Verdict's spans, with %j",
   async (options) => {
     const server = await startPostgres()
     try {
@@ -66,7 +66,7 @@ test.each([{}, { addSqlCommenterCommentToQueries: true }])(
 )
 
 /** Checks that the driver has exported the statements of `whole-life.ts` below their operations, and nothing else. */
-function expectOnlyStatementsOfService(spans: readonly Told[]): void {
+function expectOnlyStatementsOfService(spans: readonly ExportedSpan[]): void {
   const ofDriver = spans.filter(({ scope }) => scope.startsWith('@opentelemetry/instrumentation-'))
   const lines = ofDriver.map(({ name, parent, attributes }) => {
     return `${spans.find(({ id }) => id === parent)?.name}: ${attributes?.['db.query.text'] ?? name}`

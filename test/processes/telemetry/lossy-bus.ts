@@ -23,7 +23,7 @@ interface Held {
   readonly packets: (() => void)[]
 }
 
-/** A bus in this process that loses, doubles and holds back what it is told to. */
+/** An in-process bus that loses, duplicates and delays selected messages. */
 export class LossyBus implements Bus {
   readonly #bus = new MemoryBus()
   readonly maxPayloadBytes: number = this.#bus.maxPayloadBytes
@@ -38,7 +38,7 @@ export class LossyBus implements Bus {
     this.#lost.clear()
   }
 
-  /** How many messages of a type were lost since it was last told which. */
+  /** How many messages of a type were lost since the last call of `lose`. */
   lost(type: Type): number {
     return this.#lost.get(type) ?? 0
   }

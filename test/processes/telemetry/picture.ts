@@ -18,7 +18,7 @@ export interface Seen {
   readonly links: readonly string[]
 }
 
-/** Attributes that say what happened, and are the same in every run. The reference lists all. */
+/** Attributes that describe what happened, and are the same in every run. The reference lists all attributes. */
 const shown = [
   'verdict.mode',
   'verdict.outcome',
@@ -48,17 +48,17 @@ export function seenOf(span: ReadableSpan): Seen {
 
 /**
  * Traces as a text: a tree for each trace, in the order in which spans are given, and a line for each span with its name, kind and
- * package, what it says happened, its failure, its events, and where its links lead.
+ * package, attributes, failure, events and links.
  */
 export function picture(spans: readonly Seen[]): string {
   const traces = [...Map.groupBy(spans, ({ traceId }) => traceId).values()]
-  const places = new Map(
+  const positions = new Map(
     traces.flatMap((own, nth) => own.map(({ id, name }) => [id, `${name} in trace ${nth + 1}`] as const)),
   )
-  return traces.map((own, nth) => `trace ${nth + 1}\n${branches(own, undefined, '', places)}`).join('\n')
+  return traces.map((own, nth) => `trace ${nth + 1}\n${branches(own, undefined, '', positions)}`).join('\n')
 }
 
-/** The lines of a picture in an order that says nothing: for spans whose clock does not tell which began first. */
+/** Sorts the lines of a picture, for spans whose clock does not show which began first. */
 export function withoutOrder(text: string): string {
   const below = (lines: readonly string[], depth: number): string => {
     const starts = lines.flatMap((line, nth) => (depthOf(line) === depth ? [nth] : []))
@@ -88,7 +88,7 @@ function branches(
   spans: readonly Seen[],
   parent: string | undefined,
   indent: string,
-  places: ReadonlyMap<string, string>,
+  positions: ReadonlyMap<string, string>,
 ): string {
   const ids = new Set(spans.map(({ id }) => id))
   const below = spans.filter((span) => {
@@ -98,25 +98,25 @@ function branches(
   return below
     .map((span, nth) => {
       const isLast = nth === below.length - 1
-      const line = `${indent}${isLast ? '└─ ' : '├─ '}${describe(span, places)}\n`
-      return line + branches(spans, span.id, `${indent}${isLast ? '   ' : '│  '}`, places)
+      const line = `${indent}${isLast ? '└─ ' : '├─ '}${describe(span, positions)}\n`
+      return line + branches(spans, span.id, `${indent}${isLast ? '   ' : '│  '}`, positions)
     })
     .join('')
 }
 
-function describe(span: Seen, places: ReadonlyMap<string, string>): string {
+function describe(span: Seen, positions: ReadonlyMap<string, string>): string {
   const { name, kind, scope, attributes, events, links, failed, parent } = span
-  const said = shown.flatMap((key) =>
+  const details = shown.flatMap((key) =>
     key in attributes ? [`${key.split('.').at(-1)}=${String(attributes[key])}`] : [],
   )
   const code = attributes['error.type']
   const failure = failed ? [typeof code === 'string' ? `failed: ${code}` : 'failed'] : []
   const moments = [...new Set(events)].map((event) => `· ${event}`)
-  const leads = links.map((id) => `→ ${places.get(id) ?? 'elsewhere'}`)
-  const origin = parent !== undefined && !places.has(parent) ? ['(its parent is not here)'] : []
+  const leads = links.map((id) => `→ ${positions.get(id) ?? 'elsewhere'}`)
+  const origin = parent !== undefined && !positions.has(parent) ? ['(its parent is not here)'] : []
   return [
     `${name}  ${kind} of ${scope.replace('@verdict/', '')}`,
-    ...said,
+    ...details,
     ...failure,
     ...moments,
     ...leads,

@@ -47,18 +47,18 @@ async function play(name: string): Promise<Emitted> {
 }
 
 describe('the traces of', () => {
-  test.each(pictured)('%s are those of the picture', async (name) => {
+  test.each(pictured)('%s match their picture', async (name) => {
     const seen = picture((await play(name)).spans.map(seenOf))
     if (isRewriting) writeFileSync(fileOf(name), seen)
     else expect(seen).toBe(readFileSync(fileOf(name), 'utf8'))
   })
 
-  test('every picture are seen', () => {
+  test('all stored pictures are checked', () => {
     expect(readdirSync(pictures).toSorted()).toEqual(pictured.map((name) => basename(fileOf(name))).toSorted())
   })
 })
 
-describe('what is emitted is', () => {
+describe('the emitted telemetry', () => {
   const emitted = new Catalogue()
   beforeAll(async () => {
     for (const name of Object.keys(scenarios)) {
@@ -68,12 +68,12 @@ describe('what is emitted is', () => {
     }
   }, 120_000)
 
-  test('in emitted.json, of which `npm run reference` makes the tables of spans, events and metrics', () => {
+  test('matches emitted.json, from which `npm run reference` makes the tables of spans, events and metrics', () => {
     const { spans, events, metrics } = emitted
     if (isRewriting) writeFileSync(path, `${JSON.stringify({ spans, events, metrics }, null, 2)}\n`)
     else expect({ spans, events, metrics }).toEqual(JSON.parse(readFileSync(path, 'utf8')))
   })
-  test('in the table of links, and among the declared events', () => {
+  test('matches the table of links and the declared events', () => {
     const reference = readFileSync(new URL('../../../docs/reference/telemetry.md', import.meta.url), 'utf8')
     expect(tableOf(reference, 'Links', 4)).toEqual(emitted.links)
 
@@ -81,7 +81,7 @@ describe('what is emitted is', () => {
       expect.arrayContaining(Object.values<string>(spanEvents)),
     )
   })
-  test('named by the attributes that are declared, and has each of them', () => {
+  test('uses exactly the declared attributes', () => {
     const names = [conventions, spanAttributes, labels, logAttributes].flatMap((own) => Object.values<string>(own))
     const own = emitted.attributes.filter((name) => !name.startsWith('exception.'))
     expect(own).toEqual(names.toSorted())

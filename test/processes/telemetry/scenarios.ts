@@ -12,12 +12,12 @@ interface Scenario {
   readonly pictured?: false
 }
 
-/** Asks for an outcome soon, and then again when a leader says that it leads, and not before. */
+/** Inquires about an outcome soon, and then again only when a leader announces itself. */
 const inquiring = { inquireAfterMs: 20, inquiryPauseMs: longMs, maxInquiryPauseMs: longMs, inquirySpreadMs: 1 }
-/** Until something is sent again; more than a client waits before it asks again, and long enough that there is an answer before the next time. */
+/** The pause before a resend. It is longer than a client's retry interval, and long enough for a reply to arrive before the next resend. */
 const pauseMs = 1_000
-/** What a client asks once more, where another answer than the first one's would make another picture. */
-const asksAgain = { type: 'commit', after: 1 } as const
+/** The client's repeated commit request, whose reply would change the picture. */
+const repeatedCommit = { type: 'commit', after: 1 } as const
 
 const order = ({ client }: Shop, cents = 70, options = {}) =>
   client.transaction(async (tx) => {
@@ -196,7 +196,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   },
   'commit after a change of leader': {
     happen: async (shop) => {
-      shop.bus.lose({ type: 'vote' }, asksAgain)
+      shop.bus.lose({ type: 'vote' }, repeatedCommit)
       const ordered = order(shop)
       await until(() => shop.bus.lost('vote') === 2)
       await restartCoordinator(shop)
@@ -214,7 +214,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   'commit sent again after it was taken up': {
     settings: { payments: inquiring, coordinator: { resendMs: 2_500 } },
     happen: async (shop) => {
-      shop.bus.lose({ type: 'vote' }, { type: 'inquiry' }, asksAgain)
+      shop.bus.lose({ type: 'vote' }, { type: 'inquiry' }, repeatedCommit)
       const ordered = order(shop)
       await until(() => shop.bus.lost('vote') === 2 && shop.bus.lost('inquiry') === 1)
       await shop.stopCoordinator()
@@ -265,7 +265,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       await shop.client.look(receipt.id)
     },
   },
-  'bounds met': {
+  'limits reached': {
     settings: { coordinator: { maxUnderway: 0 } },
     happen: async (shop) => {
       const { client } = shop
@@ -275,7 +275,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
     pictured: false,
   },
-  'bounds of the log met': {
+  'limits of the log reached': {
     settings: { raft: { maxReadsWaiting: 1 } },
     happen: async ({ bus, client }) => {
       bus.double('look')
@@ -285,7 +285,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
     pictured: false,
   },
-  'what nobody can use': {
+  'undecodable messages': {
     happen: (shop) => shop.talkNonsense(),
     pictured: false,
   },
@@ -302,7 +302,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     happen: async (shop) => {
       const leaving = new AbortController()
       const id = shop.client.newId()
-      shop.bus.lose({ type: 'vote' }, { type: 'inquiry' }, asksAgain)
+      shop.bus.lose({ type: 'vote' }, { type: 'inquiry' }, repeatedCommit)
       const ordered = failed(order(shop, 70, { id, signal: leaving.signal }))
       await until(() => shop.bus.lost('vote') === 2 && shop.bus.lost('inquiry') === 1)
       leaving.abort()

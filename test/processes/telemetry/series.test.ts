@@ -54,17 +54,17 @@ async function each(from: number, to: number, run: (n: number) => Promise<unknow
   await Promise.all(Array.from({ length: atATime }, worker))
 }
 
-test('a thousand transactions make the series that a hundred make', { timeout }, async () => {
+test('a thousand transactions create the same series as a hundred', { timeout }, async () => {
   using recorded = new Recorded({ spans: false })
   await using verdict = await startInProcess()
   await using _bank = await defineBank().serve(verdict)
   await using client = await connect({ world: verdict.world, owner: 'test' })
-  // The bank decides half of them alone, and the group those whose ids are kept.
+  // The bank decides half of them in one phase, and the group decides those with an idempotency key.
   const run = (n: number): Promise<unknown> => {
-    const kept = n % 16 < 8 ? { ...options, id: client.newId() } : undefined
-    if (n % 8 < 4) return client.submit([client.call<Bank>('bank').move({ n })], kept ?? options)
+    const withKey = n % 16 < 8 ? { ...options, id: client.newId() } : undefined
+    if (n % 8 < 4) return client.submit([client.call<Bank>('bank').move({ n })], withKey ?? options)
     const work = (tx: Transaction): Promise<unknown> => tx.on<Bank>('bank').move({ n })
-    return kept === undefined ? client.transaction(work, options) : client.transaction(work, kept)
+    return withKey === undefined ? client.transaction(work, options) : client.transaction(work, withKey)
   }
   await each(0, 100, run)
   const few = await seriesOf(recorded)
@@ -82,7 +82,7 @@ function hostile(client: Verdict, n: number): Promise<unknown> {
   return client.submit(call === undefined ? [] : [call], options)
 }
 
-test('names and codes that somebody makes up are soon one series', { timeout }, async () => {
+test('arbitrary names and codes are soon merged into one series', { timeout }, async () => {
   using recorded = new Recorded({ spans: false })
   await using verdict = await startInProcess()
   serveAnyParticipant(verdict.world)

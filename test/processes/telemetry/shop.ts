@@ -90,7 +90,7 @@ function definePayments(connectionString: string) {
         input: z.object({}),
         run: async (_, { sql }) => (await sql.query<{ cents: string }>('select cents from account')).rows[0]?.cents,
       },
-      // With a span of its own, as a service may make them.
+      // With a custom span, as a service may create.
       audit: {
         input: z.object({}),
         run: (_, { sql }) =>
@@ -197,16 +197,18 @@ export class Shop implements AsyncDisposable {
     this.bus.publish(under.group(groupOf(id), ownerName(owner)), encodePacket({ request: 1, message }), { replyTo })
   }
 
-  /** Says to each role what says nothing there: a participant to its group, a client to a participant, and that one to the client. */
+  /** Sends an unusable message to each role: from a participant to its group, from a client to a participant, and from that to the client. */
   async talkNonsense(): Promise<void> {
     const participant = participantName('payments')
     const nonsense = encodePacket({ request: 0, message: { type: 'hello' } })
-    const asked = Promise.withResolvers<string>()
+    const replySubject = Promise.withResolvers<string>()
     const id = this.client.newId()
-    const listening = this.bus.subscribe(under.look(groupOf(id), '*'), ({ replyTo = '' }) => asked.resolve(replyTo))
+    const listening = this.bus.subscribe(under.look(groupOf(id), '*'), ({ replyTo = '' }) =>
+      replySubject.resolve(replyTo),
+    )
     await this.client.look(id)
     listening.unsubscribe()
-    const toClient = answerSubject(await asked.promise, { kind: 'participant', participant })
+    const toClient = answerSubject(await replySubject.promise, { kind: 'participant', participant })
     for (const subject of [
       under.vote(groupOf(id), participant),
       under.firstCall(participant, ownerName(owner)),

@@ -31,7 +31,7 @@ async function run(kind: string, collector: string): Promise<number | null> {
 }
 
 describe.each(['a service', 'a script'])('%s that ends', (kind) => {
-  test('has sent its last span, metric and line', async () => {
+  test('has exported its last span, metric and log line', async () => {
     await using collector = await Collector.start()
     expect(await run(kind, collector.url)).toBe(0)
     expect(collector.spans.map(({ name }) => name)).toContain('last span')
@@ -39,7 +39,7 @@ describe.each(['a service', 'a script'])('%s that ends', (kind) => {
     expect(collector.logs.map(({ body }) => body)).toContain('last line')
   })
 
-  test('is held up by a collector that does not answer for two seconds', async () => {
+  test('is delayed by two seconds if the collector does not answer', async () => {
     await using silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1')
     await once(silent, 'listening')
     expect(await run(kind, `http://127.0.0.1:${(silent.address() as AddressInfo).port}`)).toBe(0)

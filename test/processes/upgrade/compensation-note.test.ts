@@ -24,7 +24,7 @@ test('0.3.0 reads a refusal of this version without its new fields', () => {
   expect(noteOf030.parse(decodePayload(note, 'A note'))).toEqual({ refusal: known })
 })
 
-test('0.3.0 reads a compensation to which a keeper has added its name', () => {
+test('0.3.0 reads a compensation to which the storing participant has added its name', () => {
   const calls = [{ participant: 'orders', operation: { name: 'cancel', args: encodePayload(1, 'An input') } }]
   const note = decodePayload(withKeeperName(encodePayload({ calls }, 'A note'), longName), 'A note')
   expect(note).toMatchObject({ calls: [{ keeper: longName }] })

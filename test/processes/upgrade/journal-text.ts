@@ -19,7 +19,7 @@ const statements: readonly string[] = [
       and not exists (select from pg_constraint where conindid = i.indexrelid) order by c.relname`,
 ]
 
-/** What must not run while rows are put in their place. */
+/** Statements that must not run until the rows are inserted. */
 const lastStatements: readonly string[] = [
   `select pg_get_functiondef(oid) || ';' as text from pg_proc where pronamespace = 'verdict'::regnamespace order by proname`,
   `select pg_get_triggerdef(g.oid) || ';' || case when tgenabled = 'A'

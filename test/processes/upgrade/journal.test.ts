@@ -14,7 +14,7 @@ beforeAll(async () => {
 })
 afterAll(() => server.stop())
 
-/** A database of its own, with recorded tables in it. */
+/** A new database with the recorded tables. */
 async function restored(recording: Recording): Promise<string> {
   const name = `at_${recording.version.replaceAll(/[^a-z0-9]/g, '_')}`
   await query(server, `create database ${name}`)
@@ -29,7 +29,7 @@ const isEnded = ({ state }: { readonly state: string }): boolean => state !== 'p
 describe.each(Recording.all().filter((each) => each.has('journal.sql')))('a journal of $version', (recording) => {
   const { rows, floors = {}, gids, hasCalls } = recording.readJson<RecordedRows>('journal.json')
 
-  test('is brought up to date, has its rows, and is written on', async () => {
+  test('is upgraded, keeps its rows, and accepts writes', async () => {
     const url = await restored(recording)
     const resource = postgres({ connectionString: url })
     const facts = await resource.start({ participant: payments })
@@ -58,13 +58,13 @@ describe.each(Recording.all().filter((each) => each.has('journal.sql')))('a jour
     await resource.stop()
   })
 
-  test('named what it prepared so that it is found', () => {
+  test('gave its prepared transaction a name that this version finds', () => {
     const { id, digest, token } = noteOf(5, payments)
     expect(gids.map((gid) => readGid(gid, payments))).toMatchObject(gids.map(() => ({ id, digest, token })))
   })
 })
 
-test('a database is told from others as 0.2.0 did it, since groups remember that', async () => {
+test('a database has the same identity as in 0.2.0, because groups store that identity', async () => {
   const resource = postgres({ connectionString: server.url })
   const { store } = await resource.start({ participant: payments })
   await resource.stop()

@@ -118,10 +118,10 @@ function recordMessages(): void {
     const sampled = fc.sample(arbitrary, { numRuns: samples, seed: 1 }) as Message[]
     const packed = sampled.map((sample) => ({ sample, bytes: encodePacket({ request, message: sample }) }))
     const coverage = new SchemaCoverage(messageSchema)
-    const telling = packed
+    const distinct = packed
       .toSorted((one, other) => one.bytes.length - other.bytes.length)
       .filter(({ sample }) => coverage.add(sample))
-    return [type, telling.map(({ bytes }) => hexOf(bytes))] as const
+    return [type, distinct.map(({ bytes }) => hexOf(bytes))] as const
   })
   const raft = Object.entries(raftMessages).map(([kind, message]) => [
     kind,
@@ -195,14 +195,14 @@ async function writeRows<Session extends object>(
 ): Promise<RecordedRows> {
   const [logged, lone, buried, rolledBack, prepared] = [1, 2, 3, 4, 5].map((number) => noteOf(number, participant))
   if (!logged || !lone || !buried || !rolledBack || !prepared) throw new Error('There are five notes.')
-  for (const [place, note] of [logged, lone, buried, rolledBack, prepared].entries()) {
+  for (const [index, note] of [logged, lone, buried, rolledBack, prepared].entries()) {
     if (note === buried) {
       await resource.tombstone(note.id, note.digest)
       continue
     }
     const branch = await resource.open({ lockTimeoutMs: 1_000 })
     if (note === prepared) await passOneCallOn(facts, branch.session)
-    await write(branch, place + 1)
+    await write(branch, index + 1)
     if (note === lone) await branch.commit({ ...note, calls: committedCalls, rowAlways: true })
     else await branch.prepare(note === prepared ? { ...note, calls: preparedCalls } : note)
     if (note === logged) await resource.finish(note, 'committed')
@@ -211,9 +211,9 @@ async function writeRows<Session extends object>(
   const looks = await Promise.all([1, 2, 3, 4, 5].map((number) => resource.look(noteOf(number, participant).id)))
   const states = looks.map(({ state }) => state)
   if (states.join() !== 'committed,committed,aborted,aborted,prepared') throw new Error(`Wrote ${states.join()}.`)
-  const rows = looks.map((row, place) => {
+  const rows = looks.map((row, index) => {
     const { state, mode, digest, token } = { mode: undefined, digest: undefined, token: undefined, ...row }
-    return [place + 1, { state, ...(mode && { mode }), ...(digest && { digest }), ...(token && { token }) }]
+    return [index + 1, { state, ...(mode && { mode }), ...(digest && { digest }), ...(token && { token }) }]
   })
   await writeStatesAndSchedule(facts, participant)
   await resource.raiseFloor(otherGroup, floor)

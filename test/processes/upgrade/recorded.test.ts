@@ -38,11 +38,11 @@ function bytesOf(hex: string): Uint8Array {
   return Uint8Array.from(Buffer.from(hex, 'hex'))
 }
 
-test('something is recorded', () => {
+test('at least one release is recorded', () => {
   expect(recordings.length).toBeGreaterThan(0)
 })
 
-/** What is told of a value to programs: texts for people may be reworded, also in the state. */
+/** The machine-readable part of a value. Messages are left out, because they may be reworded. */
 function stateOf(value: unknown): object {
   return JSON.parse(JSON.stringify(value), (key, field: unknown) => (key === 'message' ? undefined : field))
 }
@@ -74,10 +74,10 @@ describe.each(replicas)('a replica of $version that $how', ({ recording, log, na
   const group = groupIdOf(parseManifest(log.manifest))
   const start = (path: string): Promise<LoneReplica> => LoneReplica.start(path, group, manyEntries)
 
-  test('has its log applied from its beginning as it was then', () => {
+  test('reaches the recorded state when its log is applied from the beginning', () => {
     const space = new MemorySpace()
-    for (const [place, command] of log.commands.entries()) {
-      decisions.apply(space, (place + firstCommand) as LogIndex, bytesOf(command))
+    for (const [index, command] of log.commands.entries()) {
+      decisions.apply(space, (index + firstCommand) as LogIndex, bytesOf(command))
     }
     if (log.space !== undefined) expect(readable(valuesOf(space))).toEqual(readable(log.space))
     for (const record of log.records) expect(stateOf(recordOf(space, record.id))).toMatchObject(stateOf(record))
@@ -92,7 +92,7 @@ describe.each(replicas)('a replica of $version that $how', ({ recording, log, na
     expect([epochOf(lone.space), formatOf(lone.space)]).toEqual([log.epoch, log.format])
   })
 
-  test('begins its group again as a backup, with what it had applied', async () => {
+  test('can be restored as a backup, with the state that it had applied', async () => {
     const path = mkdtempSync(join(draft, 'successor-'))
     const from = restored(recording, name)
     const identity = await succeedLmdbStore({ from, path, replica: 'n1-again' as ReplicaId })
@@ -106,7 +106,7 @@ describe.each(replicas)('a replica of $version that $how', ({ recording, log, na
     expect(epochOf(lone.space)).toBe(epoch)
   })
 
-  test('goes on: first decisions stand, new ones are made and settled, and the next start has both', async () => {
+  test('keeps its old decisions, makes and settles new ones, and has both after a restart', async () => {
     const path = restored(recording, name)
     const [before, fresh] = [
       log.records.find(({ outcome }) => outcome === 'committed'),
@@ -140,7 +140,7 @@ describe.each(replicas.filter(({ name }) => name === 'killed-replica'))(
       clockUs: 10_000,
     })
 
-    test('are passed on by whom they belong to', async () => {
+    test('are released by their holder, and pass to the next waiter', async () => {
       await using lone = await start()
       const tokens = (): readonly Revision[] => holdersOf(lone.space, lock).map((claim) => claim.token)
       expect(tokens()).toEqual([held])
@@ -150,7 +150,7 @@ describe.each(replicas.filter(({ name }) => name === 'killed-replica'))(
       expect(tokens()).toEqual([waiting])
     })
 
-    test('are changed as they were read', async () => {
+    test('are changed only at the expected revision', async () => {
       await using lone = await start()
       const set = (n: number, expect: Revision): Command => act(waiter, n, { kind: 'set', place: rate, expect })
       expect(await lone.propose(set(3, 1 as Revision))).toMatchObject({

@@ -57,12 +57,12 @@ export function hexOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex')
 }
 
-/** Rows of a resource, by the number of their note: what a look told of each. */
+/** Rows of a resource as `look` returned them, by the number of their note. */
 export interface RecordedRows {
   readonly rows: Readonly<Record<string, { readonly state: string; readonly mode?: string }>>
   /** The epoch up to which rows of each group may be deleted. 0.1.0 and earlier were recorded without it. */
   readonly floors?: Readonly<Record<string, number>>
-  /** By which groups tell the store from others, where it can be put in another place. */
+  /** The identity by which groups distinguish the store from others, if the store can be moved. */
   readonly lineage?: string | undefined
   /** Names of what was prepared, where the resource gives it a name. */
   readonly gids: readonly string[]

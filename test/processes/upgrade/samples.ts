@@ -61,7 +61,7 @@ export const commands: { readonly [K in Command['kind']]: readonly Extract<Comma
     { kind: 'decide', decision: decision(id(1), 'committed') },
     { kind: 'decide', decision: { ...decision(id(2), 'committed', three), trace } },
     ...unsettled.map((number) => ({ kind: 'decide', decision: decision(id(number), 'committed') }) as const),
-    // Of a kept id, with one branch.
+    // With an idempotency key and one branch.
     { kind: 'decide', decision: decision(id(7, { mark: 'kept' }), 'committed', calledList(p)) },
     {
       kind: 'decide',
@@ -98,11 +98,11 @@ export const commands: { readonly [K in Command['kind']]: readonly Extract<Comma
     // The first one stands.
     { kind: 'decide', decision: decision(id(1), 'aborted') },
   ],
-  hazard: unsettled.map((number, place) => ({
+  hazard: unsettled.map((number, index) => ({
     kind: 'hazard',
     id: id(number),
     participant: p,
-    hazard: hazards[place] ?? 'effects-lost',
+    hazard: hazards[index] ?? 'effects-lost',
     note: `seen at ${number}`,
   })),
   // One with a hazard stays as it is.
@@ -157,7 +157,7 @@ export const commands: { readonly [K in Command['kind']]: readonly Extract<Comma
 /** A command that changes nothing, as many as fill a log so that its beginning is left to the space. */
 export const filler: Command = { kind: 'settled', ids: [id(1)] }
 
-/** What a participant keeps of a branch, with all that may be kept. */
+/** A branch note with all optional fields. */
 export function noteOf(number: number, participant: ParticipantName): Required<Omit<BranchNote, 'calls'>> {
   const digest: Digest = digestOf(id(number), calledList(participant))
   return {

@@ -18,7 +18,7 @@ import { everyKind } from './samples.ts'
 // What a group has in its state while it works: sessions with claims, settings, records of each form, marks of what was forgotten. The log of a
 // replica that is killed with it is recorded, and later releases go on with what was held.
 
-/** Epochs that records are kept for. */
+/** The number of epochs for which records are retained. */
 const keptEpochs = 3
 /** The epoch after all `advance` below. */
 const now = 8
@@ -68,7 +68,7 @@ const forgettingAndRecords: readonly Command[] = [
   { kind: 'settled', ids: [id(1)] },
   // Forgets the first record, and keeps in mind whose commit it was.
   ...repeated({ kind: 'advance', keptEpochs }, 3),
-  // Both participants have committed before, so that this abort is kept for them.
+  // Both participants have committed before, so this abort is retained for them.
   decide(unheard(id(2, { epoch: 3 }))),
   ...repeated({ kind: 'advance', keptEpochs }, 4),
   { kind: 'release', id: id(1), participant: p, resolution },
@@ -153,7 +153,7 @@ const coordination: readonly Command[] = [
   },
 ]
 
-/** What changes nothing: after two of them a small write has its own place beside the store. */
+/** A command that changes nothing. After two of them, a small write goes to the redo log beside the store. */
 const idle: Command = { kind: 'settled', ids: [id(1)] }
 
 /** Applied and written into the store before the end. */

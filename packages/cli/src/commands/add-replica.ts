@@ -7,7 +7,7 @@ import type { GroupClient } from '../requests/group-client.ts'
 import { type AcceptedChange, reconfigure, type WantedChange } from '../requests/members.ts'
 import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import { startCommand } from './start-command.ts'
-import { checkLocation, putInPlace, type StoreLocation, storeLocation, withStagedStore } from './store-location.ts'
+import { checkLocation, installStore, type StoreLocation, storeLocation, withStagedStore } from './store-location.ts'
 
 /** What `verdict group add --json` prints. */
 export interface AddedReplica {
@@ -23,7 +23,7 @@ export interface AddedReplica {
   readonly start: string
 }
 
-interface Wanted {
+interface NewReplica {
   readonly name: string
   /** Folder of the manifest. The store is in a folder inside it with the name of the replica. */
   readonly folder: string
@@ -37,25 +37,25 @@ interface Wanted {
 export async function addReplica(
   client: GroupClient,
   group: GroupId,
-  { name, folder }: Wanted,
+  { name, folder }: NewReplica,
   random: Random,
 ): Promise<AddedReplica> {
-  const place = storeLocation(folder, name)
-  await checkLocation(group, place)
+  const location = storeLocation(folder, name)
+  await checkLocation(group, location)
   const replica = newReplicaId(name, random)
-  await withStagedStore(place, async (draft) => {
+  await withStagedStore(location, async (draft) => {
     await initLmdbStore({ path: draft, group, replica: replica as ReplicaId, members: [] })
-    const taken = await admit(client, { group, change: 'add', replica, retryForMs: client.timeoutMs })
-    const manifest = parseManifest(JSON.stringify({ version: 1, ...parseGroupId(group), ...taken.manifest }))
-    await putInPlace(draft, place, manifest).catch((cause: unknown) => {
-      throw homeless(replica, place, cause)
+    const accepted = await requestAdd(client, { group, change: 'add', replica, retryForMs: client.timeoutMs })
+    const manifest = parseManifest(JSON.stringify({ version: 1, ...parseGroupId(group), ...accepted.manifest }))
+    await installStore(draft, location, manifest).catch((cause: unknown) => {
+      throw missingStoreError(replica, location, cause)
     })
   })
-  return { group, replica, ...place, start: startCommand({ replica: name, ...place }) }
+  return { group, replica, ...location, start: startCommand({ replica: name, ...location }) }
 }
 
 /** Adds the replica to the group. Each attempt has a new id, so after a missing reply the operator has to check this one. */
-async function admit(client: GroupClient, wanted: WantedChange): Promise<AcceptedChange> {
+async function requestAdd(client: GroupClient, wanted: WantedChange): Promise<AcceptedChange> {
   try {
     return await reconfigure(client, wanted)
   } catch (cause) {
@@ -72,7 +72,7 @@ async function admit(client: GroupClient, wanted: WantedChange): Promise<Accepte
 }
 
 /** The group has added the replica already, so a failure now leaves a member without a store. */
-function homeless(replica: string, { dataFolder }: StoreLocation, cause: unknown): CommandError {
+function missingStoreError(replica: string, { dataFolder }: StoreLocation, cause: unknown): CommandError {
   return new CommandError(
     'failure',
     `${replica} has joined, but its store could not be moved into place: ${describeDiskError(cause, dataFolder)}. ` +

@@ -33,7 +33,7 @@ export interface UnaccountedTransactions {
 }
 
 /** The command warns if the last decision in a backup is older: a group in production decides all the time. */
-const doubtfulMs = 5 * 60_000
+const staleBackupMs = 5 * 60_000
 
 /** Adds `verdict group save`, `restore` and `reconcile`. */
 export function addBackupCommands(groups: Command, context: CommandContext): void {
@@ -65,7 +65,7 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
       const saved = await saveGroup({ dataFolder, groupFile }, to, sinceMs)
       print(context, json, saved, describeSaved)
       const ageMs = context.wallMs() - Date.parse(saved.lastDecision ?? '')
-      if (ageMs > doubtfulMs) {
+      if (ageMs > staleBackupMs) {
         context.terminal.err(
           `The last decision in the backup is ${describeAge(ageMs)} old. If the group has decided transactions since then, ` +
             `${saved.replica} lags behind, and you should save from another replica.\n`,
@@ -95,11 +95,11 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
     .description('after a restore, list the transactions that participants hold but the group has no outcome for')
     .addHelpText('after', '\nExample:\n  verdict group reconcile')
     .action(async (options: GroupOptions) => {
-      const shown = await context.withGroupClient(options, async (client): Promise<UnaccountedTransactions> => {
+      const result = await context.withGroupClient(options, async (client): Promise<UnaccountedTransactions> => {
         const { group, unaccounted = [] } = await leaderStatus(client, groupName(options.group))
         return { group, unaccounted: unaccounted.slice(0, maxIdsPerMessage) }
       })
-      print(context, options.json, shown, describeUnaccounted)
+      print(context, options.json, result, describeUnaccounted)
     })
 }
 

@@ -18,7 +18,7 @@ import { CommandError } from '../terminal/exit-codes.ts'
 import { ignoreMissing, moveIntoPlace, withStagingFolder } from '../terminal/staging-folder.ts'
 import { manifestFile } from './group-init.ts'
 import { startCommand } from './start-command.ts'
-import { checkLocation, putInPlace, storeLocation, withStagedStore } from './store-location.ts'
+import { checkLocation, installStore, storeLocation, withStagedStore } from './store-location.ts'
 
 /** The folder inside a backup that has the copy of a replica's store. */
 const storeFolder = 'store'
@@ -59,7 +59,7 @@ export async function saveGroup(
       `${target} is inside the replica's data folder, so the backup would be lost with it. Choose another folder.`,
     )
   }
-  const draft = await draftBeside(target)
+  const draft = await createStagingFolder(target)
   return await withStagingFolder(draft, async () => {
     const store = join(draft, storeFolder)
     await copyStore(dataFolder, store)
@@ -85,8 +85,8 @@ export async function saveGroup(
 }
 
 /** @throws CommandError if the target is not empty, or cannot be written */
-async function draftBeside(target: string): Promise<string> {
-  const around = dirname(target)
+async function createStagingFolder(target: string): Promise<string> {
+  const parent = dirname(target)
   try {
     const [found] = (await readdir(target).catch(ignoreMissing)) ?? []
     if (found !== undefined) {
@@ -95,13 +95,13 @@ async function draftBeside(target: string): Promise<string> {
         `${target} is not empty: it contains ${found}. Choose a folder that is empty or does not exist.`,
       )
     }
-    await mkdir(around, { recursive: true })
-    return await mkdtemp(join(around, `${basename(target)}.draft-`))
+    await mkdir(parent, { recursive: true })
+    return await mkdtemp(join(parent, `${basename(target)}.draft-`))
   } catch (cause) {
     if (cause instanceof CommandError) throw cause
     throw new CommandError(
       'failure',
-      `Cannot create a backup in ${around}: ${describeDiskError(cause, around)}. Give this user write access, or choose another folder.`,
+      `Cannot create a backup in ${parent}: ${describeDiskError(cause, parent)}. Give this user write access, or choose another folder.`,
       { cause },
     )
   }
@@ -125,7 +125,7 @@ async function copyStore(from: string, to: string): Promise<void> {
 async function lastDecisionIn(path: string, identity: StoreIdentity): Promise<string | null> {
   const store = await openLmdbStore({ path, ...identity })
   try {
-    if (store.state.appliedIndex > 0) return described(lastDecidedAtMs(store))
+    if (store.state.appliedIndex > 0) return toIsoTime(lastDecidedAtMs(store))
   } finally {
     await store.close()
   }
@@ -135,7 +135,7 @@ async function lastDecisionIn(path: string, identity: StoreIdentity): Promise<st
   )
 }
 
-function described(wallMs: number | undefined): string | null {
+function toIsoTime(wallMs: number | undefined): string | null {
   return wallMs === undefined ? null : new Date(wallMs).toISOString()
 }
 
@@ -172,15 +172,15 @@ export async function restoreReplica(
 ): Promise<RestoredReplica> {
   const { store, manifest } = await sourceIn(resolve(from))
   const group = groupIdOf(manifest)
-  const place = storeLocation(folder, name)
-  await checkLocation(group, place)
+  const location = storeLocation(folder, name)
+  await checkLocation(group, location)
   const replica = newReplicaId(name, random) as ReplicaId
-  const lastDecision = await withStagedStore(place, async (draft) => {
+  const lastDecision = await withStagedStore(location, async (draft) => {
     const until = await restoreStore({ store, manifest }, draft, replica, wallMs())
-    await putInPlace(draft, place, manifest)
+    await installStore(draft, location, manifest)
     return until
   })
-  return { group, replica, ...place, start: startCommand({ replica: name, ...place }), lastDecision }
+  return { group, replica, ...location, start: startCommand({ replica: name, ...location }), lastDecision }
 }
 
 /** Returns when the last decision in the store was made. */
@@ -199,7 +199,7 @@ async function restoreStore(
     )
   }
   const opened = await openLmdbStore({ path, ...identity })
-  const lastDecision = described(lastDecidedAtMs(opened))
+  const lastDecision = toIsoTime(lastDecidedAtMs(opened))
   await restoreGroup(manifest, replica, opened, wallMs, laterEntries)
   return lastDecision
 }

@@ -43,7 +43,7 @@ export async function changeMatching(
         print(context, options.json, { participant, matching, calls: calls.map(showCall) }, (data) => {
           return `${participant}: ${matching} matching\n${describeCalls(data.calls, context.wallMs(), context.terminal.paint)}`
         })
-        throw new CommandError('unsafe', `Nothing was done. ${whatFirst(action, filter, matching)}${waiting}`)
+        throw new CommandError('unsafe', `Nothing was done. ${confirmationAdvice(action, filter, matching)}${waiting}`)
       }
       const change = async ({ calls: batch, retried = 0 }: CallPage): Promise<number> => {
         if (action.how === 'retried' || batch.length === 0) return retried
@@ -100,7 +100,7 @@ async function changePages(
   return { changed, skipped: found - changed }
 }
 
-/** Tells an operator who discards calls that the waiting ones stay (rule R34). Empty if there are none. */
+/** Explains that discarding leaves the waiting calls in place (rule R34). Empty if there are none. */
 async function waitingAdvice(reader: CallReader, participant: string, filter: CallFilter): Promise<string> {
   if (filter.state !== 'failed') return ''
   const { matching = 0 } = await reader.page({ filter: { ...filter, state: 'waiting' }, limit: 1, count: true })
@@ -108,7 +108,7 @@ async function waitingAdvice(reader: CallReader, participant: string, filter: Ca
   return ` Waiting calls are not discarded, because an instance could still run them. To discard the ${matching} that match, first run \`${program()} call stop ${participant}\` with the same filter.`
 }
 
-function whatFirst({ how }: BatchAction, { state }: CallFilter, matching: number): string {
+function confirmationAdvice({ how }: BatchAction, { state }: CallFilter, matching: number): string {
   const calls = matching === 1 ? '1 call' : `${matching} calls`
   if (how === 'stopped') return `Add --yes to stop ${calls}.`
   if (state === 'discarded') return `Add --yes to delete any arguments that are still stored with ${calls}.`

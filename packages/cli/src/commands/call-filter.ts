@@ -23,7 +23,7 @@ export function withFilterOptions(
   foreign = 'only calls that were deferred under another group',
 ): Command {
   const state = (text: string): State => {
-    const found = states.find((known) => known === typedName(text))
+    const found = states.find((candidate) => candidate === typedName(text))
     if (found !== undefined) return found
     throw new InvalidArgumentError(`Expected one of: ${states.join(', ')}.`)
   }
@@ -60,7 +60,7 @@ export function filterOf({ state, failed, operation, olderThan, foreign }: Filte
   return Object.keys(filter).length === 0 ? undefined : filter
 }
 
-/** Advice for an operator who has copied a name such as `mailer.send` from the log of `mailer`. Empty for any other filter. */
+/** Advice for a name such as `mailer.send` that was copied from the log of `mailer`. Empty for any other filter. */
 export function operationAdvice(participant: string, { operation }: CallFilter): string {
   const prefix = `${typedName(participant)}.`
   if (!operation?.startsWith(prefix)) return ''

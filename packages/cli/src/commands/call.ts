@@ -131,23 +131,23 @@ async function retry(
   keys: readonly string[],
   { all, failed, foreign, ...options }: RetryOptions,
 ): Promise<void> {
-  const meant = [
+  const selectors = [
     ...(all ? ['all' as const] : []),
     ...(failed ? ['failed' as const] : []),
     ...(foreign ? ['foreign' as const] : []),
   ]
   const filter = filterOf(options)
-  if (filter !== undefined && keys.length === 0 && meant.length <= 1) {
+  if (filter !== undefined && keys.length === 0 && selectors.length <= 1) {
     const selected = { ...filter, ...(failed && { state: 'failed' as const }), isForeign: foreign === true }
     await changeMatching(context, participant, selected, { how: 'retried' }, options)
     return
   }
-  if (filter !== undefined || meant.length + Math.min(keys.length, 1) !== 1)
+  if (filter !== undefined || selectors.length + Math.min(keys.length, 1) !== 1)
     throw new CommandError(
       'usage',
       'Specify which calls to retry: pass either their keys or one of --all, --failed and --foreign. Instead of keys, you can filter with --state, --operation and --older-than.',
     )
-  const [which = keys.map(typedCallKey)] = meant
+  const [which = keys.map(typedCallKey)] = selectors
   const { retried = 0 } = await request(context, participant, { retry: which }, options)
   if (retried === 0)
     throw new CommandError(
@@ -200,8 +200,8 @@ async function end(
   printCall(context, participant, shown, options)
   const fault = ended ? undefined : whyNotEndable(participant, shown, how)
   if (fault !== undefined) throw new CommandError('failure', `Nothing was done. ${fault}`)
-  if (!yes) throw new CommandError('unsafe', `Nothing was done. ${whatFirst(participant, shown, how)}`)
-  if (!ended) throw new CommandError('failure', notKnown[how])
+  if (!yes) throw new CommandError('unsafe', `Nothing was done. ${confirmationAdvice(participant, shown, how)}`)
+  if (!ended) throw new CommandError('failure', unconfirmedMessages[how])
   context.terminal.err(done[how])
 }
 
@@ -216,7 +216,7 @@ function whyNotEndable(participant: string, { key, state, undo }: ShownCall, how
     : undefined
 }
 
-function whatFirst(participant: string, { key, operation }: ShownCall, how: CallEnd['how']): string {
+function confirmationAdvice(participant: string, { key, operation }: ShownCall, how: CallEnd['how']): string {
   if (how === 'stopped') return 'Add --yes to stop the call.'
   const advice = `An attempt may have taken effect in an external system without being recorded here. Search that system for the key ${key} first, then add --yes.`
   // The name of a call that is stored for another participant begins with that participant's name.
@@ -234,8 +234,8 @@ const done: Readonly<Record<CallEnd['how'], string>> = {
   discarded: 'The call is discarded.\n',
 }
 
-/** What is said if a call was in the right state, and its service did not confirm the end. */
-const notKnown: typeof done = {
+/** The errors for a call that was in the right state, but whose service did not confirm the change. */
+const unconfirmedMessages: typeof done = {
   stopped:
     'The call was not stopped, because an instance is running it or has just attempted it. Check it with `verdict call show`.',
   undone: 'It is not known whether the call was given up. Check it with `verdict call show`.',

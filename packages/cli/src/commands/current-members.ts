@@ -37,7 +37,7 @@ export async function currentMembers(context: CommandContext, options: MemberOpt
       )
     const founders = replicas.filter((id) => nameOf(id) === id)
     const cut = replicas.find((id) => isNameCut(id) && !founders.some((founder) => hasName(id, founder)))
-    if (founded === undefined && cut !== undefined) throw nameless(cut)
+    if (founded === undefined && cut !== undefined) throw truncatedNameError(cut)
     return {
       founded: founded ?? { ...parseGroupId(group), replicas: founders },
       replicas: options.replicas ?? replicas,
@@ -53,7 +53,7 @@ export async function currentMembers(context: CommandContext, options: MemberOpt
 }
 
 /** The id has only the end of the name, and the NATS user of the replica needs all of it. */
-function nameless(replica: string): CommandError {
+function truncatedNameError(replica: string): CommandError {
   return new CommandError(
     'usage',
     `The id ${replica} contains only the end of a longer name, but its NATS user needs the full name. Pass --manifest FILE, ` +

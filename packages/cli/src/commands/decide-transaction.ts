@@ -67,33 +67,33 @@ export function addDecisionCommands(transactions: Command, context: CommandConte
 
 async function abort(context: CommandContext, id: string, options: DecisionOptions): Promise<void> {
   const { by, because } = options
-  const what = 'An abort cannot be undone'
-  const wanted = (): Order => ({ kind: 'abort', by, because })
-  await decide(context, id, options, wanted, what, (operated) => aborted(operated))
+  const warning = 'An abort cannot be undone'
+  const buildOrder = (): Order => ({ kind: 'abort', by, because })
+  await decide(context, id, options, buildOrder, warning, (operated) => checkAborted(operated))
 }
 
 async function commit(context: CommandContext, id: string, options: CommitOptions): Promise<void> {
   const { by, because, partly } = options
-  const what = 'A commit cannot be undone'
-  const wanted = (): Order => ({ kind: 'commit', by, because, ...(partly && { partly }) })
-  await decide(context, id, options, wanted, what, committed)
+  const warning = 'A commit cannot be undone'
+  const buildOrder = (): Order => ({ kind: 'commit', by, because, ...(partly && { partly }) })
+  await decide(context, id, options, buildOrder, warning, checkCommitted)
 }
 
 async function resolve(context: CommandContext, id: string, options: ResolveOptions): Promise<void> {
   const { by, because, gone } = options
   const participant = participantName(typedName(options.participant))
-  const what = 'After this command, the group no longer waits for this branch'
+  const warning = 'After this command, the group no longer waits for this branch'
   // The command names the hazards that are open now. If it arrives again later, it resolves no newer ones.
-  const wanted = async (client: GroupClient): Promise<Order> => {
+  const buildOrder = async (client: GroupClient): Promise<Order> => {
     const found = await readRecord(client, typedId(id))
-    const known = found.kind === 'recorded' ? found.hazards : []
-    const hazards = known
+    const recordedHazards = found.kind === 'recorded' ? found.hazards : []
+    const hazards = recordedHazards
       .filter((hazard) => hazard.participant === participant && isOpen(hazard))
       .map(({ kind }) => kind)
     return { kind: 'resolve', participant, by, because, hazards, ...(gone && { isGone: gone }) }
   }
-  await decide(context, id, options, wanted, what, (operated) => {
-    resolved(operated, participant)
+  await decide(context, id, options, buildOrder, warning, (operated) => {
+    checkResolved(operated, participant)
     if (operated.done === 'released') {
       context.terminal.err(
         `${participant} will roll back its branch when it next asks for the outcome, within seconds.\n`,
@@ -103,11 +103,11 @@ async function resolve(context: CommandContext, id: string, options: ResolveOpti
 }
 
 async function retry(context: CommandContext, id: string, options: RequestOptions): Promise<void> {
-  const asked = typedId(id)
-  const given = await context.withGroupClient(options, (client) => sendOrder(client, asked, { kind: 'retry' }))
-  show(context, options, given)
+  const txnId = typedId(id)
+  const result = await context.withGroupClient(options, (client) => sendOrder(client, txnId, { kind: 'retry' }))
+  show(context, options, result)
   context.terminal.err(
-    given.done === 'nothing'
+    result.done === 'nothing'
       ? 'The transaction is settled, so there is nothing to retry.\n'
       : 'The group is resending its requests to all participants that it waits for.\n',
   )
@@ -118,25 +118,27 @@ async function decide(
   context: CommandContext,
   id: string,
   options: DecisionOptions,
-  wanted: (client: GroupClient) => Order | Promise<Order>,
+  buildOrder: (client: GroupClient) => Order | Promise<Order>,
   warning: string,
-  check: (given: OrderResult) => void,
+  check: (result: OrderResult) => void,
 ): Promise<void> {
-  const asked = typedId(id)
+  const txnId = typedId(id)
   if (options.yes !== true) {
-    show(context, options, await context.withGroupClient(options, (client) => findTransaction(client, asked)))
+    show(context, options, await context.withGroupClient(options, (client) => findTransaction(client, txnId)))
     throw new CommandError('unsafe', `Nothing was done. ${warning}. Check the output above, then add --yes.`)
   }
-  const given = await context.withGroupClient(options, async (client) => sendOrder(client, asked, await wanted(client)))
-  show(context, options, given)
-  check(given)
+  const result = await context.withGroupClient(options, async (client) =>
+    sendOrder(client, txnId, await buildOrder(client)),
+  )
+  show(context, options, result)
+  check(result)
 }
 
-function show(context: CommandContext, { json }: RequestOptions, sought: TransactionView): void {
-  print(context, json, showTransaction(sought.found), (data: ShownTransaction) =>
+function show(context: CommandContext, { json }: RequestOptions, view: TransactionView): void {
+  print(context, json, showTransaction(view.found), (data: ShownTransaction) =>
     data.recorded
       ? describeTransaction(data, context.wallMs(), context.terminal.paint)
-      : `${describeNothing(data, sought)}\n`,
+      : `${describeNothing(data, view)}\n`,
   )
 }
 
@@ -149,10 +151,10 @@ type OrderResult = Operated & TransactionView
  */
 async function sendOrder(client: GroupClient, id: TransactionId, order: Order): Promise<OrderResult> {
   const group = groupOf(id)
-  const answered = await client.sendOrder(group, { type: 'operate', id, order }, 'operated')
-  if (answered !== undefined) {
-    const isRecorded = answered.message.found.kind === 'recorded'
-    return { ...answered.message, ...(isRecorded ? {} : await findUndecided(client, id)) }
+  const reply = await client.sendOrder(group, { type: 'operate', id, order }, 'operated')
+  if (reply !== undefined) {
+    const isRecorded = reply.message.found.kind === 'recorded'
+    return { ...reply.message, ...(isRecorded ? {} : await findUndecided(client, id)) }
   }
   const advice =
     'The command may have taken effect, and it is safe to repeat. If there is still no reply, check with `verdict status` which replica leads.'
@@ -163,7 +165,7 @@ async function sendOrder(client: GroupClient, id: TransactionId, order: Order): 
  * Checks the result of an abort.
  * @throws CommandError if the transaction is committed, or there was nothing to abort
  */
-function aborted({ found, held }: OrderResult): RecordedTransaction {
+function checkAborted({ found, held }: OrderResult): RecordedTransaction {
   const shown = showTransaction(found)
   if (held !== undefined) throw tooEarly(held, 'aborted')
   if (!shown.recorded) {
@@ -205,7 +207,7 @@ function partial(id: string, held: Unaccounted | undefined): CommandError {
  * Checks the result of a commit.
  * @throws CommandError if the transaction is aborted, or there was nothing to commit
  */
-function committed({ done, found, held }: OrderResult): void {
+function checkCommitted({ done, found, held }: OrderResult): void {
   const shown = showTransaction(found)
   if (done === 'partial') throw partial(shown.id, held)
   if (held !== undefined) throw tooEarly(held, 'committed')
@@ -223,7 +225,7 @@ function committed({ done, found, held }: OrderResult): void {
  * Checks the result of `txn resolve`.
  * @throws CommandError if there was nothing to resolve
  */
-function resolved({ done, found }: Operated, participant: ParticipantName): void {
+function checkResolved({ done, found }: Operated, participant: ParticipantName): void {
   if (done === 'recorded' || done === 'released') return
   const others = found.kind === 'recorded' ? found.branches.map((branch) => branch.participant) : []
   if (others.length > 0 && !others.includes(participant)) {

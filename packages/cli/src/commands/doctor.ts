@@ -3,7 +3,7 @@ import { groupName, type StatusReport } from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import type { Check, CheckFinding, Examination, NatsFacts } from '../findings/check.ts'
-import { judge } from '../findings/diagnose.ts'
+import { diagnose } from '../findings/diagnose.ts'
 import { count, type Finding } from '../findings/finding.ts'
 import { clockCheck, diskCheck, memberCheck, natsCheck, versionCheck } from '../findings/group-checks.ts'
 import { leaderReport, observe } from '../findings/observation.ts'
@@ -19,7 +19,7 @@ import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import type { Paint } from '../terminal/terminal.ts'
 import { type GroupOptions, list, withGroupOptions } from './options.ts'
 
-/** Locks that are looked at. More at a time are rarely held for an hour. */
+/** The maximum number of locks that are checked. */
 const maxLocks = 500
 
 interface DoctorOptions extends GroupOptions {
@@ -56,33 +56,35 @@ export function addDoctorCommand(commands: Command, context: CommandContext): vo
     )
     .action(async (options: DoctorOptions) => {
       const databases = await Promise.all((options.database ?? []).map(examineDatabase))
-      const group = await look(context, options)
-      const isUnseen = group instanceof CommandError
-      const seen: Examination = { ...(isUnseen ? { atMs: context.wallMs(), replicas: [] } : group), databases }
-      const report = reportOf(seen, isUnseen ? unseen(group) : judge(seen).flatMap(fromJudge))
-      print(context, options.json, report, (shown) => describe(shown, context.terminal.paint))
-      if (seen.replicas.every((replica) => replica.report === undefined))
+      const group = await examineGroup(context, options)
+      const isUnreachable = group instanceof CommandError
+      const observed = isUnreachable ? { atMs: context.wallMs(), replicas: [] } : group
+      const examination: Examination = { ...observed, databases }
+      const diagnosed = isUnreachable ? unreachableFindings(group) : diagnose(examination).flatMap(toCheckFindings)
+      const report = examine(examination, diagnosed)
+      print(context, options.json, report, (data) => describe(data, context.terminal.paint))
+      if (examination.replicas.every((replica) => replica.report === undefined))
         throw new CommandError('unavailable', 'The state of the group is unknown.')
-      const pressing = report.findings.filter(({ level }) => level === 'act' || options.strict)
-      if (pressing.length > 0)
+      const urgent = report.findings.filter(({ level }) => level === 'act' || options.strict)
+      if (urgent.length > 0)
         throw new CommandError(
           'failure',
-          `${count(pressing.length, 'finding')} ${pressing.length === 1 ? 'needs' : 'need'} action.`,
+          `${count(urgent.length, 'finding')} ${urgent.length === 1 ? 'needs' : 'need'} action.`,
         )
     })
 }
 
-/** Looks at the group. Returns the error if it cannot be seen from here. */
-async function look(context: CommandContext, options: DoctorOptions): Promise<Examination | CommandError> {
+/** Collects the state of the group. Returns the error if the group is unreachable. */
+async function examineGroup(context: CommandContext, options: DoctorOptions): Promise<Examination | CommandError> {
   const name = groupName(options.group)
   const manifest = options.manifest === undefined ? undefined : readManifest(options.manifest)
   try {
     return await context.withGroupClient(options, async (client) => {
-      const known = manifest && { group: groupIdOf(manifest), replicas: manifest.replicas }
-      const group = known ?? (await findReplicas(client, name))
+      const knownGroup = manifest && { group: groupIdOf(manifest), replicas: manifest.replicas }
+      const group = knownGroup ?? (await findReplicas(client, name))
       const observed = observe(await requestReports(client, group), context.wallMs())
       const leader = leaderReport(observed)
-      return { ...observed, nats: natsFacts(client), ...(leader && (await askLeader(client, leader))) }
+      return { ...observed, nats: natsFacts(client), ...(leader && (await queryLeader(client, leader))) }
     })
   } catch (error) {
     if (error instanceof CommandError && error.exitCode === exitCodes.unavailable) return error
@@ -90,8 +92,8 @@ async function look(context: CommandContext, options: DoctorOptions): Promise<Ex
   }
 }
 
-/** What only the leader knows. Empty if it does not reply any more: the rest is worth showing all the same. */
-async function askLeader(
+/** Requests the instances and locks. Empty if the leader no longer replies, so that the other results are still shown. */
+async function queryLeader(
   client: GroupClient,
   { group, replica }: StatusReport,
 ): Promise<Pick<Examination, 'instances' | 'locks'>> {
@@ -113,23 +115,15 @@ function natsFacts({ world: { bus } }: GroupClient): NatsFacts {
   return { maxPayloadBytes, ...(certificateEndsMs !== undefined && { certificateEndsMs }) }
 }
 
-/** @param judged what blocks now, which comes first */
-function reportOf(seen: Examination, judged: readonly CheckFinding[]): DoctorReport {
-  const { findings, ...others }: CheckResults = examine(seen)
-  const all = [...judged, ...findings]
-  const of = (level: CheckFinding['level']): readonly CheckFinding[] => all.filter((each) => each.level === level)
-  return { findings: [...of('act'), ...of('wait')], ...others }
-}
-
-/** What blocks now, in the form of a check. */
-function fromJudge({ key, level, sentence, said, you, command, never }: Finding): readonly CheckFinding[] {
+/** Converts a current problem to the format of `verdict doctor --json`. */
+function toCheckFindings({ key, level, summary, quote, action, command, warning }: Finding): readonly CheckFinding[] {
   if (level === 'well') return []
-  const finding = said === undefined ? sentence : `${sentence} ${said.by}: "${said.text}"`
-  const cure = [you, command && `\`${command.text}\``, never].filter((part) => part !== undefined).join(' ')
+  const finding = quote === undefined ? summary : `${summary} ${quote.by}: "${quote.text}"`
+  const cure = [action, command && `\`${command.text}\``, warning].filter((part) => part !== undefined).join(' ')
   return [{ key, level, finding, cure }]
 }
 
-function unseen({ message }: CommandError): readonly CheckFinding[] {
+function unreachableFindings({ message }: CommandError): readonly CheckFinding[] {
   return [{ key: 'unseen', level: 'act', finding: 'The group is unreachable from this machine.', cure: message }]
 }
 
@@ -170,20 +164,10 @@ const checks: readonly Check[] = [
   waitingCheck,
 ]
 
-/** What all checks have found. */
-export interface CheckResults {
-  /** Those that need an operator first. */
-  readonly findings: readonly CheckFinding[]
-  /** Checks that had something to look at, and found nothing. */
-  readonly passed: readonly string[]
-  /** Checks that had nothing to look at. */
-  readonly skipped: readonly string[]
-}
-
-/** Looks for what an operator should change, though it may block nothing yet. `judge` finds what blocks now. */
-export function examine(seen: Examination): CheckResults {
-  const results = checks.map(({ name, look }) => ({ name, found: look(seen) }))
-  const findings = results.flatMap(({ found = [] }) => found)
+/** Runs the checks for problems that may not block anything yet. The current problems in `diagnosed` come first in each level. */
+export function examine(examination: Examination, diagnosed: readonly CheckFinding[] = []): DoctorReport {
+  const results = checks.map(({ name, run }) => ({ name, found: run(examination) }))
+  const findings = [...diagnosed, ...results.flatMap(({ found = [] }) => found)]
   return {
     findings: [...findings.filter(({ level }) => level === 'act'), ...findings.filter(({ level }) => level === 'wait')],
     passed: results.filter(({ found }) => found?.length === 0).map(({ name }) => name),

@@ -27,15 +27,15 @@ export function addElectionCommand(program: Command, context: CommandContext): v
 }
 
 async function show(context: CommandContext, name: string | undefined, options: GroupOptions): Promise<void> {
-  const shown = await withGroup(context, options, async (client, group): Promise<ElectionList> => {
+  const result = await withGroup(context, options, async (client, group): Promise<ElectionList> => {
     const viewed = await readKeys(client, group, 'election', name)
-    const elections = viewed.map((one) => {
-      const { holders, waiting } = showClaims(one)
-      return { name: nameOf(one.place), leader: holders[0] ?? null, waiting }
+    const elections = viewed.map((entry) => {
+      const { holders, waiting } = showClaims(entry)
+      return { name: nameOf(entry.place), leader: holders[0] ?? null, waiting }
     })
     return { group, elections }
   })
-  print(context, options.json, shown, ({ group, elections }) => {
+  print(context, options.json, result, ({ group, elections }) => {
     if (elections.length === 0) return `group ${group}: no process leads ${name ?? 'any election'}\n`
     const columns = [
       { title: 'ELECTION' },

@@ -56,7 +56,7 @@ export function addGroupCommand(program: Command, context: CommandContext): void
     .addHelpText('after', '\nExample:\n  verdict group init --name main --replicas n1,n2,n3 --folder ./main')
     .action(async ({ json, ...options }: InitOptions) => {
       const manifest = newManifest(options, context.random)
-      print(context, json, await initGroup(manifest, options.folder, options.consensus), describeMade)
+      print(context, json, await initGroup(manifest, options.folder, options.consensus), describeCreated)
     })
   addMemberCommands(group, context)
   addBackupCommands(group, context)
@@ -95,9 +95,9 @@ export function addGroupCommand(program: Command, context: CommandContext): void
         if (passwords === undefined) return describeForServer(all)
         const { lines, added } = passwordLines(passwords, all.users.map(passwordOf), context.random)
         if (added.length > 0) {
-          const whose = added.join(', ')
+          const names = added.join(', ')
           context.terminal.err(
-            `${passwords} has new passwords: ${whose}. Any old passwords of these users stop working once a NATS server loads this configuration.\n`,
+            `${passwords} has new passwords: ${names}. Any old passwords of these users stop working once a NATS server loads this configuration.\n`,
           )
         }
         return describeForServer(all, lines)
@@ -122,15 +122,15 @@ export function addGroupCommand(program: Command, context: CommandContext): void
 
 function newManifest({ name, replicas, retentionMinutes }: InitOptions, random: Random): Manifest {
   try {
-    const keptEpochs = Math.ceil((retentionMinutes * 60_000) / defaultSettings.epochMs)
-    return makeManifest(name, replicas, random, keptEpochs)
+    const retainedEpochs = Math.ceil((retentionMinutes * 60_000) / defaultSettings.epochMs)
+    return makeManifest(name, replicas, random, retainedEpochs)
   } catch (cause) {
     if (cause instanceof ManifestError) throw new CommandError('usage', cause.message, { cause })
     throw cause
   }
 }
 
-function describeMade({ group, manifest, replicas }: MadeGroup): string {
+function describeCreated({ group, manifest, replicas }: MadeGroup): string {
   const stores = replicas.map(({ replica, dataFolder }) => `store of ${replica}  ${dataFolder}\n`)
   const starts = replicas.map(({ start }) => `  ${start}\n`)
   return `group ${group}\nmanifest  ${manifest}\n${stores.join('')}\nStart each replica with its command:\n${starts.join('')}`

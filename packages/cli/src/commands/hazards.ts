@@ -50,7 +50,7 @@ export interface HazardList {
 
   readonly troubles: readonly {
     readonly id: string
-    /** What its client calls it, or null: only the listed transactions that are decided and not settled have it. */
+    /** The label that the client gave the transaction, or null: only the listed transactions that are decided and not settled have it. */
     readonly about: string | null
     /** Null if the leader itself fails to handle the transaction. */
     readonly participant: string | null
@@ -115,7 +115,7 @@ function describeHazards(list: HazardList, paint: Paint): string {
   ].join('')
 }
 
-const cures: Readonly<Record<TroubleKind, string>> = {
+const fixes: Readonly<Record<TroubleKind, string>> = {
   quarantined:
     'check whether other participants have applied the transaction. If none has, allow the rollback with `verdict txn resolve`',
   failing: 'fix the error in the note. The participant retries once a minute',
@@ -132,7 +132,7 @@ function adviseOn({ hazards, troubles }: HazardList): string {
 Otherwise repair its data manually. In either case, record what you did:
   ${program()} txn resolve ID --participant NAME --by NAME --because TEXT --yes
 `
-  const advice = [hazards.length === 0 ? '' : repairing, ...kinds.map((kind) => `${kind}: ${cures[kind]}\n`)].join('')
+  const advice = [hazards.length === 0 ? '' : repairing, ...kinds.map((kind) => `${kind}: ${fixes[kind]}\n`)].join('')
   return advice && `\n${advice}`
 }
 

@@ -31,7 +31,7 @@ export function addLockCommand(program: Command, context: CommandContext): void 
   addEndCommand(locks, 'lock', context)
 }
 
-/** Adds the command that revokes a claim. Its holder is told within seconds, and cannot commit under it any more. */
+/** Adds the command that revokes a claim. Its holder is notified within seconds, and cannot commit under it any more. */
 export function addEndCommand(to: Command, kind: 'lock' | 'election', context: CommandContext): void {
   withDecisionOptions(to.command('end <name>'))
     .description(
@@ -54,11 +54,11 @@ export interface LockList {
 }
 
 async function list(context: CommandContext, name: string | undefined, options: GroupOptions): Promise<void> {
-  const shown = await withGroup(context, options, async (client, group): Promise<LockList> => {
+  const result = await withGroup(context, options, async (client, group): Promise<LockList> => {
     const viewed = await readKeys(client, group, 'lock', name)
-    return { group, locks: viewed.map((one) => ({ name: nameOf(one.place), ...showClaims(one) })) }
+    return { group, locks: viewed.map((entry) => ({ name: nameOf(entry.place), ...showClaims(entry) })) }
   })
-  print(context, options.json, shown, ({ group, locks }) => {
+  print(context, options.json, result, ({ group, locks }) => {
     if (locks.length === 0) return `group ${group}: ${name === undefined ? 'no lock is held' : `${name} is free`}\n`
     const rows = locks.flatMap(({ name: lock, holders, waiting }) => claimRows(lock, holders, waiting))
     return table([{ title: 'LOCK' }, ...claimColumns], rows, context.terminal.paint)
@@ -72,10 +72,10 @@ const claimColumns = [
   { title: 'WAITING', align: 'right' },
 ] as const
 
-function claimRows(place: string, holders: readonly ShownClaim[], waiting: number): readonly (readonly Cell[])[] {
+function claimRows(key: string, holders: readonly ShownClaim[], waiting: number): readonly (readonly Cell[])[] {
   return holders.map((holder) => {
     const { ageMs, token } = holder
-    return [place, describeHolder(holder), describeAge(ageMs), String(token), String(waiting)]
+    return [key, describeHolder(holder), describeAge(ageMs), String(token), String(waiting)]
   })
 }
 
@@ -86,19 +86,19 @@ async function end(
   options: EndOptions,
 ): Promise<void> {
   const { by, because, yes, json } = options
-  const place = typedKey(kind, name)
-  const shown = await withGroup(context, options, async (client, group) => {
-    const viewed = await readKey(client, group, place)
-    const token = meantToken(viewed, options.token)
+  const key = typedKey(kind, name)
+  const result = await withGroup(context, options, async (client, group) => {
+    const viewed = await readKey(client, group, key)
+    const token = selectToken(viewed, options.token)
     // The command names the claim that was shown. If it arrives again later, it revokes no newer one.
-    const order = { type: 'dismiss', place, token, by, because } as const
+    const order = { type: 'dismiss', place: key, token, by, because } as const
     if (yes && (await client.sendOrder(group, order, 'dismissed')) === undefined) {
       const advice = 'The command may have taken effect, and it is safe to repeat.'
       throw noReplyError(client, group, 'unknown', advice)
     }
     return { group, name, ...showClaims(viewed), ended: yes === true }
   })
-  print(context, json, shown, (data) => describeEnd(data, kind, context.terminal.paint))
+  print(context, json, result, (data) => describeEnd(data, kind, context.terminal.paint))
   if (!yes) {
     const why = 'The holder will lose its uncommitted work. Check the output above, then add --yes.'
     throw new CommandError('unsafe', `Nothing was done. ${why}`)
@@ -109,24 +109,23 @@ async function end(
  * Returns the token of the claim to revoke.
  * @throws CommandError if the key has no holder, or several and none is named
  */
-function meantToken({ occupants, place }: Viewed, token: Revision | undefined): Revision {
+function selectToken({ occupants, place: key }: Viewed, token: Revision | undefined): Revision {
   const holders = occupants.filter(({ waits }) => !waits)
-  if (holders.length === 0)
-    throw new CommandError('notFound', `${nameOf(place)} has no holder now. Nothing was changed.`)
+  if (holders.length === 0) throw new CommandError('notFound', `${nameOf(key)} has no holder now. Nothing was changed.`)
   const tokens = holders
     .map(
       (holder) =>
         `${holder.mark} (${holder.owner}${holder.process === undefined ? '' : `, ${escapeControlCharacters(holder.process)}`})`,
     )
     .join(', ')
-  const [only, ...others] = token === undefined ? holders : occupants.filter((one) => one.mark === token)
+  const [only, ...others] = token === undefined ? holders : occupants.filter((entry) => entry.mark === token)
   if (only === undefined)
     throw new CommandError(
       'notFound',
-      `No holder of ${nameOf(place)} has the token ${token}. It is held by ${tokens}. Nothing was changed.`,
+      `No holder of ${nameOf(key)} has the token ${token}. It is held by ${tokens}. Nothing was changed.`,
     )
   if (others.length === 0) return only.mark
-  throw new CommandError('usage', `${nameOf(place)} has several holders. Choose one with --token: ${tokens}.`)
+  throw new CommandError('usage', `${nameOf(key)} has several holders. Choose one with --token: ${tokens}.`)
 }
 
 function describeEnd(
@@ -135,6 +134,6 @@ function describeEnd(
   paint: Paint,
 ): string {
   const rows = claimRows(name, holders, waiting)
-  const said = ended ? `\n${paint('yellow', 'ended')}: the former holder is notified within seconds.\n` : ''
-  return `${table([{ title: kind.toUpperCase() }, ...claimColumns], rows, paint)}${said}`
+  const notice = ended ? `\n${paint('yellow', 'ended')}: the former holder is notified within seconds.\n` : ''
+  return `${table([{ title: kind.toUpperCase() }, ...claimColumns], rows, paint)}${notice}`
 }

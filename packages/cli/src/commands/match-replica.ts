@@ -89,19 +89,19 @@ function successorOf(members: GroupMembers, name: string): string {
         'and remove those that have no store with `verdict group remove`.',
     )
   }
-  const heirs = voters.filter(
+  const successors = voters.filter(
     (id) => id !== name && id !== nameOf(id) && hasName(id, nameOf(name)) && !silent.includes(id),
   )
-  const [heir] = heirs
+  const [successor] = successors
   const isId = voters.includes(name) || nameOf(name) !== name
-  if (heir !== undefined && heirs.length === 1 && isId) return heir
+  if (successor !== undefined && successors.length === 1 && isId) return successor
   if (!voters.some((id) => hasName(id, nameOf(name)))) throw noSuchReplica(members, name)
   throw new CommandError(
     'usage',
     `No replica was added that could replace ${name}. Add one with \`verdict group add ${nameOf(name)} --folder DIR\`.` +
-      (heir === undefined || isId
+      (successor === undefined || isId
         ? ''
-        : ` If ${heir} is the new replica, it is already a voter and there is nothing left to do.`),
+        : ` If ${successor} is the new replica, it is already a voter and there is nothing left to do.`),
   )
 }
 
@@ -118,10 +118,10 @@ export function noSuchReplica({ group, voters, learners }: GroupMembers, text: s
   )
 }
 
-function needsWholeId(namesakes: readonly string[], otherwise: CommandError): CommandError {
-  if (namesakes.length === 0) return otherwise
+function needsWholeId(sameNameIds: readonly string[], otherwise: CommandError): CommandError {
+  if (sameNameIds.length === 0) return otherwise
   return new CommandError(
     'usage',
-    `To remove a replica, pass its full id, because its name may have been reused: ${namesakes.join(' or ')}. Nothing was changed.`,
+    `To remove a replica, pass its full id, because its name may have been reused: ${sameNameIds.join(' or ')}. Nothing was changed.`,
   )
 }

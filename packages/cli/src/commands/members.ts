@@ -51,7 +51,7 @@ const defaultWait = 600
 
 /** Adds the commands that change the members of a group, and its leader. */
 export function addMemberCommands(groups: Command, context: CommandContext): void {
-  const member = (usage: string, what: string): Command => withGroupOptions(groups.command(usage)).description(what)
+  const member = (usage: string, help: string): Command => withGroupOptions(groups.command(usage)).description(help)
   const waiting = (command: Command): Command =>
     command.addOption(
       new Option('--wait <seconds>', 'how long to wait for the new replica to catch up with the log')
@@ -107,7 +107,7 @@ interface Orders {
   readonly order: (change: MemberChange, replica: string, waitSeconds?: number) => Promise<AcceptedChange>
   /** Waits until a replica has the log. */
   readonly awaitLog: (replica: string, waitSeconds: number) => Promise<void>
-  readonly answers: (replica: string) => Promise<boolean>
+  readonly isReachable: (replica: string) => Promise<boolean>
   readonly leader: () => Promise<string>
 }
 
@@ -116,13 +116,13 @@ interface Orders {
  * replica is removed first, which helps the group at once; a running one is removed last.
  */
 async function replace(
-  { order, awaitLog, answers }: Orders,
+  { order, awaitLog, isReachable }: Orders,
   { voters, silent }: GroupMembers,
   { old, next }: Replacement,
   waitSeconds: number,
 ): Promise<AcceptedChange> {
   if (old === undefined) return await order('promote', next, waitSeconds)
-  const isLost = silent.includes(old) || !(await answers(old))
+  const isLost = silent.includes(old) || !(await isReachable(old))
   if (isLost || voters.length >= maxReplicas) {
     await awaitLog(next, waitSeconds)
     await order('remove', old, waitSeconds)
@@ -158,15 +158,15 @@ async function changeMembers(
 ): Promise<void> {
   await withMembers(context, options, async (client, members) => {
     const { group } = members
-    const patience = (seconds: number): RetryOptions => ({
+    const retryFor = (seconds: number): RetryOptions => ({
       retryForMs: seconds * 1000,
       waits: (why) => context.terminal.err(`Retrying for up to ${seconds} s: ${why}\n`),
     })
     const orders: Orders = {
       order: (change, replica, waitSeconds = options.timeout) =>
-        reconfigure(client, { group, change, replica, ...patience(waitSeconds) }),
-      awaitLog: (replica, waitSeconds) => waitForLog(client, group, replica, patience(waitSeconds)),
-      answers: async (replica) => (await requestStatus(client, group, replica)) !== undefined,
+        reconfigure(client, { group, change, replica, ...retryFor(waitSeconds) }),
+      awaitLog: (replica, waitSeconds) => waitForLog(client, group, replica, retryFor(waitSeconds)),
+      isReachable: async (replica) => (await requestStatus(client, group, replica)) !== undefined,
       leader: async () => (await findGroup(client, groupName(options.group))).leader,
     }
     const { voters, learners, leader } = await change(orders, members)

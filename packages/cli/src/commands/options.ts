@@ -73,25 +73,25 @@ function checkReasons({ by, because }: Partial<DecisionOptions>): void {
   throw new CommandError('usage', `This command records who ran it and why. Add ${missing.join(' ')}.`)
 }
 
-/** The option that names a person, for those who look later. */
+/** The option `--by`, which records the operator's name. */
 export function byOption(): Option {
   return new Option('--by <name>', 'your name, which is recorded; required except for settings').argParser(
     textUpTo(maxLabelLength),
   )
 }
 
-/** The option that says why. */
+/** The option `--because`, which records the operator's reason. */
 export function becauseOption(): Option {
   return new Option('--because <text>', 'your reason, which is recorded; required with --by').argParser(
     textUpTo(maxTextLength),
   )
 }
 
-function textUpTo(most: number): (given: string) => string {
-  return (given) => {
-    const trimmed = given.trim()
-    if (trimmed.length > 0 && trimmed.length <= most) return trimmed
-    throw new InvalidArgumentError(`Expected 1 to ${most} characters.`)
+function textUpTo(maxLength: number): (text: string) => string {
+  return (text) => {
+    const trimmed = text.trim()
+    if (trimmed.length > 0 && trimmed.length <= maxLength) return trimmed
+    throw new InvalidArgumentError(`Expected 1 to ${maxLength} characters.`)
   }
 }
 
@@ -108,8 +108,8 @@ export function groupOption(): Option {
   return new Option('--group <name>', "the group's name").env('VERDICT_GROUP').argParser(typedName).default('main')
 }
 
-export function jsonOption(what = 'print only JSON'): Option {
-  return new Option('--json', what)
+export function jsonOption(description = 'print only JSON'): Option {
+  return new Option('--json', description)
 }
 
 /** Reads the name of the algorithm by which a group agrees. */

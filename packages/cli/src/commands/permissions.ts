@@ -72,14 +72,14 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
   const users = new Map<string, NatsUser>()
   for (const [user, role] of roles) {
     const { publish, subscribe } = permissionsOf(role, namespace(parts.namespace))
-    const known = users.get(user)
+    const existing = users.get(user)
     users.set(user, {
       user,
-      ...(role.kind === 'operator' && role.owner === commandsOfReplicas && known?.roles.includes('replica')
-        ? { roles: known.roles, additionalRoles: [role.kind] }
-        : { ...known, roles: [...new Set([...(known?.roles ?? []), role.kind])] }),
-      publish: [...new Set([...(known?.publish ?? []), ...publish])],
-      subscribe: [...new Set([...(known?.subscribe ?? []), ...subscribe])],
+      ...(role.kind === 'operator' && role.owner === commandsOfReplicas && existing?.roles.includes('replica')
+        ? { roles: existing.roles, additionalRoles: [role.kind] }
+        : { ...existing, roles: [...new Set([...(existing?.roles ?? []), role.kind])] }),
+      publish: [...new Set([...(existing?.publish ?? []), ...publish])],
+      subscribe: [...new Set([...(existing?.subscribe ?? []), ...subscribe])],
     })
   }
   return { group, users: [...users.values()] }
@@ -92,7 +92,7 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
 function clientOwner(name: string, { participants = [], clients = [] }: ServiceNames): string {
   const owner = relayOwnerOf(name)
   if (owner === name || !participants.includes(name)) return name
-  const other = [...participants, ...clients].find((one) => one !== name && relayOwnerOf(one) === owner)
+  const other = [...participants, ...clients].find((each) => each !== name && relayOwnerOf(each) === owner)
   if (other === undefined) return owner
   throw new ProtocolError(
     'bad-name',

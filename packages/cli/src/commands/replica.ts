@@ -24,8 +24,8 @@ Example:
     command.addOption(option)
     keys.set(option.attributeName(), key)
   }
-  command.action(async (given: Readonly<Record<string, string>>) => {
-    const options = Object.fromEntries(Object.entries(given).map(([name, value]) => [keys.get(name) ?? name, value]))
+  command.action(async (parsed: Readonly<Record<string, string>>) => {
+    const options = Object.fromEntries(Object.entries(parsed).map(([name, value]) => [keys.get(name) ?? name, value]))
     const { start } = await import('../replica/start.ts')
     await start(options satisfies ConfigurationOptions)
   })

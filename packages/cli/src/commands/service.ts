@@ -20,11 +20,11 @@ export function addServiceCommand(program: Command, context: CommandContext): vo
 }
 
 async function list(context: CommandContext, name: string | undefined, options: GroupOptions): Promise<void> {
-  const shown = await withGroup(context, options, async (client, group): Promise<ServiceList> => {
+  const result = await withGroup(context, options, async (client, group): Promise<ServiceList> => {
     const viewed = await readKeys(client, group, 'service', name)
-    return { group, services: viewed.map((one) => ({ name: nameOf(one.place), instances: showClaims(one).holders })) }
+    return { group, services: viewed.map((key) => ({ name: nameOf(key.place), instances: showClaims(key).holders })) }
   })
-  print(context, options.json, shown, ({ group, services }) => {
+  print(context, options.json, result, ({ group, services }) => {
     if (services.length === 0) return `group ${group}: no instance of ${name ?? 'any service'} has registered\n`
     const columns = [
       { title: 'SERVICE' },

@@ -34,7 +34,7 @@ export interface ShownSetting {
   readonly name: string
   readonly value: unknown
   readonly revision: number
-  /** Who gave it this value, under which owner's name, and why, if the change said so. */
+  /** The operator, owner name and reason of the last change, if they were recorded. */
   readonly changed?: { readonly by: string; readonly as: string; readonly because: string; readonly at: string }
 }
 
@@ -96,8 +96,8 @@ async function list(context: CommandContext, options: GroupOptions): Promise<voi
 }
 
 async function get(context: CommandContext, name: string, options: GroupOptions): Promise<void> {
-  const place = typedKey('setting', name)
-  const viewed = await withGroup(context, options, (client, group) => readKey(client, group, place))
+  const key = typedKey('setting', name)
+  const viewed = await withGroup(context, options, (client, group) => readKey(client, group, key))
   if (viewed.occupants.length === 0) throw new CommandError('notFound', `The setting ${name} has no value.`)
   print(context, options.json, show(viewed), ({ value }) => `${JSON.stringify(value)}\n`)
 }
@@ -114,8 +114,8 @@ async function set(
   if ((by === undefined) !== (because === undefined))
     throw new CommandError('usage', 'Pass --by NAME and --because TEXT together, or omit both.')
   const order = by !== undefined && because !== undefined && { by, because }
-  const given = value === undefined ? storedValue(options.file ?? '') : typedValue(value)
-  await change(context, name, { value: given, ...(order && { order }) }, options)
+  const payload = value === undefined ? storedValue(options.file ?? '') : typedValue(value)
+  await change(context, name, { value: payload, ...(order && { order }) }, options)
 }
 
 /** Without a value the setting is deleted. */
@@ -127,11 +127,11 @@ async function change(
   wanted: WantedChange,
   options: ChangeOptions,
 ): Promise<void> {
-  const place = typedKey('setting', name)
+  const key = typedKey('setting', name)
   const viewed = await withGroup(context, options, async (client, group) => {
-    const expect = options.expect ?? (await readKey(client, group, place)).version
-    await assign(client, group, place, { ...wanted, expect })
-    return await readKey(client, group, place)
+    const expect = options.expect ?? (await readKey(client, group, key)).version
+    await assign(client, group, key, { ...wanted, expect })
+    return await readKey(client, group, key)
   })
   const shown = viewed.occupants.length === 0 ? { name, value: null, revision: 0 } : show(viewed)
   print(context, options.json, shown, (data) => `${JSON.stringify(data.value)}\n`)
@@ -141,13 +141,13 @@ async function change(
 async function assign(
   client: GroupClient,
   group: GroupId,
-  place: Key,
+  key: Key,
   wanted: WantedChange & { readonly expect: Revision },
 ): Promise<void> {
   const entered = await client.sendOrder(group, { type: 'enter', ttlMs: minLeaseMs }, 'entered')
   if (entered === undefined) throw noReplyError(client, group, 'unavailable', 'Nothing was changed.')
   const { session } = entered.message
-  const act = { type: 'act', session, n: 1, deeds: [{ kind: 'set', place, ...wanted }] } as const
+  const act = { type: 'act', session, n: 1, deeds: [{ kind: 'set', place: key, ...wanted }] } as const
   const acted = await client.sendOrder(group, act, 'acted')
   if (acted === undefined) {
     const advice = 'The change may have been applied. Check with `verdict setting get`.'
@@ -159,24 +159,24 @@ async function assign(
 }
 
 async function watch(context: CommandContext, name: string, options: GroupOptions): Promise<void> {
-  const place = typedKey('setting', name)
+  const key = typedKey('setting', name)
   await withGroup(context, options, async (client, group) => {
-    let viewed: Viewed | undefined = await readKey(client, group, place)
-    for (let known = viewed.version; ; ) {
+    let viewed: Viewed | undefined = await readKey(client, group, key)
+    for (let version = viewed.version; ; ) {
       if (viewed !== undefined) {
-        known = viewed.version
+        version = viewed.version
         const isSet = viewed.occupants.length > 0
         const shown = isSet ? show(viewed) : { name, value: null, revision: 0 }
         const text = isSet ? JSON.stringify(shown.value) : '(no value)'
         context.terminal.out(`${options.json ? JSON.stringify(shown) : text}\n`)
       }
-      viewed = await waitForChange(client, group, place, known, watchingMs)
+      viewed = await waitForChange(client, group, key, version, watchingMs)
     }
   })
 }
 
-function show({ place, occupants: [set] }: Viewed): ShownSetting {
-  const shown = { name: nameOf(place), value: toJson(set?.value), revision: set?.mark ?? 0 }
+function show({ place: key, occupants: [set] }: Viewed): ShownSetting {
+  const shown = { name: nameOf(key), value: toJson(set?.value), revision: set?.mark ?? 0 }
   if (set?.changed === undefined) return shown
   const { by, as, because, atMs } = set.changed
   return { ...shown, changed: { by, as, because, at: new Date(atMs).toISOString() } }
@@ -198,10 +198,10 @@ function storedValue(file: string): Payload {
 }
 
 function typedValue(text: string): Payload {
-  const said = text.length > 60 ? `${text.slice(0, 60)}…` : text
+  const excerpt = text.length > 60 ? `${text.slice(0, 60)}…` : text
   return read(
     text,
-    (why) => `${said} is not valid JSON: ${why}. A string needs double quotes, protected from the shell: '"eu"'.`,
+    (why) => `${excerpt} is not valid JSON: ${why}. A string needs double quotes, protected from the shell: '"eu"'.`,
   )
 }
 

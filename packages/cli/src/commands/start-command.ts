@@ -19,7 +19,7 @@ export function startCommand({ replica, manifest, dataFolder, nth = 0 }: Started
 
 /**
  * Describes how to add NATS users before a new replica starts.
- * @param alone the only replica of a group that is not running. A running group is asked for its members instead: the manifest has only the first
+ * @param alone the only replica of a group that is not running. A running group reports its members instead, because the manifest has only the first
  * ones, and later members would lose their permissions
  */
 export function describeRights(alone?: { readonly manifest: string; readonly replica: string }): string {
@@ -31,7 +31,7 @@ export function describeRights(alone?: { readonly manifest: string; readonly rep
 
 /**
  * Returns how to call this command line: by npm's script in a clone, by its name if it is on PATH, and else by `npx`. With a global installation
- * `npx` may not find it, and would ask npm for a package.
+ * `npx` may not find it, and would try to download a package.
  */
 export function program(): string {
   const { npm_lifecycle_event: script, npm_command: byNpm, PATH = '' } = process.env

@@ -2,7 +2,7 @@ import { groupIdOf } from '@verdict/coordinator'
 import { groupName, type SilentReplica, type StatusReport } from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
-import { judge } from '../findings/diagnose.ts'
+import { diagnose } from '../findings/diagnose.ts'
 import type { Finding, Level } from '../findings/finding.ts'
 import { observe } from '../findings/observation.ts'
 import { defaultHttpPort } from '../replica/configuration.ts'
@@ -42,29 +42,29 @@ export function addStatusCommand(commands: Command, context: CommandContext): vo
     .action(async (options: StatusOptions) => {
       const name = groupName(options.group)
       const known = options.manifest === undefined ? undefined : knownGroup(options.manifest)
-      const answers = await context.withGroupClient(options, async (client) => {
+      const reports = await context.withGroupClient(options, async (client) => {
         const { group, replicas } = known ?? (await findReplicas(client, name))
-        const asked = [...new Set([...replicas, ...(options.replicas ?? [])])]
-        return await requestReports(client, { group, replicas: asked })
+        const replicaList = [...new Set([...replicas, ...(options.replicas ?? [])])]
+        return await requestReports(client, { group, replicas: replicaList })
       })
-      const status = groupStatus(answers, context.wallMs())
-      const [{ sentence, level, said }] = judge(observe(answers, context.wallMs()))
+      const status = groupStatus(reports, context.wallMs())
+      const [{ summary, level, quote }] = diagnose(observe(reports, context.wallMs()))
       const { paint } = context.terminal
       print(
         context,
         options.json,
         status,
-        (found) => `${paint(colours[level], sentence)}\n${quote(said)}\n${describeStatus(found, paint)}`,
+        (found) => `${paint(colours[level], summary)}\n${describeQuote(quote)}\n${describeStatus(found, paint)}`,
       )
       if (!options.json) context.terminal.err(adviseOnSilent(status))
       if (status.leader === null) throw new CommandError('unavailable', describeLeaderless(status))
     })
 }
 
-/** What a service or a replica reports, as a line of its own. */
-function quote(said: Finding['said']): string {
-  if (said === undefined) return ''
-  const { by, text } = escapeControlCharacters(said)
+/** Formats the quoted message of a service or replica as a separate line. */
+function describeQuote(quote: Finding['quote']): string {
+  if (quote === undefined) return ''
+  const { by, text } = escapeControlCharacters(quote)
   return `${by}: ${text}\n`
 }
 
@@ -99,7 +99,7 @@ export interface GroupStatus {
 }
 
 /** Membership of a replica: `learner` until it has its vote, `removed` if it answers but is no member any more. */
-type Standing = 'voter' | 'learner' | 'removed'
+type MemberStatus = 'voter' | 'learner' | 'removed'
 
 /** One replica in the output of `verdict status --json`. */
 export type ReplicaStatus =
@@ -107,7 +107,7 @@ export type ReplicaStatus =
       /** The id of the replica. */
       readonly replica: string
       /** `voter`, `learner` if the replica has no vote yet, or `removed` if it replies but is no longer a member. */
-      readonly standing: Standing
+      readonly standing: MemberStatus
       /** Whether the replica replied. If it did not, the only further field is the optional `why`. */
       readonly answered: false
       /** Why its reply could not be used. */
@@ -115,7 +115,7 @@ export type ReplicaStatus =
     }
   | {
       readonly replica: string
-      readonly standing: Standing
+      readonly standing: MemberStatus
       readonly answered: true
       /** `leader`, `follower`, `candidate` or `pre-candidate`. */
       readonly role: StatusReport['role']
@@ -168,12 +168,12 @@ function groupStatus({ group, answered }: GroupReports, nowMs: number): GroupSta
   return { group, leader: leaderOf(statuses), replicas: statuses }
 }
 
-function standingOf(replica: string, { all, learners }: ReturnType<typeof membersOf>): Standing {
+function standingOf(replica: string, { all, learners }: ReturnType<typeof membersOf>): MemberStatus {
   if (learners.includes(replica)) return 'learner'
   return all.length === 0 || all.includes(replica) ? 'voter' : 'removed'
 }
 
-function replicaStatus({ replica, report, why }: ReplicaReply, standing: Standing, nowMs: number): ReplicaStatus {
+function replicaStatus({ replica, report, why }: ReplicaReply, standing: MemberStatus, nowMs: number): ReplicaStatus {
   if (report === undefined) return { replica, standing, answered: false, ...(why !== undefined && { why }) }
   const { role, leader, term, lastIndex, commitIndex, appliedIndex, epoch, horizon } = report
   const {
@@ -192,10 +192,10 @@ function replicaStatus({ replica, report, why }: ReplicaReply, standing: Standin
   } = report
   const decidedAtMs = inDoubt.map((each) => each.decidedAtMs)
   const oldestMs = inDoubt.length === 0 ? null : Math.max(0, nowMs - Math.min(...decidedAtMs)) // the clocks of two machines differ
-  const place = { term, lastIndex, commitIndex, appliedIndex, epoch, horizon }
+  const logPosition = { term, lastIndex, commitIndex, appliedIndex, epoch, horizon }
   const stuck = { troubles: troubled, oldestMs }
   const work = { unsettled, underway, hazardous, ...stuck, format, newestFormat, sessions, claims, silent, version }
-  return { replica, standing, answered: true, role, leader: leader ?? null, ...place, ...work }
+  return { replica, standing, answered: true, role, leader: leader ?? null, ...logPosition, ...work }
 }
 
 /** Takes the leader of the highest term: one that was disconnected does not know its successor yet. */
@@ -251,7 +251,7 @@ function silentTo(leader: string | null, replicas: readonly ReplicaStatus[]): re
 /** Advice for replicas that do not reply to the leader. */
 function adviseOnSilent({ leader, replicas }: GroupStatus): string {
   const missed = silentTo(leader, replicas).map(({ replica }) => replica)
-  const of = (standing: Standing): string =>
+  const of = (standing: MemberStatus): string =>
     replicas
       .filter((each) => each.standing === standing && missed.includes(each.replica))
       .map(({ replica }) => replica)

@@ -18,8 +18,8 @@ export interface StoreLocation {
 }
 
 export function storeLocation(folder: string, name: string): StoreLocation {
-  const place = resolve(folder)
-  return { manifest: join(place, manifestFile), dataFolder: join(place, name) }
+  const root = resolve(folder)
+  return { manifest: join(root, manifestFile), dataFolder: join(root, name) }
 }
 
 /** The only file of a closed store. */
@@ -50,7 +50,7 @@ export async function checkLocation(group: GroupId, { manifest, dataFolder }: St
 }
 
 /**
- * Makes a store in a staging folder, from which `putInPlace` moves it. Removes everything else.
+ * Makes a store in a staging folder, from which `installStore` moves it. Removes everything else.
  * @throws CommandError
  */
 export async function withStagedStore<T>(
@@ -63,10 +63,10 @@ export async function withStagedStore<T>(
 
 async function makeDraft(dataFolder: string): Promise<string> {
   try {
-    const around = dirname(dataFolder)
-    await mkdir(around, { recursive: true })
-    const made = await mkdir(dataFolder, { recursive: true, mode: 0o700 })
-    if (made !== undefined) await ownLike(around, dataFolder)
+    const parent = dirname(dataFolder)
+    await mkdir(parent, { recursive: true })
+    const created = await mkdir(dataFolder, { recursive: true, mode: 0o700 })
+    if (created !== undefined) await copyOwner(parent, dataFolder)
     return await mkdtemp(join(dataFolder, 'draft-'))
   } catch (cause) {
     throw unusable(dataFolder, cause)
@@ -77,19 +77,19 @@ async function makeDraft(dataFolder: string): Promise<string> {
  * Moves the store into place, and then writes the manifest. So a process that waits for the manifest finds the store. If one of them fails, neither
  * exists.
  */
-export async function putInPlace(
+export async function installStore(
   draft: string,
   { manifest, dataFolder }: StoreLocation,
   content: Manifest,
 ): Promise<void> {
   const store = join(dataFolder, storeFile)
-  await ownLike(dataFolder, join(draft, storeFile))
+  await copyOwner(dataFolder, join(draft, storeFile))
   await rename(join(draft, storeFile), store)
   if (existsSync(manifest)) return
   try {
     const next = `${manifest}.draft`
     await writeFile(next, `${JSON.stringify(content, undefined, 2)}\n`, { flush: true })
-    await ownLike(dirname(manifest), next)
+    await copyOwner(dirname(manifest), next)
     await rename(next, manifest)
   } catch (error) {
     await rm(store)
@@ -98,7 +98,7 @@ export async function putInPlace(
 }
 
 /** Gives files that root makes the owner of the folder around them: a service that does not run as root has to open them. */
-async function ownLike(folder: string, path: string): Promise<void> {
+async function copyOwner(folder: string, path: string): Promise<void> {
   if (process.getuid?.() !== 0) return
   const { uid, gid } = await stat(folder)
   await chown(path, uid, gid)

@@ -28,14 +28,14 @@ export function addStoreCommand(program: Command, context: CommandContext): void
 async function moved(context: CommandContext, name: string, options: MovedOptions): Promise<void> {
   const { by, because, yes, json } = options
   const participant = participantName(typedName(name))
-  const shown = await withGroup(context, options, async (client, group) => {
-    const seen = await askStore(client, group, participant)
-    if (!yes) return showStore(group, participant, seen)
+  const result = await withGroup(context, options, async (client, group) => {
+    const current = await requestStore(client, group, participant)
+    if (!yes) return showStore(group, participant, current)
     // The command names the store that was shown. If it arrives again later, it forgets no newer one.
-    const order = { from: seen.mark, by, because }
-    return showStore(group, participant, await askStore(client, group, participant, order))
+    const order = { from: current.mark, by, because }
+    return showStore(group, participant, await requestStore(client, group, participant, order))
   })
-  print(context, json, shown, (data) => describeStore(data, context.terminal.paint))
+  print(context, json, result, (data) => describeStore(data, context.terminal.paint))
   if (!yes) {
     const why = `This command allows ${participant} to start once on any store. Check the output above, then add --yes.`
     throw new CommandError('unsafe', `Nothing was done. ${why}`)
@@ -56,19 +56,19 @@ export interface ShownStore {
  * Requests the remembered store of a participant from the leader, after it has run the operator command, if there is one.
  * @throws CommandError
  */
-async function askStore(
+async function requestStore(
   client: GroupClient,
   group: GroupId,
   participant: ParticipantName,
   order?: Move['order'],
 ): Promise<RememberedStore> {
-  const answered = await client.sendOrder(group, { type: 'move', participant, ...(order && { order }) }, 'moved')
-  if (answered === undefined) {
+  const reply = await client.sendOrder(group, { type: 'move', participant, ...(order && { order }) }, 'moved')
+  if (reply === undefined) {
     const advice =
       'The command is safe to repeat. If there is still no reply, check with `verdict status` which replica leads.'
     throw noReplyError(client, group, order === undefined ? 'unavailable' : 'unknown', advice)
   }
-  const { store } = answered.message
+  const { store } = reply.message
   if (store !== undefined) return store
   throw new CommandError(
     'notFound',

@@ -1,5 +1,5 @@
 import { isOpen, type Outcome, type StatusReport } from '@verdict/protocol'
-import { neverByHand } from '../findings/finding.ts'
+import { manualFinishWarning } from '../findings/finding.ts'
 import { describeAge } from '../terminal/age.ts'
 import { table } from '../terminal/table.ts'
 import type { Paint } from '../terminal/terminal.ts'
@@ -34,7 +34,7 @@ export interface InDoubtTransaction {
   readonly hazards: number
 }
 
-/** The id of a transaction, with what its client calls it. */
+/** The id of a transaction, with its label. */
 export function describeId(id: string, about: string | null): string {
   return about === null ? id : `${id} ("${about}")`
 }
@@ -84,7 +84,7 @@ export function adviseOnInDoubt({ transactions }: InDoubtList): string {
   const awaited = [...new Set(late.flatMap(({ waitingFor }) => waitingFor))].join(', ')
   if (awaited === '') return ''
   return `\nCheck that these services and their databases are running: ${awaited}. The group resends the outcomes every few seconds, so nothing else is needed.
-${neverByHand}
+${manualFinishWarning}
 If a database is permanently lost, apply its missing changes manually, then record the repair:
   ${program()} txn resolve ID --participant NAME --gone --by NAME --because TEXT --yes
 `

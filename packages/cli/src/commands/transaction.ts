@@ -54,20 +54,20 @@ export function addTransactionCommand(program: Command, context: CommandContext)
 }
 
 async function show(context: CommandContext, id: string, options: RequestOptions): Promise<void> {
-  const asked = typedId(id)
-  const sought = await context.withGroupClient(options, (client) => findTransaction(client, asked))
-  const shown = showTransaction(sought.found)
+  const txnId = typedId(id)
+  const view = await context.withGroupClient(options, (client) => findTransaction(client, txnId))
+  const shown = showTransaction(view.found)
   print(context, options.json, shown, (data) =>
     data.recorded ? describeTransaction(data, context.wallMs(), context.terminal.paint) : '',
   )
-  if (!shown.recorded) throw new CommandError('notFound', describeNothing(shown, sought))
+  if (!shown.recorded) throw new CommandError('notFound', describeNothing(shown, view))
 }
 
 async function draw(context: CommandContext, id: string, options: ShowOptions): Promise<void> {
-  const asked = typedId(id)
-  const known = await context.withGroupClient(options, (client) => readNotes(client, asked))
-  if (known === undefined) throw new CommandError('notFound', `${asked}: ${noNotes}`)
-  const drawn = pictureOfNotes(known.notes, known.leader)
+  const txnId = typedId(id)
+  const result = await context.withGroupClient(options, (client) => readNotes(client, txnId))
+  if (result === undefined) throw new CommandError('notFound', `${txnId}: ${noNotes}`)
+  const drawn = pictureOfNotes(result.notes, result.leader)
   if (options.svg !== undefined) await writeFile(options.svg, drawSvgFile(drawn))
   else print(context, options.json, drawn, drawText)
 }
@@ -220,9 +220,9 @@ export function describeNothing(
     return `${id}: its group was restored and has no outcome for it. It is held by ${held.heldBy.join(', ')}. See \`verdict group reconcile\`.${logged}`
   }
   if (awaited !== undefined) {
-    const whose =
+    const votes =
       awaited.length === 0 ? 'All participants have voted' : `It waits for the vote of ${awaited.join(', ')}`
-    return `${id} is in progress and has not been decided yet. ${whose}.`
+    return `${id} is in progress and has not been decided yet. ${votes}.`
   }
   return `${id}: ${nothingRecorded[found === 'expired' ? found : parseId(id).mark]}`
 }
@@ -261,7 +261,7 @@ export function describeTransaction(shown: RecordedTransaction, nowMs: number, p
   return [...lines, '\n', branchTable, ...(warnings.length === 0 ? [] : ['\n', ...warnings])].join('')
 }
 
-/** Says which participant has committed a transaction in one phase. Undefined if the group has decided it. */
+/** Describes which participant has committed a transaction in one phase. Undefined if the group has decided it. */
 export function describeOnePhase({
   onePhase,
   branches,
@@ -288,6 +288,6 @@ const voteStyles: Readonly<Record<DecidedBranch['vote'], Style>> = {
 }
 
 function describeReason({ code, message, participant, retryable }: Reason, isHarmless: boolean): string {
-  const said = participant === undefined ? '' : `${participant}: `
-  return `${said}${message} (${code}${retryable && isHarmless ? ', a retry may succeed' : ''})`
+  const prefix = participant === undefined ? '' : `${participant}: `
+  return `${prefix}${message} (${code}${retryable && isHarmless ? ', a retry may succeed' : ''})`
 }

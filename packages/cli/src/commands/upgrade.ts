@@ -23,7 +23,7 @@ export async function upgradeGroup(
 ): Promise<UpgradedGroup> {
   const { group, leader } = known
   const { voters, learners } = await requestMembers(client, known)
-  const reports = await askAll(client, { group, replicas: [...voters, ...learners] })
+  const reports = await requestAllReports(client, { group, replicas: [...voters, ...learners] })
   const before = reports.find(({ replica }) => replica === leader)?.format ?? 1
   const to = Math.min(...reports.map(({ newestFormat = 1 }) => newestFormat))
   const ahead = reports.filter(({ newestFormat = 1 }) => newestFormat > to)
@@ -35,15 +35,15 @@ export async function upgradeGroup(
     )
   }
   if (to <= before) return { group, before, format: before }
-  const answered = await client.sendOrder(group, { type: 'upgrade', to }, 'upgraded')
-  if (answered !== undefined) return { group, before, format: answered.message.format }
+  const reply = await client.sendOrder(group, { type: 'upgrade', to }, 'upgraded')
+  if (reply !== undefined) return { group, before, format: reply.message.format }
   const advice = 'The format may have been raised. Check with `verdict status`, or repeat the command.'
   throw noReplyError(client, group, 'unknown', advice)
 }
 
-async function askAll(client: GroupClient, { group, replicas }: KnownGroup): Promise<StatusReport[]> {
+async function requestAllReports(client: GroupClient, { group, replicas }: KnownGroup): Promise<StatusReport[]> {
   const reports = await Promise.all(replicas.map((replica) => requestStatus(client, group, replica)))
-  const silent = replicas.filter((_, place) => reports[place] === undefined)
+  const silent = replicas.filter((_, index) => reports[index] === undefined)
   if (silent.length === 0) return reports.filter((report) => report !== undefined)
   throw new CommandError(
     'unsafe',

@@ -17,8 +17,8 @@ import { type Page, writePage, writeText } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
 import { type DecidedTransaction, subjectPage } from './subject-pages.ts'
 
-/** The usual port. If it is taken, and no other was asked for, the system picks one. */
-const usualPort = 7070
+/** If this port is in use and no other was specified, the system picks one. */
+const defaultPort = 7070
 
 /** Most characters of a form: a name, a reason and an id fit many times. */
 const maxFormLength = 16_384
@@ -56,19 +56,19 @@ export class Console implements AsyncDisposable {
     this.#options = options
     this.#streams = new LiveStreams(options.watch)
     this.#server = createServer((request, response) => {
-      this.#answer(request, response).catch((error: unknown) => send(response, 500, 'text/plain', messageOf(error)))
+      this.#handle(request, response).catch((error: unknown) => send(response, 500, 'text/plain', messageOf(error)))
     })
   }
 
   /** @throws Error if the port is taken */
   static async start(options: ConsoleOptions): Promise<Console> {
-    const made = new Console(options)
+    const instance = new Console(options)
     const { port } = options
-    await listen(made.#server, port ?? usualPort).catch(async (error: NodeJS.ErrnoException) => {
+    await listen(instance.#server, port ?? defaultPort).catch(async (error: NodeJS.ErrnoException) => {
       if (port !== undefined || error.code !== 'EADDRINUSE') throw error
-      await listen(made.#server, 0)
+      await listen(instance.#server, 0)
     })
-    return made
+    return instance
   }
 
   /** The link for the next browser. It works once. */
@@ -85,7 +85,7 @@ export class Console implements AsyncDisposable {
     return `verdict-${this.#port}`
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(guardHeaders)) response.setHeader(name, value)
     const refusal = refusalOf(request)
     if (refusal !== undefined) return send(response, refusal.code, 'text/plain', refusal.why)
@@ -171,7 +171,7 @@ async function readForm(request: IncomingMessage): Promise<URLSearchParams> {
 
 function cookieOf({ headers }: IncomingMessage, name: string): string | undefined {
   const pairs = (headers.cookie ?? '').split('; ').map((pair) => pair.split('=', 2))
-  return pairs.find(([given]) => given === name)?.[1]
+  return pairs.find(([input]) => input === name)?.[1]
 }
 
 /** Files that the browser loads lie beside this one, in the package, too. */
@@ -179,7 +179,7 @@ function readAsset(file: string): string {
   return readFileSync(join(import.meta.dirname, file), 'utf8')
 }
 
-/** Shows what `verdict doctor` finds: also what blocks nothing yet. */
+/** Shows the findings of `verdict doctor`, including problems that do not block anything yet. */
 async function checksPage(run: RunCommand, group: string): Promise<Page> {
   const result = await run('doctor', '--json', `--group=${group}`)
   const body =
@@ -213,7 +213,7 @@ const guardHeaders = {
   'cache-control': 'no-store',
 } as const
 
-export interface Refusal {
+interface Refusal {
   readonly code: number
   readonly why: string
 }
@@ -259,8 +259,8 @@ function newSecret(): string {
   return randomBytes(24).toString('base64url')
 }
 
-/** Compares in constant time, so that the time of a refusal tells nothing about the secret. */
-function isSame(given: string | null, secret: string): boolean {
+/** Compares in constant time, so that the response time reveals nothing about the secret. */
+function isSame(input: string | null, secret: string): boolean {
   const hash = (text: string): Buffer => createHash('sha256').update(text).digest()
-  return given !== null && timingSafeEqual(hash(given), hash(secret))
+  return input !== null && timingSafeEqual(hash(input), hash(secret))
 }

@@ -1,6 +1,12 @@
 import type { GroupName } from '@verdict/protocol'
 import type { Clock, Timer } from '@verdict/runtime'
-import { leaderReport, type Observation, type ObservedCalls, observe, type Unseen } from '../findings/observation.ts'
+import {
+  leaderReport,
+  type Observation,
+  type ObservedCalls,
+  observe,
+  type Unreachable,
+} from '../findings/observation.ts'
 import { findReplicas, type KnownGroup } from '../requests/group.ts'
 import { GroupClient } from '../requests/group-client.ts'
 import { membersOf, requestReports } from '../requests/reports.ts'
@@ -22,7 +28,7 @@ export interface GroupWatchOptions {
   readonly name: GroupName
   /** The group, if its manifest was given: its replicas are then known without a leader. */
   readonly known?: KnownGroup | undefined
-  /** Addresses of NATS, for people. */
+  /** Addresses of the NATS servers, for display. */
   readonly address: string
   readonly clock: Clock
   /** Requests the deferred calls of some services. */
@@ -37,12 +43,12 @@ export class GroupWatch {
   #client: GroupClient | undefined
   #group: KnownGroup | undefined
   #disconnected = 'Not connected to NATS yet.'
-  #unseenSinceMs: number | undefined
+  #unreachableSinceMs: number | undefined
   #ledMs: number | undefined
   readonly #calls = new Map<string, ObservedCalls>()
   #callsAtMs = -Infinity
   #last: Observation | undefined
-  #looking: Promise<Observation> | undefined
+  #pending: Promise<Observation> | undefined
   #timer: Timer | undefined
 
   constructor(options: GroupWatchOptions) {
@@ -68,10 +74,10 @@ export class GroupWatch {
     this.#last = undefined
   }
 
-  /** Calls the listener with each new observation. Returns the function that ends that. */
+  /** Calls the listener with each new observation. Returns a function that unsubscribes it. */
   follow(listener: (observed: Observation) => void): () => void {
     this.#listeners.add(listener)
-    if (this.#timer === undefined) this.#lookLater()
+    if (this.#timer === undefined) this.#schedulePoll()
     return () => {
       this.#listeners.delete(listener)
       if (this.#listeners.size > 0) return
@@ -83,22 +89,22 @@ export class GroupWatch {
   /** Returns what is known now: the last observation if it is younger than a second, else a new one. */
   async look(): Promise<Observation> {
     if (this.#last !== undefined && this.#options.clock.wallMs() - this.#last.atMs < pauseMs) return this.#last
-    this.#looking ??= this.#observe().finally(() => {
-      this.#looking = undefined
+    this.#pending ??= this.#observe().finally(() => {
+      this.#pending = undefined
     })
-    return this.#looking
+    return this.#pending
   }
 
-  #lookLater(): void {
-    const timer = this.#options.clock.after(pauseMs, () => void this.#lookAgain(timer))
+  #schedulePoll(): void {
+    const timer = this.#options.clock.after(pauseMs, () => void this.#poll(timer))
     this.#timer = timer
   }
 
-  async #lookAgain(timer: Timer): Promise<void> {
+  async #poll(timer: Timer): Promise<void> {
     const observed = await this.look()
     if (this.#timer !== timer) return
     for (const listener of this.#listeners) listener(observed)
-    this.#lookLater()
+    this.#schedulePoll()
   }
 
   async #observe(): Promise<Observation> {
@@ -108,7 +114,7 @@ export class GroupWatch {
     const trouble = this.#client === undefined ? this.#disconnected : this.#client.world.bus.trouble?.(Infinity)
     const observed =
       this.#client === undefined || trouble !== undefined
-        ? this.#nothing(atMs, { why: trouble ?? '', lostNats: address })
+        ? this.#unreachable(atMs, { why: trouble ?? '', lostNats: address })
         : await this.#request(this.#client, atMs)
     this.#last = observed
     return observed
@@ -128,21 +134,21 @@ export class GroupWatch {
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
       const isRefused = error.cause !== undefined // by NATS, for want of a permission
-      return this.#nothing(atMs, { why: error.message, ...(isRefused && { lostNats: this.#options.address }) })
+      return this.#unreachable(atMs, { why: error.message, ...(isRefused && { lostNats: this.#options.address }) })
     }
   }
 
   #forget(): void {
     this.#lastReplyMs.clear()
     this.#ledMs = undefined
-    this.#unseenSinceMs = undefined
+    this.#unreachableSinceMs = undefined
   }
 
   /** For how long replicas have been silent and the group without a leader, as far as that was seen. */
-  #durations({ atMs, replicas, ...seen }: Observation): Pick<Observation, 'replicas' | 'leaderlessMs'> {
-    this.#unseenSinceMs = undefined
+  #durations({ atMs, replicas, ...rest }: Observation): Pick<Observation, 'replicas' | 'leaderlessMs'> {
+    this.#unreachableSinceMs = undefined
     for (const { replica, report } of replicas) if (report !== undefined) this.#lastReplyMs.set(replica, atMs)
-    if (leaderReport({ atMs, replicas, ...seen }) !== undefined) this.#ledMs = atMs
+    if (leaderReport({ atMs, replicas, ...rest }) !== undefined) this.#ledMs = atMs
     this.#ledMs ??= atMs
     return {
       leaderlessMs: atMs - this.#ledMs,
@@ -153,12 +159,12 @@ export class GroupWatch {
     }
   }
 
-  #nothing(atMs: number, unseen: Omit<Unseen, 'forMs'>): Observation {
-    this.#unseenSinceMs ??= atMs
+  #unreachable(atMs: number, unreachable: Omit<Unreachable, 'forMs'>): Observation {
+    this.#unreachableSinceMs ??= atMs
     const replicas = this.#group?.replicas ?? []
     return {
       atMs,
-      unseen: { ...unseen, forMs: atMs - this.#unseenSinceMs },
+      unreachable: { ...unreachable, forMs: atMs - this.#unreachableSinceMs },
       replicas: replicas.map((replica) => ({ replica, isLearner: false })),
     }
   }
@@ -169,8 +175,8 @@ export class GroupWatch {
     this.#callsAtMs = atMs
     void this.#options.requestCalls?.().then((replies) => {
       for (const each of replies) {
-        const known = each.unknown === undefined ? undefined : this.#calls.get(each.participant)
-        this.#calls.set(each.participant, { ...each, ...known, ...(each.unknown && { unknown: each.unknown }) })
+        const previous = each.unknown === undefined ? undefined : this.#calls.get(each.participant)
+        this.#calls.set(each.participant, { ...each, ...previous, ...(each.unknown && { unknown: each.unknown }) })
       }
     })
   }

@@ -5,11 +5,11 @@ import type { Observation } from '../findings/observation.ts'
 export interface Observer {
   /** Returns what is known now. */
   look(): Promise<Observation>
-  /** Calls the listener with each new observation. Returns the function that ends that. */
+  /** Calls the listener with each new observation. Returns a function that unsubscribes it. */
   follow(listener: (observed: Observation) => void): () => void
 }
 
-/** Streams at once. A browser has six connections for a host: of more windows the oldest gives way, and is back after `retryMs`. */
+/** A browser allows six connections per host. Beyond this limit the oldest stream is closed, and reconnects after `retryMs`. */
 const maxStreams = 4
 
 const retryMs = 2_000
@@ -44,8 +44,8 @@ export class LiveStreams {
     const stop = this.#watch.follow(send)
     response.once('close', () => {
       stop()
-      const place = this.#streams.indexOf(response)
-      if (place !== -1) this.#streams.splice(place, 1)
+      const index = this.#streams.indexOf(response)
+      if (index !== -1) this.#streams.splice(index, 1)
     })
     send(await this.#watch.look())
   }

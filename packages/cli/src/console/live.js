@@ -1,7 +1,7 @@
 // Keeps the page up to date: the server sends its main part whenever that has changed.
 
 /** After so long without a message the page counts as old. A stream that gave way to another window is back before. */
-const patienceMs = 8_000
+const staleMs = 8_000
 
 const main = document.querySelector('main')
 const lost = document.querySelector('#lost')
@@ -12,9 +12,9 @@ follow()
 function follow() {
   let events
   let alarm
-  const heard = () => {
+  const resetAlarm = () => {
     clearTimeout(alarm)
-    alarm = setTimeout(() => (lost.hidden = false), patienceMs)
+    alarm = setTimeout(() => (lost.hidden = false), staleMs)
   }
   const open = () => {
     events?.close()
@@ -22,18 +22,18 @@ function follow() {
     if (document.hidden) return
     events = new EventSource('/live')
     events.addEventListener('beat', () => {
-      heard()
+      resetAlarm()
       lost.hidden = true
     })
     events.onmessage = ({ data }) => {
-      if (main.dataset.live === undefined) return // a page of its own, which only shows whether the console still runs
+      if (main.dataset.live === undefined) return // a static page, which only shows whether the console still runs
       const next = new DOMParser().parseFromString(data, 'text/html').querySelector('main')
       document.title = `${next.dataset.title} – Verdict`
       // A screen reader reads out another fact, but not each new number in the same one.
       if (next.dataset.key !== main.dataset.key) spoken.textContent = next.dataset.title
       morph(main, next)
     }
-    heard()
+    resetAlarm()
   }
   document.addEventListener('visibilitychange', open)
   open()

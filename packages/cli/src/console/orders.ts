@@ -88,7 +88,7 @@ const orders: Readonly<Record<OrderName, Order>> = {
   },
 }
 
-/** Writes the form of an operator command. `fields` are hidden, or are markup with fields of their own. */
+/** Writes the form of an operator command. `fields` are hidden, and `more` adds visible fields. */
 export function writeOrder(name: OrderName, fields: Readonly<Record<string, string>> = {}, more?: Markup): Markup {
   const { title, effect, isRecorded } = orders[name]
   const hidden = Object.entries({ order: name, ...fields }).map(
@@ -107,9 +107,9 @@ export async function runOrder(
   form: URLSearchParams,
   group: string,
 ): Promise<CommandResult | undefined> {
-  const given = form.get('order') ?? ''
-  if (!isOrder(given) || orders[given].kind !== kind) return undefined
-  const { words, isRecorded } = orders[given]
+  const orderName = form.get('order') ?? ''
+  if (!isOrder(orderName) || orders[orderName].kind !== kind) return undefined
+  const { words, isRecorded } = orders[orderName]
   const participant = form.get('participant')
   const key = form.get('key')
   return await run(
@@ -128,14 +128,14 @@ function isOrder(name: string): name is OrderName {
   return Object.hasOwn(orders, name)
 }
 
-/** Writes what became of a command. */
+/** Writes the result of a command. */
 export function writeResult(result: CommandResult): Markup {
   const { code } = result
   const why = reasonOf(result)
   if (code === exitCodes.ok) return markup`<p class="result" role="status" data-level="well">Done. ${why}</p>`
-  const what =
+  const status =
     code === exitCodes.unknown
       ? 'There was no reply, so the command may have taken effect. It is safe to send it again.'
       : 'Not done.'
-  return markup`<p class="result" role="status" data-level="act">${what} ${why}</p>`
+  return markup`<p class="result" role="status" data-level="act">${status} ${why}</p>`
 }

@@ -1,8 +1,8 @@
 import type { Subject } from '../findings/finding.ts'
 import { type Markup, markup } from '../markup.ts'
 
-/** The places in the menu, by their paths. */
-const places = {
+/** The menu items, by path. */
+const menuItems = {
   '/': 'Now',
   '/checks': 'Checks',
   '/transaction': 'Transactions',
@@ -12,15 +12,15 @@ const places = {
 
 export interface Page {
   readonly title: string
-  /** The place in the menu that it belongs to. */
-  readonly at: keyof typeof places
+  /** The menu item that the page belongs to. */
+  readonly at: keyof typeof menuItems
   /** A `main` element. With `data-live` the browser keeps it up to date. */
   readonly main: Markup
 }
 
 /** Writes a text, in which commands stand between backticks. */
 export function writeText(text: string): readonly Markup[] {
-  return text.split('`').map((part, place) => (place % 2 === 0 ? markup`${part}` : markup`<code>${part}</code>`))
+  return text.split('`').map((part, index) => (index % 2 === 0 ? markup`${part}` : markup`<code>${part}</code>`))
 }
 
 /** The path of the page that shows a subject. */
@@ -30,7 +30,7 @@ export function pathOf({ kind, name }: Subject): string {
 
 /** Writes a whole page. It is complete without its script, which keeps it up to date, and writes into `spoken` what a screen reader reads out. */
 export function writePage({ title, at, main }: Page): string {
-  const links = Object.entries(places).map(
+  const links = Object.entries(menuItems).map(
     ([path, name]) => markup`<a href="${path}"${path === at && markup` aria-current="page"`}>${name}</a>`,
   )
   return markup`<!doctype html>

@@ -16,7 +16,7 @@ export type RunProgram = (args: readonly string[], context: CommandContext) => P
 export interface StartOptions extends Pick<ConsoleOptions, 'port' | 'onLink' | 'latest'> {
   readonly group: GroupName
   readonly known?: KnownGroup | undefined
-  /** Addresses of NATS, for people. */
+  /** Addresses of the NATS servers, for display. */
   readonly address: string
   readonly clock: Clock
   /** Services whose failed deferred calls are shown. */
@@ -87,9 +87,9 @@ export async function startConsole(options: StartOptions): Promise<ConnectedCons
 
 function commandRunner({ context, runProgram }: StartOptions, client: () => GroupClient | undefined): RunCommand {
   return async (...args) => {
-    const said = { out: '', err: '' }
-    const write = (stream: keyof typeof said) => (text: string) => {
-      said[stream] += text
+    const output = { out: '', err: '' }
+    const write = (stream: keyof typeof output) => (text: string) => {
+      output[stream] += text
     }
     const code = await runProgram(args, {
       ...context,
@@ -100,11 +100,11 @@ function commandRunner({ context, runProgram }: StartOptions, client: () => Grou
         return await use(connected)
       },
     })
-    return { code, ...said }
+    return { code, ...output }
   }
 }
 
-/** How many calls of each service have failed, as its instances tell. */
+/** How many calls of each service have failed, as reported by its instances. */
 function countCalls(instances: readonly RunningInstance[]): readonly ObservedCalls[] {
   return instances.flatMap(({ participant, calls }) =>
     calls === undefined ? [] : [{ participant, failed: calls.failed, calls: [] }],
@@ -118,7 +118,7 @@ async function listInstances(client: GroupClient | undefined, name: GroupName): 
     const { group, leader } = await findGroup(client, name)
     return (await requestInstances(client, group, leader)) ?? []
   } catch (error) {
-    if (error instanceof CommandError) return [] // the page says what is wrong with the group
+    if (error instanceof CommandError) return [] // the page shows what is wrong with the group
     throw error
   }
 }
@@ -131,9 +131,9 @@ async function requestCalls(
   const results = await Promise.all(
     services.map((name) => run('call', 'list', '--json', `--group=${group}`, '--', name)),
   )
-  return results.map((result, place) =>
+  return results.map((result, index) =>
     result.out === ''
-      ? { participant: services[place] ?? '', unknown: reasonOf(result), failed: 0, calls: [] }
+      ? { participant: services[index] ?? '', unknown: reasonOf(result), failed: 0, calls: [] }
       : (JSON.parse(result.out) as ObservedCalls),
   )
 }

@@ -30,7 +30,7 @@ export interface SubjectOptions {
   readonly latest: readonly DecidedTransaction[]
   /** Returns the running instances of all services. */
   readonly listInstances: () => Promise<readonly RunningInstance[]>
-  /** What became of the command that was sent from this page. */
+  /** The result of the command that was sent from this page. */
   readonly result?: Markup | undefined
 }
 
@@ -129,7 +129,7 @@ async function writeInstances({ listInstances }: SubjectOptions): Promise<Markup
   return writeTable(['Service', 'Release', 'Prepared', 'Store'], rows)
 }
 
-/** Stands where commands would be. */
+/** Shown instead of the commands. */
 const noCommands: Markup = markup`<p class="effect">Commands are unavailable, because the login of this console lacks operator permissions or the group has no leader.</p>`
 
 async function writeTransaction(id: string, { run, maySendOrders }: SubjectOptions): Promise<Markup> {
@@ -156,7 +156,7 @@ async function writePicture(id: string, run: RunCommand): Promise<Markup | undef
 <details><summary>As a table</summary>${writeEvents(picture)}</details>`
 }
 
-/** The same as the picture, for those who do not see it. */
+/** The events of the picture as a table, for screen readers. */
 function writeEvents({ events }: Picture): Markup {
   const [{ at: begin } = { at: 0 }] = events
   const rows = events.map((event) => {

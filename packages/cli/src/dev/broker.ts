@@ -43,21 +43,19 @@ export async function findBroker(options: BrokerOptions): Promise<DevBroker> {
   const { servers, broker, port } = options
   if (servers !== undefined) return given(servers)
   const isChosen = broker !== undefined || port !== undefined
-  const around = isChosen ? undefined : envOf(process.env)[natsVariables.servers]
-  if (around === undefined) return begin(broker, port ?? defaultPort)
-  const [, local] = /^(?:nats:\/\/)?(?:127\.0\.0\.1|localhost)(?::(\d{1,5}))?\/?$/i.exec(around) ?? [
-    around,
-    'elsewhere',
-  ]
+  const envUrl = isChosen ? undefined : envOf(process.env)[natsVariables.servers]
+  if (envUrl === undefined) return launchBroker(broker, port ?? defaultPort)
+  const localUrl = /^(?:nats:\/\/)?(?:127\.0\.0\.1|localhost)(?::(\d{1,5}))?\/?$/i
+  const [, local] = localUrl.exec(envUrl) ?? [envUrl, 'elsewhere']
   const localPort = Number(local ?? defaultPort)
-  return Number.isNaN(localPort) || !(await isFree(localPort)) ? given(around) : begin(undefined, localPort)
+  return Number.isNaN(localPort) || !(await isFree(localPort)) ? given(envUrl) : launchBroker(undefined, localPort)
 }
 
 function given(url: string): DevBroker {
   return { kind: 'given', url, lost: new Promise(() => {}), [Symbol.asyncDispose]: async () => {} }
 }
 
-async function begin(chosen: BrokerOptions['broker'], wantedPort: number): Promise<DevBroker> {
+async function launchBroker(chosen: BrokerOptions['broker'], wantedPort: number): Promise<DevBroker> {
   const program = chosen === 'own' ? undefined : findProgram()
   if (chosen === 'nats-server' && program === undefined) {
     throw new CommandError(
@@ -66,10 +64,10 @@ async function begin(chosen: BrokerOptions['broker'], wantedPort: number): Promi
     )
   }
   const port = await freePort(wantedPort)
-  const place = { url: `nats://127.0.0.1:${port}`, ...(port === wantedPort ? {} : { takenPort: wantedPort }) }
-  if (program !== undefined) return { kind: 'nats-server', ...place, ...(await startProgram(program, port)) }
+  const address = { url: `nats://127.0.0.1:${port}`, ...(port === wantedPort ? {} : { takenPort: wantedPort }) }
+  if (program !== undefined) return { kind: 'nats-server', ...address, ...(await startProgram(program, port)) }
   const own = await startBroker({ port })
-  return { kind: 'own', ...place, lost: new Promise(() => {}), [Symbol.asyncDispose]: () => own.stop() }
+  return { kind: 'own', ...address, lost: new Promise(() => {}), [Symbol.asyncDispose]: () => own.stop() }
 }
 
 function findProgram(): string | undefined {
@@ -108,19 +106,19 @@ async function startProgram(
 ): Promise<Pick<DevBroker, 'lost' | typeof Symbol.asyncDispose>> {
   const args = ['-a', '127.0.0.1', '-p', String(port)]
   const [command, given] = process.platform === 'win32' ? [program, args] : ['sh', ['-c', guarded, program, ...args]]
-  // A process group of its own: Ctrl-C in a terminal must only reach this process, which stops its replicas first.
+  // A separate process group, because Ctrl-C in a terminal must only reach this process, which stops its replicas first.
   const child = spawn(command, given, { stdio: ['pipe', 'ignore', 'pipe'], detached: true })
   const ended = once(child, 'exit')
   const log = createInterface({ input: child.stderr })
-  let lastWords = ''
+  let lastLine = ''
   const ready = new Promise<void>((resolve) => {
     log.on('line', (line) => {
-      lastWords = line
+      lastLine = line
       if (line.includes('Server is ready')) resolve()
     })
   })
   const lost = once(log, 'close').then(() => {
-    throw new CommandError('failure', `${program} has exited. Its last log line was: ${lastWords}`)
+    throw new CommandError('failure', `${program} has exited. Its last log line was: ${lastLine}`)
   })
   lost.catch(() => {}) // avoids an unhandled rejection
   await Promise.race([ready, lost])

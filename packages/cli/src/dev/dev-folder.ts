@@ -94,7 +94,7 @@ export class DevFolder implements Disposable {
     rmSync(leftover, { recursive: true, force: true })
   }
 
-  /** Writes a file that tells other processes about this `verdict dev`. */
+  /** Writes a file that describes this `verdict dev` to other processes. */
   writeNote(running: object): void {
     writeFileSync(this.#note, `${JSON.stringify(running)}\n`)
   }

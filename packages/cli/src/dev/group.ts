@@ -8,7 +8,7 @@ import { version } from '../version.ts'
 import type { DevFolder } from './dev-folder.ts'
 
 /** Short election time-outs for a group of one replica, which has no others to wait for. */
-const alone = { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 101 }
+const singleReplicaTimeouts = { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 101 }
 
 /** How many decided transactions are remembered. */
 const maxLatest = 50
@@ -58,7 +58,7 @@ export async function startGroup({ manifest, home, log, namespace, bus }: GroupO
         version,
         // Developers often create their databases anew, and want a picture of each transaction.
         settings: { rememberStores: false, notesEvery: 1 },
-        ...(manifest.replicas.length === 1 && { raft: alone }),
+        ...(manifest.replicas.length === 1 && { raft: singleReplicaTimeouts }),
         onEvent: (event) => {
           if (!isStopping) events.write(event)
           if (event.kind === 'leading') lead('leading')

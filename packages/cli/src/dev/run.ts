@@ -47,13 +47,13 @@ export interface RunningDev {
 /** How long a stop may take. A NATS server that runs elsewhere may not reply any more. */
 const maxStopMs = 10_000
 
-/** After this time a message says that Ctrl-C ends the process at once. */
+/** After this time a message explains that Ctrl-C ends the process at once. */
 const longStopMs = 1_000
 
 /** How long to wait for another leader of the same name. An election that is running now is ignored. */
-const namesakeMs = 1_000
+const duplicateGroupMs = 1_000
 
-/** Runs a broker and a group in this process, until a signal asks it to stop. @throws CommandError */
+/** Runs a broker and a group in this process, until it receives a stop signal. @throws CommandError */
 export async function runDev(options: DevOptions, context: CommandContext, runProgram: RunProgram): Promise<void> {
   const { terminal } = context
   const stopped = stopSignal(terminal)
@@ -69,9 +69,9 @@ export async function runDev(options: DevOptions, context: CommandContext, runPr
   }).catch((cause: unknown) => {
     throw new CommandError('unavailable', messageOf(cause), { cause })
   })
-  if (broker.kind === 'given') await refuseNamesake(bus, options)
+  if (broker.kind === 'given') await refuseDuplicateGroup(bus, options)
 
-  if (options.fresh) forget(home, terminal)
+  if (options.fresh) resetGroup(home, terminal)
   await using group = await openGroup(home, options, log, bus)
 
   const ended = Promise.race([stopped, broker.lost, group.failed])
@@ -102,7 +102,7 @@ export async function runDev(options: DevOptions, context: CommandContext, runPr
     console: served.link,
     pid: process.pid,
   }
-  home.writeNote({ ...running, console: undefined }) // the link lets in the first who opens it
+  home.writeNote({ ...running, console: undefined }) // the link is a secret that admits its first user
   terminal.out(options.json ? `${JSON.stringify(running)}\n` : describe(running, broker, options, terminal))
   await ended
 }
@@ -111,8 +111,8 @@ function worldOf(bus: World['bus']): World {
   return { bus, clock: systemClock, random: systemRandom }
 }
 
-/** Deletes the group, after a message that says what is lost. */
-function forget(home: DevFolder, { err }: Terminal): void {
+/** Deletes the group, after a warning about what is lost. */
+function resetGroup(home: DevFolder, { err }: Terminal): void {
   const lost = home.describe()
   if (lost === undefined) return
   err(
@@ -162,8 +162,8 @@ function stopSignal({ err }: Terminal): Promise<'stopped'> {
  * Refuses to start if another group of the same name uses the server: the two would reply to each other's requests.
  * @throws CommandError
  */
-async function refuseNamesake(bus: World['bus'], { group, namespace: of }: DevOptions): Promise<void> {
-  const client = new GroupClient(worldOf(bus), namespace(of), ownerName('cli'), namesakeMs)
+async function refuseDuplicateGroup(bus: World['bus'], { group, namespace: of }: DevOptions): Promise<void> {
+  const client = new GroupClient(worldOf(bus), namespace(of), ownerName('cli'), duplicateGroupMs)
   const found = await findGroup(client, groupName(group)).catch(() => undefined)
   client.close()
   if (found === undefined) return
@@ -189,9 +189,9 @@ function describe(
   options: DevOptions,
   { paint }: Terminal,
 ): string {
-  const asked = [
+  const statusCommand = [
     'npx verdict status',
-    ...(url === usualUrl ? [] : [`--servers ${url}`]),
+    ...(url === defaultUrl ? [] : [`--servers ${url}`]),
     ...(options.group === 'main' ? [] : [`--group ${options.group}`]),
     ...(options.namespace === 'verdict' ? [] : [`--namespace ${options.namespace}`]),
   ].join(' ')
@@ -200,21 +200,21 @@ function describe(
     ...(options.group === 'main' ? [] : [`VERDICT_GROUP=${options.group}`]),
     ...(options.namespace === 'verdict' ? [] : [`VERDICT_NAMESPACE=${options.namespace}`]),
   ]
-  const width = Math.max(...[asked, ...settings].map(({ length }) => length))
-  const line = (what: string, why: string): string => `  ${paint('green', what.padEnd(width))}  ${why}\n`
+  const width = Math.max(...[statusCommand, ...settings].map(({ length }) => length))
+  const line = (text: string, why: string): string => `  ${paint('green', text.padEnd(width))}  ${why}\n`
   const taken = takenPort === undefined ? '' : ` Port ${takenPort} is in use, so the next free port was chosen.`
   const size = replicas.length === 1 ? 'one replica' : `${replicas.length} replicas`
   return (
     `${paint('bold', `Verdict is running for development${kind === 'given' ? '' : ', reachable only from this machine'}.`)}${taken}\n\n` +
     settings.map((setting) => line(setting, 'set this in the environment of your services')).join('') +
-    line(asked, `shows the state of the group ${group}`) +
+    line(statusCommand, `shows the state of the group ${group}`) +
     `\nIn a browser: ${paint('green', link)}\n` +
     `\nIt uses ${brokers[kind]}, runs ${size} and stores its data in ${options.folder}. Press Ctrl-C to stop it.\n` +
     'Start PostgreSQL yourself. To enable prepared transactions, run `alter system set max_prepared_transactions = 200` and restart it.\n'
   )
 }
 
-const usualUrl = 'nats://127.0.0.1:4222'
+const defaultUrl = 'nats://127.0.0.1:4222'
 
 const brokers: Readonly<Record<DevBroker['kind'], string>> = {
   own: 'the built-in broker',

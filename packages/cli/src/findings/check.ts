@@ -4,7 +4,7 @@ import type { Observation } from './observation.ts'
 
 /** Something that an operator should change, though it may block nothing yet. */
 export interface CheckFinding {
-  /** Stays the same while the fact lasts. */
+  /** Identifies the finding for as long as it lasts. */
   readonly key: string
   readonly level: Exclude<Level, 'well'>
   readonly finding: string
@@ -12,13 +12,13 @@ export interface CheckFinding {
   readonly cure: string
 }
 
-/** What `verdict doctor` has seen: of the group, of its own connection, and of databases that it was given. */
+/** The data that `verdict doctor` has collected about the group, its NATS connection and the specified databases. */
 export interface Examination extends Observation {
   readonly nats?: NatsFacts
   /** The running instances of all services, as they have described themselves. */
   readonly instances?: readonly RunningInstance[]
   readonly databases?: readonly ExaminedDatabase[]
-  /** Locks of the group, with those who hold them and wait. */
+  /** Locks of the group, with their holders and waiters. */
   readonly locks?: readonly Viewed[]
 }
 
@@ -35,9 +35,9 @@ export interface ExaminedDatabase {
   readonly condition: StoreCondition
 }
 
-/** A check, and what it looks at. It is pure. */
+/** A check of `verdict doctor`. It does no I/O. */
 export interface Check {
   readonly name: string
-  /** Returns undefined if nothing is known that it could look at. */
-  readonly look: (seen: Examination) => readonly CheckFinding[] | undefined
+  /** Returns undefined if the data that it needs is not available. */
+  readonly run: (examination: Examination) => readonly CheckFinding[] | undefined
 }

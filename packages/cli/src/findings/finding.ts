@@ -3,25 +3,25 @@ export type Level = 'act' | 'wait' | 'well'
 
 /** One fact about a group, with the answers that an operator needs first. */
 export interface Finding {
-  /** Stays the same while the fact lasts. */
+  /** Identifies the finding for as long as it lasts. */
   readonly key: string
   readonly level: Level
-  readonly sentence: string
+  readonly summary: string
   /** For how long it has lasted, if that is known. */
   readonly sinceMs?: number
-  /** What a service or its database reported: a quotation, which may contain anything. */
-  readonly said?: { readonly by: string; readonly text: string }
+  /** A message from a service or its database. It may contain any characters. */
+  readonly quote?: { readonly by: string; readonly text: string }
   /** Whether data are at risk. */
   readonly data: string
   /** What does not continue meanwhile. */
   readonly blocked: string
   /** What happens without an operator. */
-  readonly itself: string
+  readonly recovery: string
   /** What an operator can safely do. */
-  readonly you: string
+  readonly action: string
   readonly command?: SuggestedCommand
-  /** What looks like help, and does harm. */
-  readonly never?: string
+  /** Warns against an action that seems helpful but does harm. */
+  readonly warning?: string
   /** The path of the page that explains what to do, from the root of the package. */
   readonly manual?: string
 }
@@ -41,14 +41,14 @@ export interface Subject {
   readonly name: string
 }
 
-/** Nothing is alarming before: a replica that restarts is usually back by then, and so is a connection, or a leader after an election. */
-export const blinkMs = 3_000
+/** Shorter outages are not reported as problems, because a restart, a reconnect or an election usually takes less time. */
+export const gracePeriodMs = 3_000
 
 /** An outcome that is older is late: transactions usually end within milliseconds. */
 export const lateMs = 30_000
 
-/** Never to be done while the group exists: docs/operate/runbooks/in-doubt.md. */
-export const neverByHand =
+/** This warning applies as long as the group exists. See docs/operate/runbooks/in-doubt.md. */
+export const manualFinishWarning =
   'Do not commit or roll back prepared transactions manually, because their outcome may already be decided.'
 
 /** `1 transaction`, `1,200 transactions`. */

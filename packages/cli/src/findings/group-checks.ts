@@ -18,7 +18,7 @@ const maxFlushMs = 100
 /** NATS carries what Verdict sends, and its certificates are valid for some time. */
 export const natsCheck: Check = {
   name: 'NATS',
-  look({ nats, atMs }) {
+  run({ nats, atMs }) {
     if (nats === undefined) return undefined
     const { maxPayloadBytes, certificateEndsMs = Infinity } = nats
     const days = Math.floor((certificateEndsMs - atMs) / 86_400_000)
@@ -42,9 +42,9 @@ export const natsCheck: Check = {
 /** The group has an odd number of votes, and no replica is left over from a change. */
 export const memberCheck: Check = {
   name: 'members',
-  look(seen) {
-    const { replicas, removed = [] } = seen
-    if (leaderReport(seen) === undefined) return undefined
+  run(examination) {
+    const { replicas, removed = [] } = examination
+    if (leaderReport(examination) === undefined) return undefined
     const voters = replicas.filter(({ isLearner }) => !isLearner)
     const learners = replicas.filter(({ isLearner, report }) => isLearner && report !== undefined)
     return [
@@ -73,9 +73,9 @@ export const memberCheck: Check = {
 /** All processes run the same release, and the group uses its newest format. */
 export const versionCheck: Check = {
   name: 'versions',
-  look: (seen) =>
-    ofReports(seen, (reports) => {
-      const { instances = [] } = seen
+  run: (examination) =>
+    checkReports(examination, (reports) => {
+      const { instances = [] } = examination
       const runs = [
         ...reports.map(({ replica, version }) => ({ name: replica, version })),
         ...instances.map(({ participant, version }) => ({ name: participant as string, version })),
@@ -117,7 +117,7 @@ function formatFinding(reports: readonly StatusReport[]): readonly CheckFinding[
 /** The clocks of the replicas agree. */
 export const clockCheck: Check = {
   name: 'clocks',
-  look({ replicas }) {
+  run({ replicas }) {
     const clocks = replicas.flatMap(({ replica, clock }) => (clock === undefined ? [] : [{ replica, ...clock }]))
     if (clocks.length === 0) return undefined
     const middle = clocks.toSorted((one, other) => one.aheadMs - other.aheadMs)[Math.floor((clocks.length - 1) / 2)]
@@ -136,8 +136,8 @@ export const clockCheck: Check = {
 /** The disks of the replicas have room, and are fast enough. */
 export const diskCheck: Check = {
   name: 'disks',
-  look(seen) {
-    const reports = reportsOf(seen).filter(({ disk, flushMs }) => disk !== undefined || flushMs !== undefined)
+  run(examination) {
+    const reports = reportsOf(examination).filter(({ disk, flushMs }) => disk !== undefined || flushMs !== undefined)
     if (reports.length === 0) return undefined
     return reports.flatMap(({ replica, disk, flushMs = 0 }) => {
       const { freeBytes, totalBytes } = disk ?? { freeBytes: Infinity, totalBytes: Infinity }
@@ -167,10 +167,10 @@ function reportsOf({ replicas }: Observation): readonly StatusReport[] {
   return replicas.flatMap(({ report }) => report ?? [])
 }
 
-function ofReports(
-  seen: Examination,
-  look: (reports: readonly StatusReport[]) => readonly CheckFinding[],
+function checkReports(
+  examination: Examination,
+  run: (reports: readonly StatusReport[]) => readonly CheckFinding[],
 ): readonly CheckFinding[] | undefined {
-  const reports = reportsOf(seen)
-  return reports.length === 0 ? undefined : look(reports)
+  const reports = reportsOf(examination)
+  return reports.length === 0 ? undefined : run(reports)
 }

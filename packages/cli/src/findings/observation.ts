@@ -5,19 +5,19 @@ import { type GroupReports, membersOf, type ReplicaReply } from '../requests/rep
 export interface Observation {
   readonly atMs: number
   /** Why nothing is known of the group. */
-  readonly unseen?: Unseen
+  readonly unreachable?: Unreachable
   /** The members of the group. */
   readonly replicas: readonly ObservedReplica[]
   /** For how long no replica has led. Absent if that is not known. */
   readonly leaderlessMs?: number
   /** Replicas that reply, and are no members any more. */
   readonly removed?: readonly string[]
-  /** Deferred calls of the services that were asked for them. */
+  /** Deferred calls of the services that were queried. */
   readonly calls?: readonly ObservedCalls[]
 }
 
-/** No replica could be asked, or none replied. */
-export interface Unseen {
+/** No request could be sent, or no replica replied. */
+export interface Unreachable {
   readonly why: string
   readonly forMs: number
   /** Address of the NATS servers, if these do not answer, or refuse the login or the request. */

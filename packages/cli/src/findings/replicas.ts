@@ -1,6 +1,6 @@
 import type { StatusReport } from '@verdict/protocol'
 import { nameOf } from '../replica/replica-id.ts'
-import { blinkMs, type Finding, list, neverByHand, type SuggestedCommand } from './finding.ts'
+import { type Finding, gracePeriodMs, list, manualFinishWarning, type SuggestedCommand } from './finding.ts'
 import type { Observation, ObservedReplica } from './observation.ts'
 
 const blockedWithoutLeader =
@@ -16,22 +16,22 @@ export function leaderless({ replicas, leaderlessMs }: Observation): Finding {
   const missing = Math.floor(voters.length / 2) + 1 - (voters.length - silent.length)
   // The first ones that failed did not stop the group.
   const lostMs = silent.map(({ silentMs }) => silentMs ?? Infinity).toSorted((one, other) => one - other)[missing - 1]
-  if (lostMs === undefined || lostMs < blinkMs) return withoutLeader(voters, leaderlessMs)
+  if (lostMs === undefined || lostMs < gracePeriodMs) return withoutLeader(voters, leaderlessMs)
   const [first] = silent
   return {
     key: 'leaderless',
     level: 'act',
-    sentence: `Transactions across several services cannot commit: ${silent.length} of ${voters.length} replicas do not answer.`,
+    summary: `Transactions across several services cannot commit: ${silent.length} of ${voters.length} replicas do not answer.`,
     ...(Number.isFinite(lostMs) && { sinceMs: lostMs }),
     data: 'Safe. Transactions that were reported as committed stay committed.',
     blocked: blockedWithoutLeader,
-    itself: `Once ${describeMissing(missing, silent.length)}, a leader is elected within a second and transactions continue.`,
-    you: `Start ${list(
+    recovery: `Once ${describeMissing(missing, silent.length)}, a leader is elected within a second and transactions continue.`,
+    action: `Start ${list(
       silent.map(({ replica }) => replica),
       missing === silent.length ? 'and' : 'or',
     )}.`,
     ...(first && { command: startReplica(first.replica, supervisorOf(voters), ifMostAreLost) }),
-    never: `${neverByHand} Do not create a new group either.`,
+    warning: `${manualFinishWarning} Do not create a new group either.`,
     manual: 'docs/operate/runbooks/no-leader.md',
   }
 }
@@ -51,34 +51,34 @@ function withoutLeader(voters: readonly ObservedReplica[], leaderlessMs = 0): Fi
     blocked: 'Commits across several services wait, and continue automatically.',
   }
   const lacking = voters.find(({ report }) => report?.lacking !== undefined)
-  if (leaderlessMs < blinkMs && lacking === undefined)
+  if (leaderlessMs < gracePeriodMs && lacking === undefined)
     return {
       ...safe,
       level: 'wait',
-      sentence: 'The replicas are electing a leader.',
-      itself: 'An election takes less than a second.',
-      you: 'None.',
+      summary: 'The replicas are electing a leader.',
+      recovery: 'An election takes less than a second.',
+      action: 'None.',
     }
   return {
     ...safe,
     level: 'act',
-    sentence: 'Transactions across several services cannot commit: the replicas cannot elect a leader.',
+    summary: 'Transactions across several services cannot commit: the replicas cannot elect a leader.',
     ...(leaderlessMs > 0 && { sinceMs: leaderlessMs }),
     blocked: blockedWithoutLeader,
-    itself: 'Once a majority of the replicas can reach each other over NATS, they elect a leader within a second.',
-    ...seeReadiness(lacking ?? voters[0]),
-    never: neverByHand,
+    recovery: 'Once a majority of the replicas can reach each other over NATS, they elect a leader within a second.',
+    ...readinessAdvice(lacking ?? voters[0]),
+    warning: manualFinishWarning,
     manual: 'docs/operate/runbooks/no-leader.md',
   }
 }
 
 /** A replica that runs lacks a permission of NATS, or a connection. It reports the permission itself. */
-function seeReadiness(replica: ObservedReplica | undefined): Pick<Finding, 'said' | 'you' | 'command'> {
+function readinessAdvice(replica: ObservedReplica | undefined): Pick<Finding, 'quote' | 'action' | 'command'> {
   const { replica: name = 'a replica', report } = replica ?? {}
   if (report?.lacking !== undefined)
     return {
-      said: { by: name, text: report.lacking },
-      you: `Grant these NATS permissions to the login of ${name}. The replica then recovers automatically.`,
+      quote: { by: name, text: report.lacking },
+      action: `Grant these NATS permissions to the login of ${name}. The replica then recovers automatically.`,
       command: {
         text: 'verdict group permissions --participants NAMES --clients NAMES --operators NAMES',
         effect:
@@ -86,7 +86,7 @@ function seeReadiness(replica: ObservedReplica | undefined): Pick<Finding, 'said
       },
     }
   return {
-    you: `Run the readiness check on the machine of ${name}:`,
+    action: `Run the readiness check on the machine of ${name}:`,
     command: {
       text: 'curl http://127.0.0.1:8081/readyz?verbose',
       effect: 'Changes nothing. Reports which permission or connection is missing.',
@@ -96,51 +96,53 @@ function seeReadiness(replica: ObservedReplica | undefined): Pick<Finding, 'said
 
 /** Replicas that do not reply to this tool, or not to the leader, or that NATS refuses something that they need. */
 export function silentReplicas({ replicas }: Observation, leader: StatusReport): readonly Finding[] {
-  const { silent: unheard = [] } = leader
-  const away = replicas.flatMap((each) => {
-    const known = unheard.find(({ replica }) => replica === each.replica)
-    const silentMs = each.silentMs ?? known?.silentMs
-    const isAway = each.report === undefined && (silentMs ?? Infinity) >= blinkMs
-    return isAway ? [{ ...each, ...(silentMs !== undefined && { silentMs }), farewell: known?.farewell }] : []
+  const { silent: silentToLeader = [] } = leader
+  const down = replicas.flatMap((each) => {
+    const leaderView = silentToLeader.find(({ replica }) => replica === each.replica)
+    const silentMs = each.silentMs ?? leaderView?.silentMs
+    const isDown = each.report === undefined && (silentMs ?? Infinity) >= gracePeriodMs
+    return isDown ? [{ ...each, ...(silentMs !== undefined && { silentMs }), farewell: leaderView?.farewell }] : []
   })
-  const cutOff = unheard.filter(({ replica }) => replicas.some((each) => each.replica === replica && each.report))
+  const cutOff = silentToLeader.filter(({ replica }) =>
+    replicas.some((each) => each.replica === replica && each.report),
+  )
   const refused = replicas.filter(
     ({ replica, report }) => report?.lacking !== undefined && cutOff.every((each) => each.replica !== replica),
   )
   const voters = replicas.filter(({ isLearner }) => !isLearner).length
-  const lost = away.filter(({ isLearner }) => !isLearner).length + cutOff.length
+  const lost = down.filter(({ isLearner }) => !isLearner).length + cutOff.length
   const blocked =
     Math.floor((voters - 1) / 2) > lost
       ? 'None.'
       : 'None. If one more replica fails, transactions across several services cannot commit.'
   return [
-    ...away.map((each) => silentReplica(each, blocked, supervisorOf(replicas))),
+    ...down.map((each) => silentReplica(each, blocked, supervisorOf(replicas))),
     ...cutOff.map(({ replica, silentMs }) => ({
       key: `cut off ${replica}`,
       level: 'act' as const,
-      sentence: `${leader.replica} receives no messages from ${replica}, although that replica is running. The group works without it.`,
+      summary: `${leader.replica} receives no messages from ${replica}, although that replica is running. The group works without it.`,
       sinceMs: silentMs,
       data: 'Safe.',
       blocked,
-      itself: `Once its messages reach ${leader.replica} again, ${replica} catches up.`,
-      ...seeReadiness(replicas.find((each) => each.replica === replica)),
+      recovery: `Once its messages reach ${leader.replica} again, ${replica} catches up.`,
+      ...readinessAdvice(replicas.find((each) => each.replica === replica)),
     })),
     ...refused.map((each) => ({
       key: `permissions ${each.replica}`,
       level: 'act' as const,
-      sentence: `${each.replica} lacks a NATS permission.`,
+      summary: `${each.replica} lacks a NATS permission.`,
       data: 'Safe.',
       blocked: `Transactions that need this permission are blocked${each.replica === leader.replica ? '' : `, once ${each.replica} leads`}.`,
-      itself: 'None.',
-      ...seeReadiness(each),
+      recovery: 'None.',
+      ...readinessAdvice(each),
     })),
   ]
 }
 
 /** Why a replica has stopped by itself, by the code of its farewell, and what an operator does before it is started again. */
-const stops: Readonly<Partial<Record<string, { readonly what: string; readonly you: string }>>> = {
-  full: { what: 'its store is full', you: 'Raise its `--max-store-size` (VERDICT_MAX_STORE_SIZE).' },
-  failed: { what: 'its disk is full or broken', you: 'Free up disk space, or fix the error in its log.' },
+const stops: Readonly<Partial<Record<string, { readonly reason: string; readonly action: string }>>> = {
+  full: { reason: 'its store is full', action: 'Raise its `--max-store-size` (VERDICT_MAX_STORE_SIZE).' },
+  failed: { reason: 'its disk is full or broken', action: 'Free up disk space, or fix the error in its log.' },
 }
 
 /** A store that has lost data must not be used again, because others rely on what it promised. */
@@ -155,20 +157,20 @@ function silentReplica(
     return {
       key: `unreadable ${replica}`,
       level: 'act',
-      sentence: `The answer of ${replica} cannot be read.`,
-      said: { by: 'verdict', text: why },
+      summary: `The answer of ${replica} cannot be read.`,
+      quote: { by: 'verdict', text: why },
       data: 'Unknown for this replica.',
       blocked: 'None, as long as the other replicas work.',
-      itself: 'None.',
-      you: `Check which release ${replica} runs, and use the same release of this tool.`,
+      recovery: 'None.',
+      action: `Check which release ${replica} runs, and use the same release of this tool.`,
     }
   const common = {
     key: `silent ${replica}`,
     level: 'wait' as const,
     ...(silentMs !== undefined && { sinceMs: silentMs }),
     data: 'Safe.',
-    itself: `Once ${replica} is back, it catches up.`,
-    you: `Start ${replica}.`,
+    recovery: `Once ${replica} is back, it catches up.`,
+    action: `Start ${replica}.`,
     manual: 'docs/operate/runbooks/replica-silent.md',
     command: startReplica(
       replica,
@@ -180,34 +182,37 @@ function silentReplica(
     return {
       ...common,
       level: 'act',
-      sentence: `${replica} has stopped: its store has lost data. The group works without it.`,
+      summary: `${replica} has stopped: its store has lost data. The group works without it.`,
       blocked,
-      itself: 'None.',
-      you: 'Replace it with a new replica on an empty disk:',
+      recovery: 'None.',
+      action: 'Replace it with a new replica on an empty disk:',
       command: {
         text: `verdict group add ${nameOf(replica)} --help`,
         effect: 'Changes nothing. Explains how to add the replica that will replace the lost one.',
       },
-      never: `Do not restart ${replica} on this store or on an empty store.`,
+      warning: `Do not restart ${replica} on this store or on an empty store.`,
     }
   if (farewell !== undefined) {
-    const { what, you } = stops[farewell] ?? { what: 'an error occurred', you: 'Check its log for the reason.' }
+    const { reason, action } = stops[farewell] ?? {
+      reason: 'an error occurred',
+      action: 'Check its log for the reason.',
+    }
     return {
       ...common,
       level: 'act',
-      sentence: `${replica} has stopped: ${what}. The group works without it.`,
+      summary: `${replica} has stopped: ${reason}. The group works without it.`,
       blocked,
-      you: `${you} Then start ${replica}.`,
+      action: `${action} Then start ${replica}.`,
     }
   }
   return isLearner
     ? {
         ...common,
-        sentence: `${replica} does not answer. It has no vote yet.`,
+        summary: `${replica} does not answer. It has no vote yet.`,
         blocked: 'None.',
-        you: `Start ${replica}. If you no longer need it, run \`verdict group remove ${replica}\`.`,
+        action: `Start ${replica}. If you no longer need it, run \`verdict group remove ${replica}\`.`,
       }
-    : { ...common, sentence: `${replica} does not answer. The group works without it.`, blocked }
+    : { ...common, summary: `${replica} does not answer. The group works without it.`, blocked }
 }
 
 /** What starts the replicas that reply: probably the silent ones, too. */

@@ -14,8 +14,8 @@ const lateCallMs = 5 * 60_000
 /** What each service, and each given database, reports of its store. */
 export const databaseCheck: Check = {
   name: 'databases',
-  look(seen) {
-    const conditions = conditionsOf(seen)
+  run(examination) {
+    const conditions = conditionsOf(examination)
     if (conditions.length === 0) return undefined
     const found = new Map<string, CheckFinding>()
     for (const { name, condition } of conditions)
@@ -31,9 +31,9 @@ export const databaseCheck: Check = {
 /** No database has prepared transactions of a group that is no more. */
 export const orphanCheck: Check = {
   name: 'orphans',
-  look(seen) {
-    const group = leaderReport(seen)?.group
-    const conditions = conditionsOf(seen)
+  run(examination) {
+    const group = leaderReport(examination)?.group
+    const conditions = conditionsOf(examination)
     if (group === undefined || conditions.length === 0) return undefined
     const found = new Map<string, CheckFinding>()
     for (const { name, condition } of conditions)
@@ -53,10 +53,10 @@ export const orphanCheck: Check = {
   },
 }
 
-/** Nobody waits for long: for a lock, or for a call after a commit. */
+/** No process has waited long for a lock, and no deferred call has failed or is overdue. */
 export const waitingCheck: Check = {
   name: 'waiting',
-  look({ locks, instances }) {
+  run({ locks, instances }) {
     if (locks === undefined && instances === undefined) return undefined
     return [...(locks ?? []).flatMap(longLock), ...lateCalls(instances ?? [])]
   },

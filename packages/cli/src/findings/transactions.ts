@@ -9,7 +9,7 @@ import {
   type TroubleCode,
   type TroubleKind,
 } from '@verdict/protocol'
-import { count, type Finding, lateMs, list, neverByHand } from './finding.ts'
+import { count, type Finding, lateMs, list, manualFinishWarning } from './finding.ts'
 import type { Observation } from './observation.ts'
 
 const { maxUnacknowledged, deliveryWindow } = defaultSettings
@@ -39,13 +39,13 @@ export function hazards({ withHazards, hazardous }: StatusReport, atMs: number):
     return {
       key,
       level: 'act',
-      sentence: `The ${participant} service ${verb} its part of ${number === 1 && !isCut ? `${outcome === 'aborted' ? 'an' : 'a'} ${outcome} transaction` : `${isCut ? 'at least ' : ''}${count(number, `${outcome} transaction`)}`}.`,
+      summary: `The ${participant} service ${verb} its part of ${number === 1 && !isCut ? `${outcome === 'aborted' ? 'an' : 'a'} ${outcome} transaction` : `${isCut ? 'at least ' : ''}${count(number, `${outcome} transaction`)}`}.`,
       sinceMs: Math.max(0, atMs - Math.min(...[first, ...others].map(({ decidedAtMs }) => decidedAtMs))),
       ...labelOf(first),
       data: `The data in ${participant} is wrong until you correct it. The other services ${outcome === 'committed' ? 'commit' : 'roll back'}, as decided.`,
       blocked: 'None.',
-      itself: `None. Clients that ask for the outcome of ${number === 1 ? 'this transaction' : 'these transactions'} get an error, never success.`,
-      you: `${mayBeElsewhere ? `If ${participant} is connected to the wrong database, correct its address, and the prepared branch will commit. Otherwise ${repair}` : capitalized(repair)}${number === 1 ? '' : ', one transaction at a time'}. ${mayBeElsewhere ? 'In either case, record' : 'Then record'} what you did:`,
+      recovery: `None. Clients that ask for the outcome of ${number === 1 ? 'this transaction' : 'these transactions'} get an error, never success.`,
+      action: `${mayBeElsewhere ? `If ${participant} is connected to the wrong database, correct its address, and the prepared branch will commit. Otherwise ${repair}` : capitalized(repair)}${number === 1 ? '' : ', one transaction at a time'}. ${mayBeElsewhere ? 'In either case, record' : 'Then record'} what you did:`,
       command: {
         text: resolveCommand(id, participant),
         effect:
@@ -65,38 +65,39 @@ export function unaccounted({ unaccounted: branches = [] }: StatusReport): reado
     {
       key: 'unaccounted',
       level: 'act',
-      sentence: `The group was restored and has no outcome for ${count(branches.length, 'transaction')}.`,
+      summary: `The group was restored and has no outcome for ${count(branches.length, 'transaction')}.`,
       sinceMs: Math.max(...branches.map(({ ageMs }) => ageMs)),
       data: 'At risk until you decide, because clients may already have received an outcome.',
       blocked: `The rows that these transactions changed in ${list(holders, 'and')} stay locked.`,
-      itself: 'Running services report what they have committed within two minutes.',
-      you: 'Start all services. Then list the remaining transactions, and decide each to match what its client received:',
+      recovery: 'Running services report what they have committed within two minutes.',
+      action:
+        'Start all services. Then list the remaining transactions, and decide each to match what its client received:',
       command: {
         text: 'verdict group reconcile',
         effect: 'Changes nothing. Lists these transactions with the evidence for each outcome.',
       },
       manual: 'docs/operate/backup-and-restore.md',
-      never: neverByHand,
+      warning: manualFinishWarning,
     },
   ]
 }
 
-type Answers = Pick<Finding, 'level' | 'data' | 'itself' | 'you' | 'command' | 'manual'>
+type Advice = Pick<Finding, 'level' | 'data' | 'recovery' | 'action' | 'command' | 'manual'>
 
-/** What is known of stuck transactions of each kind. `id` is one of them. */
-const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => Answers>> = {
+/** The advice for each kind of stuck transaction. `id` is one of them. */
+const adviceByKind: Readonly<Record<TroubleKind, (participant: string, id: string) => Advice>> = {
   failing: () => ({
     level: 'act',
     data: 'Safe. The outcome is decided, and the changes wait in the database.',
-    itself: 'The service retries once a minute.',
-    you: 'Fix the error that the database reports. Nothing else is needed.',
+    recovery: 'The service retries once a minute.',
+    action: 'Fix the error that the database reports. Nothing else is needed.',
     manual: 'docs/operate/runbooks/failing.md',
   }),
   quarantined: (participant, id) => ({
     level: 'act',
     data: `Unknown. The database of ${participant} was restored or replaced, and may have lost a commit.`,
-    itself: 'None.',
-    you:
+    recovery: 'None.',
+    action:
       `Check whether the other services have committed their part. If they have, also commit it in ${participant} (COMMIT PREPARED, ` +
       'or XA COMMIT in MySQL). If they have not, allow the rollback:',
     command: {
@@ -109,8 +110,8 @@ const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => A
   overdue: () => ({
     level: 'wait',
     data: 'Safe. A branch is never finished until its outcome is known.',
-    itself: 'The service asks for the outcome again every few seconds.',
-    you: 'If this persists, check whether the group was restored:',
+    recovery: 'The service asks for the outcome again every few seconds.',
+    action: 'If this persists, check whether the group was restored:',
     command: {
       text: 'verdict group reconcile',
       effect: 'Changes nothing. Lists the transactions for which a restored group has no outcome.',
@@ -120,8 +121,9 @@ const cures: Readonly<Record<TroubleKind, (participant: string, id: string) => A
   poisoned: (_, id) => ({
     level: 'act',
     data: 'Safe. The transaction is left unchanged.',
-    itself: 'It is retried every 30 s.',
-    you: 'This is a bug in Verdict or in an operation. Please report the error from the log. After you upgrade, run:',
+    recovery: 'It is retried every 30 s.',
+    action:
+      'This is a bug in Verdict or in an operation. Please report the error from the log. After you upgrade, run:',
     command: {
       text: `verdict txn retry ${id}`,
       effect: 'Retries the transaction immediately. Decides nothing.',
@@ -144,64 +146,68 @@ export function stuck({ troubles }: StatusReport): readonly Finding[] {
     ([key, [first, ...others]]) => {
       const { id, participant, kind, note, ageMs } = first
       const cause = first.code && causes[first.code]
-      const what = `${verbs[kind]} ${count(others.length + 1, 'transaction')}`
+      const description = `${verbs[kind]} ${count(others.length + 1, 'transaction')}`
       return {
         key,
-        sentence: `${participant === undefined ? 'The group' : `The ${participant} service`} ${what}${cause ? `: ${cause.what}` : ''}.`,
+        summary: `${participant === undefined ? 'The group' : `The ${participant} service`} ${description}${cause ? `: ${cause.reason}` : ''}.`,
         sinceMs: ageMs,
-        said: { by: participant ?? 'coordinator', text: note },
+        quote: { by: participant ?? 'coordinator', text: note },
         blocked:
           `The rows that ${others.length === 0 ? 'it has' : 'they have'} changed${participant === undefined ? '' : ` in ${participant}`} stay locked. ` +
           'Other transactions continue.',
-        ...cures[kind](participant ?? '', id),
-        ...(cause && { you: cause.you }),
+        ...adviceByKind[kind](participant ?? '', id),
+        ...(cause && { action: cause.action }),
       }
     },
   )
 }
 
 /** What the cause of a stuck transaction is called, and how an operator removes it. */
-const causes: Readonly<Record<TroubleCode, { readonly what: string; readonly you: string }>> = {
-  'disk-full': { what: 'its disk is full', you: 'Free up space on the disk of its database. Nothing else is needed.' },
+const causes: Readonly<Record<TroubleCode, { readonly reason: string; readonly action: string }>> = {
+  'disk-full': {
+    reason: 'its disk is full',
+    action: 'Free up space on the disk of its database. Nothing else is needed.',
+  },
   'no-right': {
-    what: 'its login lacks a privilege',
-    you: 'Grant its login the privilege named in the database error. Nothing else is needed.',
+    reason: 'its login lacks a privilege',
+    action: 'Grant its login the privilege named in the database error. Nothing else is needed.',
   },
   held: {
-    what: 'another session holds what it needs',
-    you: 'End the session named in the database error. Nothing else is needed.',
+    reason: 'another session holds what it needs',
+    action: 'End the session named in the database error. Nothing else is needed.',
   },
-  unreachable: { what: 'its database does not answer', you: 'Start its database. Nothing else is needed.' },
+  unreachable: { reason: 'its database does not answer', action: 'Start its database. Nothing else is needed.' },
 }
 
-/** A service from which the leader has received something lately runs. */
-const heardLatelyMs = 10_000
+/** A service counts as running if the leader has received a message from it within this time. */
+const recentContactMs = 10_000
 
 /** Services that have not acknowledged outcomes for long. Those that report why are in `stuck`. */
 export function lateOutcomes(leader: StatusReport, atMs: number): readonly Finding[] {
   const known = new Set(leader.troubles.map(({ participant }) => participant))
-  return (leader.awaited ?? countAwaited(leader, atMs)).flatMap(({ participant, count: number, oldestMs, heardMs }) => {
+  const awaited = leader.awaited ?? countAwaited(leader, atMs)
+  return awaited.flatMap(({ participant, count: number, oldestMs, heardMs: silentMs }) => {
     const wrong = leader.withHazards.filter(({ hazards: found }) =>
       found.some((hazard) => hazard.participant === participant && isOpen(hazard)),
     )
-    const waits = number - wrong.length // a hazard is a finding of its own
+    const waits = number - wrong.length // a hazard is a separate finding
     if (waits <= 0 || oldestMs < lateMs || known.has(participant)) return []
     const isOne = waits === 1
-    const runs = heardMs !== undefined && heardMs < heardLatelyMs
+    const isRunning = silentMs !== undefined && silentMs < recentContactMs
     const isCut = leader.awaited === undefined && leader.unsettled > leader.inDoubt.length
-    const what = `${isCut ? 'At least ' : ''}${count(waits, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`
+    const description = `${isCut ? 'At least ' : ''}${count(waits, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`
     return {
       key: `waiting ${participant}`,
       level: 'wait',
-      sentence: `The ${participant} service ${runs ? 'is behind' : 'does not answer'}. ${what}`,
-      sinceMs: runs ? oldestMs : (heardMs ?? oldestMs),
+      summary: `The ${participant} service ${isRunning ? 'is behind' : 'does not answer'}. ${description}`,
+      sinceMs: isRunning ? oldestMs : (silentMs ?? oldestMs),
       data: `Safe. ${isOne ? 'It is' : 'All are'} decided, and ${participant} commits or rolls back when it is back.`,
       blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'Other services are not affected.'}`,
-      itself: `The group resends the outcomes every 5 s. Once ${participant} is back, ${waits > 10_000 ? `it catches up, ${deliveryWindow} at a time.` : `${isOne ? 'the transaction finishes' : 'the transactions finish'} within seconds.`}`,
-      you: runs
+      recovery: `The group resends the outcomes every 5 s. Once ${participant} is back, ${waits > 10_000 ? `it catches up, ${deliveryWindow} at a time.` : `${isOne ? 'the transaction finishes' : 'the transactions finish'} within seconds.`}`,
+      action: isRunning
         ? `Check why ${participant} or its database is slow.`
         : `Start ${participant} or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.`,
-      never: neverByHand,
+      warning: manualFinishWarning,
       manual: 'docs/operate/runbooks/not-settled.md',
     }
   })
@@ -209,7 +215,7 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
 
 /** Counts the oldest outcomes by service, if the leader runs 0.2. Of more than it lists the numbers are too low. */
 function countAwaited({ inDoubt }: StatusReport, atMs: number): readonly AwaitedParticipant[] {
-  const waits = inDoubt.flatMap((one) => one.waitingFor.map((participant) => ({ ...one, participant })))
+  const waits = inDoubt.flatMap((record) => record.waitingFor.map((participant) => ({ ...record, participant })))
   return groups(waits, ({ participant }) => participant).map(([, found]) => ({
     participant: found[0].participant,
     count: found.length,
@@ -222,20 +228,20 @@ function countAwaited({ inDoubt }: StatusReport, atMs: number): readonly Awaited
 export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[] {
   const late = collecting
     .filter(({ ageMs }) => ageMs >= lateMs)
-    .flatMap((one) => one.waitingFor.map((participant) => ({ ...one, participant })))
+    .flatMap((record) => record.waitingFor.map((participant) => ({ ...record, participant })))
   return groups(late, ({ participant }) => `vote ${participant}`).map(([key, [first, ...others]]) => {
     const { id, participant } = first
     const isOne = others.length === 0
     return {
       key,
       level: 'wait',
-      sentence: `The ${participant} service has not voted. ${count(others.length + 1, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`,
+      summary: `The ${participant} service has not voted. ${count(others.length + 1, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`,
       sinceMs: Math.max(...[first, ...others].map(({ ageMs }) => ageMs)),
       ...labelOf(first),
       data: `Safe. ${isOne ? 'The transaction is' : 'The transactions are'} undecided, and no client has received a commit confirmation.`,
       blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed stay locked in all participating services.`,
-      itself: 'Each transaction is aborted when its time limit expires, after at most 20 minutes.',
-      you: `Start ${participant} or its database. To abort a transaction now:`,
+      recovery: 'Each transaction is aborted when its time limit expires, after at most 20 minutes.',
+      action: `Start ${participant} or its database. To abort a transaction now:`,
       command: {
         text: `verdict txn abort ${id} --by NAME --because TEXT`,
         effect:
@@ -252,13 +258,13 @@ export function refusedStores({ refusedStores: stores = [] }: StatusReport): rea
   return stores.map(({ participant, known, found, ageMs }) => ({
     key: `store ${participant}`,
     level: 'act',
-    sentence: `The ${participant} service does not start, because it is connected to a different database than before.`,
+    summary: `The ${participant} service does not start, because it is connected to a different database than before.`,
     sinceMs: ageMs,
-    said: { by: participant, text: `before: ${known}. Now: ${found}.` },
+    quote: { by: participant, text: `before: ${known}. Now: ${found}.` },
     data: 'Safe, as long as the service does not run on that database.',
     blocked: `Every transaction with ${participant} is blocked, unless other instances of the service are running.`,
-    itself: 'None. Verdict cannot tell which of the two databases is the right one.',
-    you: 'Correct the address, or mount the missing volume. If the service has moved permanently, record the move:',
+    recovery: 'None. Verdict cannot tell which of the two databases is the right one.',
+    action: 'Correct the address, or mount the missing volume. If the service has moved permanently, record the move:',
     command: {
       text: `verdict store moved ${participant} --by NAME --because TEXT`,
       effect:
@@ -270,7 +276,7 @@ export function refusedStores({ refusedStores: stores = [] }: StatusReport): rea
   }))
 }
 
-/** Services that were asked for their deferred calls, and did not reply: some may have failed. */
+/** Services that did not reply to the request for their deferred calls, some of which may have failed. */
 export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
   return calls.flatMap(({ participant, unknown }) =>
     unknown === undefined
@@ -278,12 +284,12 @@ export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
       : {
           key: `unknown calls ${participant}`,
           level: 'wait',
-          sentence: `The ${participant} service does not report the state of its deferred calls.`,
-          said: { by: 'verdict', text: unknown },
+          summary: `The ${participant} service does not report the state of its deferred calls.`,
+          quote: { by: 'verdict', text: unknown },
           data: 'Safe. The calls wait in its database.',
           blocked: `The calls are delayed if ${participant} is not running.`,
-          itself: 'The console asks again every 30 s.',
-          you: `Start ${participant}. If it is running, the login of this console lacks the permissions of a client.`,
+          recovery: 'The console asks again every 30 s.',
+          action: `Start ${participant}. If it is running, the login of this console lacks the permissions of a client.`,
           manual: 'docs/operate/runbooks/call-failed.md',
         },
   )
@@ -299,18 +305,18 @@ export function failedCalls({ calls = [] }: Observation): readonly Finding[] {
     return {
       key: `calls ${participant}`,
       level: 'act',
-      sentence: isOne
+      summary: isOne
         ? `A call from ${participant} has failed permanently${first === undefined ? '' : `: ${first.operation}`}.`
         : `${count(failed, 'call')} from ${participant} have failed permanently.`,
-      ...(first?.reason && { said: { by: first.operation, text: first.reason } }),
+      ...(first?.reason && { quote: { by: first.operation, text: first.reason } }),
       data:
         `The databases are safe: ${isOne ? 'its transaction stays' : 'their transactions stay'} committed. ` +
         'An attempt may have taken effect in an external system, for example by charging a card.',
       blocked: 'None.',
-      itself: `None. ${isOne ? 'The call is' : 'The calls are'} not retried automatically.`,
+      recovery: `None. ${isOne ? 'The call is' : 'The calls are'} not retried automatically.`,
       ...(first === undefined
         ? {
-            you: 'Find the cause before you retry:',
+            action: 'Find the cause before you retry:',
             command: {
               text: `verdict call list ${participant}`,
               effect: 'Changes nothing. Lists the calls with their errors.',
@@ -318,7 +324,7 @@ export function failedCalls({ calls = [] }: Observation): readonly Finding[] {
             },
           }
         : {
-            you: 'Fix the cause, and check whether the call took effect in the external system. Then retry:',
+            action: 'Fix the cause, and check whether the call took effect in the external system. Then retry:',
             command: {
               text: `verdict call retry ${participant} ${isOne ? first.key : '--failed'}`,
               effect: 'Retries now with the same key, which external systems can use to detect a duplicate.',
@@ -330,9 +336,9 @@ export function failedCalls({ calls = [] }: Observation): readonly Finding[] {
   })
 }
 
-/** What its client calls a transaction. */
-function labelOf({ id, about }: Pick<InDoubt, 'id' | 'about'>): Pick<Finding, 'said'> {
-  return about === undefined ? {} : { said: { by: parseId(id).owner, text: about } }
+/** Quotes the label that the client gave the transaction. */
+function labelOf({ id, about }: Pick<InDoubt, 'id' | 'about'>): Pick<Finding, 'quote'> {
+  return about === undefined ? {} : { quote: { by: parseId(id).owner, text: about } }
 }
 
 function capitalized(text: string): string {

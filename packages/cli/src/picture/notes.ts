@@ -22,17 +22,17 @@ type Reply = TransactionNote & Required<Pick<TransactionNote, 'participant' | 'i
  * acknowledgements.
  */
 export function pictureOfNotes({ id, sinceMs, notes }: TransactionNotes, leader: string): Picture {
-  const story = new Story(notes, ownerOf(id), leader)
-  const events = notes.flatMap((note) => story.eventsOf(note))
+  const timeline = new Timeline(notes, ownerOf(id), leader)
+  const events = notes.flatMap((note) => timeline.eventsOf(note))
   const outcome = notes.find(({ what }) => what === 'decide')?.detail ?? 'not decided'
   const since = new Date(sinceMs).toISOString().replace('T', ' ').replace(/\..*/, ' UTC')
   const title = `${id}, ${outcome}, ${since}`
-  const drawn = makePicture(title, 'ms', [...events, ...story.locks()], (lane) => story.kindOf(lane))
-  const lanes = drawn.lanes.map((lane) => ({ ...lane, uncertainMs: story.uncertaintyOf(lane.name) }))
+  const drawn = makePicture(title, 'ms', [...events, ...timeline.locks()], (lane) => timeline.kindOf(lane))
+  const lanes = drawn.lanes.map((lane) => ({ ...lane, uncertainMs: timeline.uncertaintyOf(lane.name) }))
   return { ...drawn, lanes }
 }
 
-class Story {
+class Timeline {
   readonly #notes: readonly TransactionNote[]
   readonly #replies: readonly Reply[]
   readonly #clocks: ReadonlyMap<InstanceId, FittedClock>
@@ -125,7 +125,7 @@ class Story {
   #request({ atMs: at, what, detail }: TransactionNote, participant: ParticipantName): PictureEvent {
     const text = detail === undefined ? what : `${what}: ${detail}`
     const message = { kind: 'message', at, from: this.#leader, text } as const
-    const reply = this.#replies.find((one) => one.participant === participant && one.times[0] === at)
+    const reply = this.#replies.find((candidate) => candidate.participant === participant && candidate.times[0] === at)
     if (reply !== undefined) {
       const { instance, times } = reply
       return {
@@ -152,7 +152,7 @@ class Story {
     return [...this.#opening(note, lane), { kind: 'message', at, arrived: atMs, from: lane, to: this.#leader, text }]
   }
 
-  /** When the first call of a branch came, which the first reply of its instance tells. */
+  /** When the first call of a branch came, according to the first reply of its instance. */
   #opening(note: TransactionNote, lane: string): readonly PictureEvent[] {
     const first = this.#replies.find(({ instance }) => instance === note.instance)
     const [, arrivedMs = 0, , openedMs = arrivedMs] = first?.times ?? []

@@ -51,7 +51,7 @@ export interface MomentEvent {
   readonly text: string
 }
 
-/** From left to right: who asks, who takes part, who decides. So most arrows are short. */
+/** The order of the lanes from left to right, which keeps most arrows short. */
 const laneKinds: readonly LaneKind[] = ['client', 'participant', 'replica']
 
 /** Pauses longer than this are cut out of a picture, and their length is written there. */

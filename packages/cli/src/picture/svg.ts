@@ -98,7 +98,7 @@ function draw(picture: Picture): Markup {
       markup`<text class="time" x="${left - 14}" y="${at + 4}">${(first.at - begin).toFixed(1)}</text>`
     const shapes =
       first.kind === 'message'
-        ? row.map((event, place) => event.kind === 'message' && drawArrow(event, at, place === 0))
+        ? row.map((event, position) => event.kind === 'message' && drawArrow(event, at, position === 0))
         : drawMark(first, at)
     return markup`<g class="${toneOf(first)}">${time}${shapes}</g>`
   }

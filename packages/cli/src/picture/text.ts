@@ -38,13 +38,13 @@ export function drawText(drawn: Picture, columns = 100): string {
   })
   const begin = rows[0]?.[0].at ?? 0
   const dead = new Set<string>()
-  const place = (lane: string): number => lanes.findIndex(({ name }) => name === lane) * width + Math.floor(width / 2)
+  const column = (lane: string): number => lanes.findIndex(({ name }) => name === lane) * width + Math.floor(width / 2)
 
   const empty = (at: number): string[] => {
     const cells = Array.from({ length: lanes.length * width }, () => ' ')
     for (const { name } of lanes) {
-      if (holdsLocks(events, name, at)) cells[place(name)] = '┃'
-      else if (!dead.has(name)) cells[place(name)] = '│'
+      if (holdsLocks(events, name, at)) cells[column(name)] = '┃'
+      else if (!dead.has(name)) cells[column(name)] = '│'
     }
     return cells
   }
@@ -61,8 +61,8 @@ export function drawText(drawn: Picture, columns = 100): string {
           ]
         : []
     const cells = empty(first.at)
-    if (first.kind === 'message') drawArrows(cells, place(first.from), first, arrowEnds(row, place))
-    else cells[place(first.lane)] = first.kind === 'work' ? '◆' : moments[first.what]
+    if (first.kind === 'message') drawArrows(cells, column(first.from), first, arrowEnds(row, column))
+    else cells[column(first.lane)] = first.kind === 'work' ? '◆' : moments[first.what]
     if (first.kind === 'moment' && first.what === 'died') dead.add(first.lane)
     if (first.kind === 'moment' && first.what === 'started') dead.delete(first.lane)
     const time = left > 0 ? `${(first.at - begin).toFixed(1).padStart(left - 2)}  ` : ''
@@ -82,9 +82,9 @@ function title({ name }: Lane, width: number): string {
 
 /** How exact the times of each lane are, where its clock was fitted to another one. */
 function uncertain(lanes: readonly Lane[]): readonly string[] {
-  const known = lanes.filter(({ uncertainMs = 0 }) => uncertainMs !== 0)
-  if (known.length === 0) return []
-  const each = known.map(({ name, uncertainMs = 0 }) => `${name} ${describeUncertainty(uncertainMs)}`)
+  const fitted = lanes.filter(({ uncertainMs = 0 }) => uncertainMs !== 0)
+  if (fitted.length === 0) return []
+  const each = fitted.map(({ name, uncertainMs = 0 }) => `${name} ${describeUncertainty(uncertainMs)}`)
   return [`Clocks, in ms: ${each.join(', ')}`]
 }
 
@@ -97,17 +97,17 @@ function busiest({ lanes, events }: Picture, most: number): { lanes: readonly La
   if (lanes.length <= most) return { lanes, others: [] }
   const counts = new Map<string, number>()
   for (const lane of events.flatMap(lanesOf)) counts.set(lane, (counts.get(lane) ?? 0) + 1)
-  const kept = new Set(
+  const visible = new Set(
     lanes.toSorted((one, other) => (counts.get(other.name) ?? 0) - (counts.get(one.name) ?? 0)).slice(0, most),
   )
   return {
-    lanes: lanes.filter((lane) => kept.has(lane)),
-    others: lanes.filter((lane) => !kept.has(lane)).map(({ name }) => name),
+    lanes: lanes.filter((lane) => visible.has(lane)),
+    others: lanes.filter((lane) => !visible.has(lane)).map(({ name }) => name),
   }
 }
 
-function arrowEnds(row: Row, place: (lane: string) => number): readonly number[] {
-  return row.flatMap((event) => (event.kind === 'message' && event.to !== undefined ? [place(event.to)] : []))
+function arrowEnds(row: Row, column: (lane: string) => number): readonly number[] {
+  return row.flatMap((event) => (event.kind === 'message' && event.to !== undefined ? [column(event.to)] : []))
 }
 
 /** Draws one message to several receivers. If there is none, a short arrow ends beside the sender. */

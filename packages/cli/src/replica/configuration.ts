@@ -42,7 +42,7 @@ const port = z
 
 const sizeUnits = ['', 'k', 'm', 'g', 't']
 
-/** A smaller store has no room to settle transactions that have begun. */
+/** A smaller store has no room to complete transactions that have begun. */
 const minStoreSize = 64 * 1024 * 1024
 
 /** A size: bytes in the file, or a text such as `32 GiB`. Each unit is 1024 times the one before, with or without an i. */
@@ -181,7 +181,7 @@ const ofOthers = ['VERDICT_OWNER']
 const secrets: ReadonlySet<string> = new Set<keyof Configuration>(['natsPassword', 'natsToken'])
 
 /**
- * Variables that Kubernetes sets in every pod for each Service of the namespace, for example `verdict-coordinator`. Only the value tells such a
+ * Variables that Kubernetes sets in every pod for each Service of the namespace, for example `verdict-coordinator`. Only the value distinguishes such a
  * `VERDICT_HTTP_PORT` from the setting.
  */
 const serviceLinks = {
@@ -203,22 +203,23 @@ export type ConfigurationOptions = { readonly [Key in keyof Configuration]?: str
  * @throws ConfigurationError
  */
 export function readConfiguration(
-  surroundings: Readonly<Record<string, string | undefined>>,
+  processEnv: Readonly<Record<string, string | undefined>>,
   { config, ...options }: ConfigurationOptions = {},
 ): Configuration {
-  const environment = Object.fromEntries(Object.entries(surroundings).filter((variable) => !isServiceLink(variable)))
+  const environment = Object.fromEntries(Object.entries(processEnv).filter((variable) => !isServiceLink(variable)))
   refuseUnknownNames(environment)
   const named = config ?? environment[fileName]
   const file = named && envText(named)
-  const given = file === undefined ? {} : readFile(file)
+  const fromFile = file === undefined ? {} : readFile(file)
   const variables = Object.fromEntries(
     Object.entries(settings).flatMap(([key, { variable }]) =>
       environment[variable] === undefined ? [] : [[key, environment[variable]]],
     ),
   )
-  const parsed = schema.safeParse(withoutQuotes({ ...withoutLogin({ ...given, ...variables }, options), ...options }), {
-    error: sayMissing,
-  })
+  const parsed = schema.safeParse(
+    withoutQuotes({ ...withoutLogin({ ...fromFile, ...variables }, options), ...options }),
+    { error: describeMissing },
+  )
   if (parsed.success) return parsed.data
   const problems = parsed.error.issues.map(
     ({ path, message }) => `  ${origin(path[0], { options, variables, file })}: ${message}`,
@@ -235,20 +236,20 @@ export function withFileOf(
 ): Readonly<Record<string, string | undefined>> {
   const named = environment[fileName]
   if (!named) return environment
-  const given = Object.entries(readFile(envText(named))).flatMap(([key, value]) => {
+  const fromFile = Object.entries(readFile(envText(named))).flatMap(([key, value]) => {
     const setting = Object.entries(settings).find(([known]) => known === key)?.[1]
     return setting === undefined ? [] : [[setting.variable, String(value)]]
   })
-  return { ...Object.fromEntries(given), ...environment }
+  return { ...Object.fromEntries(fromFile), ...environment }
 }
 
 /** A process has one login. If the command line has one, all others are ignored, except for the password of its user. */
 function withoutLogin(settings: object, options: ConfigurationOptions): object {
   const logins: readonly string[] = ['natsUser', 'natsToken', 'natsNkey', 'natsCreds'] satisfies (keyof Configuration)[]
   if (!logins.some((key) => Object.hasOwn(options, key))) return settings
-  const isKept = (key: string): boolean =>
+  const isRetained = (key: string): boolean =>
     !logins.includes(key) && (key !== 'natsPassword' || options.natsUser !== undefined)
-  return Object.fromEntries(Object.entries(settings).filter(([key]) => isKept(key)))
+  return Object.fromEntries(Object.entries(settings).filter(([key]) => isRetained(key)))
 }
 
 /** Removes quotes and spaces that a file of variables leaves around a value. */
@@ -295,7 +296,7 @@ function readFile(path: string): object {
   return value
 }
 
-function sayMissing({ code, input }: { readonly code: string; readonly input?: unknown }): string | undefined {
+function describeMissing({ code, input }: { readonly code: string; readonly input?: unknown }): string | undefined {
   return code === 'invalid_type' && input === undefined ? 'not set, and it has no default' : undefined
 }
 

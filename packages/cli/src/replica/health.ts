@@ -45,17 +45,17 @@ export function serveHealth(observe: () => ProcessState): Server {
  * another.
  * `?verbose` lists all checks. `/status` returns the replica's status as JSON.
  */
-export function answer(method: string | undefined, url: string, life: ProcessState): Answer {
+export function answer(method: string | undefined, url: string, state: ProcessState): Answer {
   const [path, query] = url.split('?', 2)
   if (method !== 'GET') return { code: 405, type: 'text/plain', body: 'Expected GET.\n' }
   const verbose = new URLSearchParams(query).has('verbose')
   switch (path) {
     case '/livez':
-      return answerFor([{ name: 'process', ok: true, found: life.phase }], verbose)
+      return answerFor([{ name: 'process', ok: true, found: state.phase }], verbose)
     case '/readyz':
-      return answerFor(readiness(life), verbose)
+      return answerFor(readiness(state), verbose)
     case '/status':
-      return status(life)
+      return status(state)
     default:
       return { code: 404, type: 'text/plain', body: 'Expected /livez, /readyz or /status.\n' }
   }
@@ -68,13 +68,13 @@ function answerFor(checks: readonly Check[], verbose: boolean): Answer {
   return { code: ok ? 200 : 503, type: 'text/plain', body: verbose || !ok ? lines.join('') : 'ok\n' }
 }
 
-function readiness(life: ProcessState): Check[] {
-  const { phase } = life
-  if (phase !== 'serving') return [{ name: 'process', ok: false, found: life.why ? `${phase}: ${life.why}` : phase }]
-  const report = life.coordinator.status()
+function readiness(state: ProcessState): Check[] {
+  const { phase } = state
+  if (phase !== 'serving') return [{ name: 'process', ok: false, found: state.why ? `${phase}: ${state.why}` : phase }]
+  const report = state.coordinator.status()
   const { replica, leader, term, commitIndex, appliedIndex, catchingUpTo, voters } = report
-  const lacking = life.bus.lacking()
-  const trouble = life.bus.trouble?.(Number.POSITIVE_INFINITY) // the present problem, not earlier ones
+  const lacking = state.bus.lacking()
+  const trouble = state.bus.trouble?.(Number.POSITIVE_INFINITY) // the present problem, not earlier ones
   return [
     { name: 'process', ok: true, found: phase },
     ...(voters?.includes(replica) === false ? [{ name: 'member', ok: false, found: describeStanding(report) }] : []),
@@ -114,7 +114,7 @@ function describeStanding({ replica, voters = [], learners = [], lastIndex }: St
   )
 }
 
-function status(life: ProcessState): Answer {
-  if (life.phase !== 'serving') return { code: 503, type: 'text/plain', body: `The replica is ${life.phase}.\n` }
-  return { code: 200, type: 'application/json', body: `${JSON.stringify(life.coordinator.status())}\n` }
+function status(state: ProcessState): Answer {
+  if (state.phase !== 'serving') return { code: 503, type: 'text/plain', body: `The replica is ${state.phase}.\n` }
+  return { code: 200, type: 'application/json', body: `${JSON.stringify(state.coordinator.status())}\n` }
 }

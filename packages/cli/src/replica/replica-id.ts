@@ -12,8 +12,8 @@ const randomLetters = 6
 
 const maxIdLength = 32
 
-/** Characters of a name that fit into an id. Of a longer name the end is kept, where the names of one set differ. */
-const keptNameLength: number = maxIdLength - 2 - randomLetters
+/** Characters of a name that fit into an id. A longer name keeps its end, because that is where the names of related replicas differ. */
+const maxNameLength: number = maxIdLength - 2 - randomLetters
 
 const joinedPattern = new RegExp(`^(.+)-[${digits}][${letters}]{${randomLetters}}$`)
 
@@ -24,7 +24,7 @@ const joinedPattern = new RegExp(`^(.+)-[${digits}][${letters}]{${randomLetters}
 export function newReplicaId(name: string, random: Random): string {
   const [first = 0, ...others] = random.bytes(1 + randomLetters)
   const rest = others.map((byte) => letters.charAt(byte % letters.length))
-  return `${name.slice(-keptNameLength)}-${digits.charAt(first % digits.length)}${rest.join('')}`
+  return `${name.slice(-maxNameLength)}-${digits.charAt(first % digits.length)}${rest.join('')}`
 }
 
 /** Returns the name in the id of an added replica, which may be cut, or the whole id of a replica that the group began with. */
@@ -35,12 +35,12 @@ export function nameOf(id: string): string {
 /** Whether the name of the replica may be longer than the part in its id. */
 export function isNameCut(id: string): boolean {
   const name = nameOf(id)
-  return name !== id && name.length === keptNameLength
+  return name !== id && name.length === maxNameLength
 }
 
 /** Whether a replica has this name. Several may: those that were added under it, and one that the group began with. */
 export function hasName(id: string, name: string): boolean {
-  return id === name || nameOf(id) === name.slice(-keptNameLength)
+  return id === name || nameOf(id) === name.slice(-maxNameLength)
 }
 
 /**

@@ -27,7 +27,7 @@ const maxStopMs = 10_000
 /** How long writing the last log lines may take. Their reader may hang. */
 const maxFlushMs = 1_000
 
-export interface Surroundings {
+export interface ReplicaContext {
   readonly version: string
   readonly log: Log
   readonly telemetry: Telemetry
@@ -37,21 +37,21 @@ export interface Surroundings {
  * Starts the replica, and returns once it serves. The process exits on a signal, or when the replica has failed.
  * @throws ConfigurationError, ManifestError, and errors of store and health endpoints
  */
-export async function runReplica(settings: Configuration, surroundings: Surroundings): Promise<void> {
-  const { version, log } = surroundings
+export async function runReplica(settings: Configuration, context: ReplicaContext): Promise<void> {
+  const { version, log } = context
   const manifest = parseManifest(readManifest(settings.groupFile))
   if (settings.group !== undefined && settings.group !== manifest.name) throw foreignGroup(settings, manifest.name)
   const identity = await identityOf(settings, manifest)
   const { replica } = identity
   const { maxStoreSize: maxMapBytes } = settings
   const store = await openLmdbStore({ path: settings.dataFolder, ...identity, ...(maxMapBytes && { maxMapBytes }) })
-  let life: ProcessState = { phase: 'starting' }
+  let state: ProcessState = { phase: 'starting' }
   let release = (): Promise<void> => store.close()
-  stopOnSignal(surroundings, () => {
-    life = { phase: 'stopping' }
+  stopOnSignal(context, () => {
+    state = { phase: 'stopping' }
     return release()
   })
-  const health = serveHealth(() => life)
+  const health = serveHealth(() => state)
   await listen(health, settings)
 
   log.info({ servers: withoutLogins(settings.natsUrl) }, 'connecting to NATS')
@@ -71,7 +71,8 @@ export async function runReplica(settings: Configuration, surroundings: Surround
     waitOnFirstConnect: true,
     onStatus: (status) => {
       logStatus(log, status)
-      if (status.kind === 'error' && life.phase === 'starting') life = { phase: 'starting', why: status.error.message }
+      if (status.kind === 'error' && state.phase === 'starting')
+        state = { phase: 'starting', why: status.error.message }
     },
     permissions: [
       permissionsOf({ kind: 'replica', group: groupIdOf(manifest), replica }, namespace(settings.namespace)),
@@ -91,11 +92,11 @@ export async function runReplica(settings: Configuration, surroundings: Surround
       events.write(event)
       if (event.kind !== 'raft' || event.event.kind !== 'failed') return
       // A failed replica needs a new process. The supervisor of this one starts it.
-      life = { phase: 'stopping' }
-      void end(surroundings, 1)
+      state = { phase: 'stopping' }
+      void end(context, 1)
     },
   })
-  life = { phase: 'serving', coordinator, bus }
+  state = { phase: 'serving', coordinator, bus }
   release = async () => {
     await coordinator.stop()
     await bus.close()
@@ -115,8 +116,8 @@ async function identityOf(settings: Configuration, manifest: Manifest): Promise<
 }
 
 /** The first signal stops gracefully, within `maxStopMs`. A second one exits at once. */
-function stopOnSignal(surroundings: Surroundings, stop: () => Promise<void>): void {
-  const { log } = surroundings
+function stopOnSignal(context: ReplicaContext, stop: () => Promise<void>): void {
+  const { log } = context
   const stopAndEnd = async (signal: NodeJS.Signals): Promise<void> => {
     log.info({ signal }, 'stopping')
     const timer = setTimeout(() => {
@@ -132,7 +133,7 @@ function stopOnSignal(surroundings: Surroundings, stop: () => Promise<void>): vo
       code = 1
     }
     clearTimeout(timer) // telemetry has its own time limit, and does not change the exit code
-    await end(surroundings, code)
+    await end(context, code)
   }
   onStopSignal(['SIGTERM', 'SIGINT'], (signal) => void stopAndEnd(signal))
 }
@@ -141,7 +142,7 @@ function stopOnSignal(surroundings: Surroundings, stop: () => Promise<void>): vo
  * Exits once telemetry and log are written. If the reader of stdout is gone, `process.exit` would repeat the write of remaining log lines for ever;
  * flushing before detects that.
  */
-async function end({ log, telemetry }: Surroundings, code: number): Promise<void> {
+async function end({ log, telemetry }: ReplicaContext, code: number): Promise<void> {
   await telemetry.stop()
   const written = new Promise((resolve) => {
     log.flush(resolve)

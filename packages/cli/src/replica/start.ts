@@ -16,9 +16,9 @@ export async function start(options: ConfigurationOptions = {}): Promise<void> {
 }
 
 function fail(error: unknown): void {
-  // A configuration error is one sentence for the operator. An unexpected error has its stack.
-  const known = error instanceof Error && 'code' in error
-  process.stderr.write(`${known ? error.message : String(error instanceof Error ? error.stack : error)}\n`)
+  // A configuration error is printed as a plain message, and an unexpected error with its stack.
+  const isExpected = error instanceof Error && 'code' in error
+  process.stderr.write(`${isExpected ? error.message : String(error instanceof Error ? error.stack : error)}\n`)
   process.exit(codesOf(error).some((code) => unusable.includes(code)) ? 2 : 1)
 }
 

@@ -27,7 +27,7 @@ export interface CallReader {
   page(search: CallSearch): Promise<CallPage>
 }
 
-/** The participant whose calls a command is about, and the name of the group through which it asks. */
+/** The participant whose calls a command is about, and the name of the group that carries the requests. */
 export interface CallTarget {
   readonly participant: ParticipantName
   readonly group: string
@@ -56,7 +56,7 @@ export async function withCallReader<T>(
       'failure',
       `An instance of ${participant} runs a release that cannot filter or page deferred calls. Upgrade all its instances to 0.4.0 or later, or name each call by its key.`,
     )
-  const ask = async (input: CallsRequest): Promise<unknown> => {
+  const send = async (input: CallsRequest): Promise<unknown> => {
     const work = verdict.transaction((tx) => tx.on(participant)[callsOperation]?.(input), { budgetMs })
     const { value } = await work.catch((error: unknown) => {
       if (!isTransactionAborted(error)) throw error
@@ -66,10 +66,10 @@ export async function withCallReader<T>(
     return value
   }
   return await use({
-    report: async (request) => (await ask(request)) as CallReport,
+    report: async (request) => (await send(request)) as CallReport,
     async page(search) {
       // A participant that has ignored the filter replies with a report of all its calls, which must not be taken for the matching ones.
-      const { page } = (await ask({ search })) as { readonly page?: CallPage }
+      const { page } = (await send({ search })) as { readonly page?: CallPage }
       if (page === undefined) throw tooOld()
       return page
     },
@@ -86,14 +86,14 @@ export async function sendEndCall(
   order: Omit<EndCall, 'type'>,
 ): Promise<CallEnded> {
   const { participant, end } = order
-  const answered = await client.sendOrder(group, { type: 'endCall', ...order }, 'callEnded')
-  if (answered === undefined) {
+  const reply = await client.sendOrder(group, { type: 'endCall', ...order }, 'callEnded')
+  if (reply === undefined) {
     const advice = `An instance of ${participant} may still be processing the request, or may run a release that does not support deferred calls. Check the call again.`
     throw noReplyError(client, group, end === undefined ? 'unavailable' : 'unknown', advice)
   }
-  const { refused } = answered.message
+  const { refused } = reply.message
   if (refused !== undefined) throw commandError(refused, participant)
-  return answered.message
+  return reply.message
 }
 
 async function connectClient({ world, owner, namespace, timeoutMs }: GroupClient, group: string) {

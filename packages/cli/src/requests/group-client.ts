@@ -46,8 +46,8 @@ export interface GroupRequest<T extends Answer['type']> {
   readonly timeoutMs?: number | undefined
 }
 
-interface Waiting {
-  readonly answered: (by: AnsweringReplica, message: Message) => void
+interface PendingRequest {
+  readonly onReply: (by: AnsweringReplica, message: Message) => void
 }
 
 /** Sends the requests of a command, and repeats them until there is a reply. All of them are idempotent. One inbox receives all replies. */
@@ -62,8 +62,8 @@ export class GroupClient {
   readonly filter: string
   readonly #inbox: string
   readonly #subscription: Subscription
-  readonly #waiting = new Map<number, Waiting>()
-  readonly #garbled = new DecodeErrors<AnsweringReplica>()
+  readonly #waiting = new Map<number, PendingRequest>()
+  readonly #decodeErrors = new DecodeErrors<AnsweringReplica>()
   #lastRequest = 0
 
   constructor(world: World, namespace: Namespace, owner: OwnerName, timeoutMs: number = defaultTimeoutMs) {
@@ -91,8 +91,8 @@ export class GroupClient {
    * Sends a request until there is a reply. Undefined if there was none in time.
    * @throws CommandError if a NATS permission is missing, the group cannot read the request, or the reply cannot be read
    */
-  request<T extends Answer['type']>(question: GroupRequest<T>): Promise<GroupReply<T> | undefined> {
-    const { subject, message, answer, from, isEnough = () => true, timeoutMs = this.timeoutMs } = question
+  request<T extends Answer['type']>(options: GroupRequest<T>): Promise<GroupReply<T> | undefined> {
+    const { subject, message, answer, from, isEnough = () => true, timeoutMs = this.timeoutMs } = options
     const { bus, clock } = this.world
     this.#lastRequest += 1
     const request = this.#lastRequest
@@ -109,15 +109,15 @@ export class GroupClient {
     })
     const sinceMs = clock.nowMs()
     const timeout = clock.after(timeoutMs, () => {
-      const garbled = this.#garbled.since(sinceMs, from)
-      if (garbled === undefined) resolve(undefined)
-      else reject(unreadable(garbled.message, message))
+      const decodeError = this.#decodeErrors.since(sinceMs, from)
+      if (decodeError === undefined) resolve(undefined)
+      else reject(unreadable(decodeError.message, message))
     })
     this.#waiting.set(request, {
-      answered: (by, told) => {
+      onReply: (by, reply) => {
         if (!from(by)) return
-        if (told.type === 'failure') reject(new CommandError('failure', `${by.replica} answered: ${told.message}`))
-        else if (isOf(told, answer) && isEnough({ by, message: told })) resolve({ by, message: told })
+        if (reply.type === 'failure') reject(new CommandError('failure', `${by.replica} answered: ${reply.message}`))
+        else if (isOf(reply, answer) && isEnough({ by, message: reply })) resolve({ by, message: reply })
       },
     })
     return promise.finally(() => {
@@ -136,15 +136,15 @@ export class GroupClient {
     if (by?.kind !== 'replica') return
     try {
       const { request, message } = decodePacket(payload)
-      this.#waiting.get(request)?.answered(by, message)
+      this.#waiting.get(request)?.onReply(by, message)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
-      this.#garbled.note(by, by.replica, error, this.world.clock.nowMs())
+      this.#decodeErrors.note(by, by.replica, error, this.world.clock.nowMs())
     }
   }
 }
 
-/** No leader replied in time. `advice` says what the user can do; an operator command may have been run (`unknown`). */
+/** No leader replied in time. `advice` explains what the user can do; an operator command may have been run (`unknown`). */
 export function noReplyError(
   { timeoutMs }: GroupClient,
   group: GroupId,
@@ -165,11 +165,11 @@ export function permissionError(refusal: Error, owner: OwnerName): CommandError 
 }
 
 /** An operator command may have been run even if its reply cannot be read. */
-function unreadable(why: string, asked: Request): CommandError {
+function unreadable(why: string, request: Request): CommandError {
   const isOrder =
-    ['operate', 'upgrade', 'reconfigure', 'dismiss', 'act'].includes(asked.type) ||
-    (asked.type === 'move' && 'order' in asked) ||
-    (asked.type === 'endCall' && 'end' in asked)
+    ['operate', 'upgrade', 'reconfigure', 'dismiss', 'act'].includes(request.type) ||
+    (request.type === 'move' && 'order' in request) ||
+    (request.type === 'endCall' && 'end' in request)
   if (!isOrder) return new CommandError('failure', why)
   return new CommandError(
     'unknown',

@@ -32,14 +32,14 @@ export async function findGroup(
   client: GroupClient,
   name: GroupName,
 ): Promise<KnownGroup & { readonly leader: string }> {
-  const answered = await client.request({
+  const response = await client.request({
     subject: client.subjects.hello(name, client.owner),
     message: { type: 'hello' },
     answer: 'welcome',
     from: ({ group }) => parseGroupId(group).name === name,
   })
-  if (answered === undefined) throw noLeader(client, name)
-  const { by, message } = answered
+  if (response === undefined) throw noLeader(client, name)
+  const { by, message } = response
   return { group: by.group, leader: by.replica, replicas: message.replicas }
 }
 
@@ -85,13 +85,13 @@ export async function requestStatus(
   replica: string,
   more: Pick<Status, 'instances'> = {},
 ): Promise<StatusReport | undefined> {
-  const answered = await client.request({
+  const response = await client.request({
     subject: client.subjects.status(group, replica, client.owner),
     message: { type: 'status', ...more },
     answer: 'statusReport',
     from: (by) => by.group === group && by.replica === replica,
   })
-  return answered?.message
+  return response?.message
 }
 
 /**
@@ -100,13 +100,13 @@ export async function requestStatus(
  */
 export async function readRecord(client: GroupClient, id: TransactionId): Promise<Found> {
   const group = groupOf(id)
-  const answered = await client.request({
+  const response = await client.request({
     subject: client.subjects.look(group, client.owner),
     message: { type: 'look', ids: [id], ...searchFor(id, client.timeoutMs) },
     answer: 'looked',
     from: (by) => by.group === group,
   })
-  const found = answered?.message.found.find((each) => each.id === id)
+  const found = response?.message.found.find((each) => each.id === id)
   if (found === undefined) throw noLeader(client, group)
   return found
 }
@@ -120,14 +120,14 @@ export async function readNotes(
   id: TransactionId,
 ): Promise<{ readonly leader: string; readonly notes: TransactionNotes } | undefined> {
   const group = groupOf(id)
-  const answered = await client.request({
+  const response = await client.request({
     subject: client.subjects.look(group, client.owner),
     message: { type: 'look', ids: [id], notes: true },
     answer: 'looked',
     from: (by) => by.group === group,
   })
-  if (answered === undefined) throw noLeader(client, group)
-  const { by, message } = answered
+  if (response === undefined) throw noLeader(client, group)
+  const { by, message } = response
   return message.notes && { leader: by.replica, notes: message.notes }
 }
 

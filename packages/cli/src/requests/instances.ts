@@ -5,7 +5,7 @@ import type { GroupClient } from './group-client.ts'
 /** Instances describe themselves within this time, or not at all. */
 const replyMs = 1_200
 
-/** The leader asks all instances every 5 s at most, so a request may have to wait for the next round. */
+/** The leader polls all instances every 5 s at most, so a request may have to wait for the next round. */
 const longestMs = 5_000 + 2 * replyMs
 
 /**

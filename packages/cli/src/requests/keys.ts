@@ -25,8 +25,8 @@ export function typedKey(kind: KeyKind, name: string): Key {
  * Reads what a key holds.
  * @throws CommandError
  */
-export async function readKey(client: GroupClient, group: GroupId, place: Key): Promise<Viewed> {
-  const viewed = await requestFromGroup(client, group, { type: 'view', place }, 'viewed')
+export async function readKey(client: GroupClient, group: GroupId, key: Key): Promise<Viewed> {
+  const viewed = await requestFromGroup(client, group, { type: 'view', place: key }, 'viewed')
   if (viewed !== undefined) return viewed.message
   throw noReplyError(client, group, 'unavailable', 'Try again.')
 }
@@ -35,16 +35,17 @@ export async function readKey(client: GroupClient, group: GroupId, place: Key): 
 export async function waitForChange(
   client: GroupClient,
   group: GroupId,
-  place: Key,
-  known: Revision,
+  key: Key,
+  revision: Revision,
   withinMs: number,
 ): Promise<Viewed | undefined> {
-  return (await requestFromGroup(client, group, { type: 'view', place, known }, 'viewed', withinMs))?.message
+  return (await requestFromGroup(client, group, { type: 'view', place: key, known: revision }, 'viewed', withinMs))
+    ?.message
 }
 
 /**
  * Reads all keys of a kind that hold something, or the one that is named.
- * @param most reads so many of them at most
+ * @param limit the maximum number of keys
  * @throws CommandError
  */
 export async function readKeys(
@@ -52,22 +53,22 @@ export async function readKeys(
   group: GroupId,
   kind: KeyKind,
   name: string | undefined,
-  most: number = Infinity,
+  limit: number = Infinity,
 ): Promise<readonly Viewed[]> {
-  const places = name === undefined ? await listKeys(client, group, kind, most) : [typedKey(kind, name)]
-  const viewed = await Promise.all(places.map((place) => readKey(client, group, place)))
+  const keys = name === undefined ? await listKeys(client, group, kind, limit) : [typedKey(kind, name)]
+  const viewed = await Promise.all(keys.map((key) => readKey(client, group, key)))
   return viewed.filter(({ occupants }) => occupants.length > 0)
 }
 
-async function listKeys(client: GroupClient, group: GroupId, kind: KeyKind, most: number): Promise<readonly Key[]> {
-  const places: Key[] = []
+async function listKeys(client: GroupClient, group: GroupId, kind: KeyKind, limit: number): Promise<readonly Key[]> {
+  const keys: Key[] = []
   for (;;) {
-    const after = places.at(-1)
-    const question = { type: 'survey', kind, ...(after !== undefined && { after }) } as const
-    const surveyed = await requestFromGroup(client, group, question, 'surveyed')
+    const after = keys.at(-1)
+    const request = { type: 'survey', kind, ...(after !== undefined && { after }) } as const
+    const surveyed = await requestFromGroup(client, group, request, 'surveyed')
     if (surveyed === undefined) throw noReplyError(client, group, 'unavailable', 'Try again.')
-    places.push(...surveyed.message.places)
-    if (surveyed.message.places.length < maxPlacesPerAnswer || places.length >= most) return places.slice(0, most)
+    keys.push(...surveyed.message.places)
+    if (surveyed.message.places.length < maxPlacesPerAnswer || keys.length >= limit) return keys.slice(0, limit)
   }
 }
 
@@ -82,8 +83,8 @@ function requestFromGroup<T extends 'viewed' | 'surveyed'>(
   return client.request<T>({ subject, message, answer, from: (by) => by.group === group, timeoutMs })
 }
 
-export function nameOf(place: Key): string {
-  return parseKey(place).name
+export function nameOf(key: Key): string {
+  return parseKey(key).name
 }
 
 /** The holder of a key, as `--json` prints it. */

@@ -35,7 +35,7 @@ export async function requestMembers(
 export type AcceptedChange = Omit<Reconfigured, 'refused'>
 
 /** A change that was not made, or may have been made. */
-class UndoneError extends CommandError {
+class MemberChangeError extends CommandError {
   /** Whether the same change may succeed later. */
   readonly retryable: boolean
 
@@ -60,7 +60,7 @@ export interface WantedChange extends RetryOptions {
 }
 
 /** Pause between two attempts. */
-const againMs = 500
+const retryPauseMs = 500
 
 /**
  * Repeats an attempt until it succeeds.
@@ -72,17 +72,17 @@ async function retryUntilDone<T>(
   attempt: () => Promise<T>,
 ): Promise<T> {
   const untilMs = clock.nowMs() + retryForMs
-  let told: string | undefined
+  let lastReported: string | undefined
   for (;;) {
     try {
       return await attempt()
     } catch (error) {
-      const mayPass = error instanceof UndoneError && error.retryable && clock.nowMs() < untilMs
+      const mayPass = error instanceof MemberChangeError && error.retryable && clock.nowMs() < untilMs
       if (!mayPass) throw error
-      if (error.message !== told) waits?.(error.message)
-      told = error.message
+      if (error.message !== lastReported) waits?.(error.message)
+      lastReported = error.message
     }
-    await new Promise<void>((resolve) => clock.after(againMs, resolve))
+    await new Promise<void>((resolve) => clock.after(retryPauseMs, resolve))
   }
 }
 
@@ -95,25 +95,25 @@ export function reconfigure(client: GroupClient, wanted: WantedChange): Promise<
 }
 
 async function requestChange(client: GroupClient, { group, change, replica }: WantedChange): Promise<AcceptedChange> {
-  const answered = await client.sendOrder(group, { type: 'reconfigure', change, replica }, 'reconfigured')
-  if (answered === undefined) {
-    throw new UndoneError(
+  const reply = await client.sendOrder(group, { type: 'reconfigure', change, replica }, 'reconfigured')
+  if (reply === undefined) {
+    throw new MemberChangeError(
       'unknown',
       `No leader of ${group} answered within ${client.timeoutMs / 1000} s. The command may have taken effect. Check with \`verdict status\`, ` +
         'or repeat the command, which is safe. If there is still no reply, check whether NATS lets this owner publish on the subject for operators.',
     )
   }
-  const { refused, ...taken } = answered.message
-  if (refused === undefined) return taken
+  const { refused, ...accepted } = reply.message
+  if (refused === undefined) return accepted
   if (refused.code === 'silent') throw noReplyError(replica)
   if (refused.code === 'notCaughtUp') throw notCaughtUpError(replica)
   if (refused.code === 'fixedMembers') throw fixedMembersError(group)
-  throw new UndoneError('unsafe', refused.message, refused.retryable)
+  throw new MemberChangeError('unsafe', refused.message, refused.retryable)
 }
 
 /** Error for an added replica that does not reply. */
-function noReplyError(replica: string): UndoneError {
-  return new UndoneError(
+function noReplyError(replica: string): MemberChangeError {
+  return new MemberChangeError(
     'unsafe',
     `${replica} does not answer. Start it with the command that \`verdict group add\` printed. If it is running, ` +
       'its /readyz endpoint reports what is missing, such as NATS permissions.',
@@ -121,8 +121,8 @@ function noReplyError(replica: string): UndoneError {
 }
 
 /** Error for a change of the members of a group on Paxos. */
-function fixedMembersError(group: GroupId): UndoneError {
-  return new UndoneError(
+function fixedMembersError(group: GroupId): MemberChangeError {
+  return new MemberChangeError(
     'unsafe',
     `${group} is on Paxos, so it cannot change its replicas or replace a lost disk. Nothing was changed. To move to Raft, ` +
       'back up the group with `verdict group save`, stop all its replicas permanently, ' +
@@ -131,8 +131,8 @@ function fixedMembersError(group: GroupId): UndoneError {
   )
 }
 
-function notCaughtUpError(replica: string): UndoneError {
-  return new UndoneError('unsafe', `${replica} has not caught up with the log yet.`)
+function notCaughtUpError(replica: string): MemberChangeError {
+  return new MemberChangeError('unsafe', `${replica} has not caught up with the log yet.`)
 }
 
 /** Entries that a replica may lack and still count as up to date. A leader gives it its vote with about as many missing. */
@@ -142,16 +142,11 @@ const maxLag = 1024
  * Waits until a replica runs and has the group's log.
  * @throws UndoneError if it has not in time
  */
-export function waitForLog(
-  client: GroupClient,
-  group: GroupId,
-  replica: string,
-  patience: RetryOptions,
-): Promise<void> {
-  return retryUntilDone(client, patience, async () => {
-    const own = await requestStatus(client, group, replica)
-    if (own === undefined) throw noReplyError(replica)
-    const leading = own.leader === undefined ? undefined : await requestStatus(client, group, own.leader)
-    if (leading === undefined || own.lastIndex + maxLag < leading.commitIndex) throw notCaughtUpError(replica)
+export function waitForLog(client: GroupClient, group: GroupId, replica: string, retry: RetryOptions): Promise<void> {
+  return retryUntilDone(client, retry, async () => {
+    const report = await requestStatus(client, group, replica)
+    if (report === undefined) throw noReplyError(replica)
+    const leading = report.leader === undefined ? undefined : await requestStatus(client, group, report.leader)
+    if (leading === undefined || report.lastIndex + maxLag < leading.commitIndex) throw notCaughtUpError(replica)
   })
 }

@@ -9,7 +9,7 @@ export interface GroupReports {
   readonly answered: readonly ReplicaReply[]
 }
 
-/** Reply of one replica; without `report` there was none, or `why` says why it could not be used. */
+/** Reply of one replica; without `report` there was none, or `why` explains why it could not be used. */
 export interface ReplicaReply {
   readonly replica: string
   readonly report?: StatusReport
@@ -30,15 +30,15 @@ export interface ClockDifference {
  */
 export async function requestReports(client: GroupClient, { group, replicas }: KnownGroup): Promise<GroupReports> {
   const answered: ReplicaReply[] = []
-  const askAll = async (ids: readonly string[]): Promise<void> => {
+  const requestAll = async (ids: readonly string[]): Promise<void> => {
     const others = ids.filter((id) => !answered.some(({ replica }) => replica === id))
     if (others.length === 0) return
-    answered.push(...(await Promise.all(others.map((replica) => askOne(client, group, replica)))))
-    await askAll(membersOf(answered).all)
+    answered.push(...(await Promise.all(others.map((replica) => requestReport(client, group, replica)))))
+    await requestAll(membersOf(answered).all)
   }
-  await askAll(replicas)
+  await requestAll(replicas)
   const isLed = answered.some(({ report }) => report?.role === 'leader')
-  if (!isLed) await askAll(await otherReplicas(client, group))
+  if (!isLed) await requestAll(await otherReplicas(client, group))
   return { group, answered }
 }
 
@@ -52,7 +52,7 @@ async function otherReplicas(client: GroupClient, group: GroupId): Promise<reado
   }
 }
 
-async function askOne(client: GroupClient, group: GroupId, replica: string): Promise<ReplicaReply> {
+async function requestReport(client: GroupClient, group: GroupId, replica: string): Promise<ReplicaReply> {
   const { clock } = client.world
   const sentMs = clock.wallMs()
   try {

@@ -3,7 +3,7 @@ import { envText } from '@verdict/runtime'
 import { CommandError } from '../terminal/exit-codes.ts'
 
 /**
- * Reads a transaction id as people copy it: with quotes or a comma around it, broken over two lines, or in capitals.
+ * Reads a transaction id as users paste it: with quotes or a comma around it, broken over two lines, or in capitals.
  * @throws ProtocolError
  */
 export function typedId(text: string): TransactionId {
@@ -22,7 +22,7 @@ export function typedId(text: string): TransactionId {
 const callInKey = /^([1-9]\d{0,4}|[\w-]{20}|\d{4}-\d\d-\d\dT[\d:.]+Z)(\.[a-z0-9-]{1,24})*$/
 
 /**
- * Reads the key of a deferred call as people copy it. Only the id may be in capitals: a hash has both.
+ * Reads the key of a deferred call as users paste it. Only the id may be in capitals: a hash has both.
  * @throws ProtocolError, CommandError
  */
 export function typedCallKey(text: string): CallKey {
@@ -36,7 +36,7 @@ export function typedCallKey(text: string): CallKey {
   )
 }
 
-/** Reads a name as people type it. Names of groups, services and namespaces have no capitals. */
+/** Reads a name as users type it. Names of groups, services and namespaces have no capitals. */
 export function typedName(text: string): string {
   return envText(text).toLowerCase()
 }

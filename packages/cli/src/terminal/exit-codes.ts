@@ -24,7 +24,7 @@ export const exitCodes = {
 
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes]
 
-/** A command failed. The message says what was wrong, what was expected and what to do. */
+/** A command failed. The message states what was wrong, what was expected and what to do. */
 export class CommandError extends Error {
   override readonly name = 'CommandError'
   readonly exitCode: ExitCode

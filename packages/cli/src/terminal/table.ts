@@ -14,17 +14,17 @@ const gap = '  '
 export function table(columns: readonly Column[], rows: readonly (readonly Cell[])[], paint: Paint): string {
   const titles = columns.map(({ title }): Cell => ({ text: title, style: 'bold' }))
   const lines = [titles, ...rows]
-  const widths = columns.map((_, place) =>
-    lines.reduce((width, cells) => Math.max(width, textOf(cells[place]).length), 0),
+  const widths = columns.map((_, index) =>
+    lines.reduce((width, cells) => Math.max(width, textOf(cells[index]).length), 0),
   )
   const line = (cells: readonly Cell[]): string =>
     columns
-      .map(({ align }, place) => {
-        const text = textOf(cells[place])
-        const padding = ' '.repeat((widths[place] ?? 0) - text.length)
-        const painted = paintCell(cells[place], paint)
+      .map(({ align }, index) => {
+        const text = textOf(cells[index])
+        const padding = ' '.repeat((widths[index] ?? 0) - text.length)
+        const painted = paintCell(cells[index], paint)
         if (align === 'right') return `${padding}${painted}`
-        return place === columns.length - 1 ? painted : `${painted}${padding}`
+        return index === columns.length - 1 ? painted : `${painted}${padding}`
       })
       .join(gap)
   return lines.map((cells) => `${line(cells)}\n`).join('')

@@ -44,7 +44,7 @@ describe('the configuration', () => {
     })
   })
 
-  test('takes the environment before the file, and the file before the defaults', async () => {
+  test('prefers the environment to the file, and the file to the defaults', async () => {
     await withFile('{ "replica": "n9", "httpPort": 9000, "logLevel": "warn" }', (file) => {
       const settings = readConfiguration({ ...needed, VERDICT_CONFIG: file, VERDICT_HTTP_PORT: '9001' })
       expect(settings).toMatchObject({ replica: 'n1', httpPort: 9001, logLevel: 'warn', httpHost: '127.0.0.1' })
@@ -83,14 +83,14 @@ describe('the configuration', () => {
     })
   })
 
-  test('refuses a name that it does not know: a misspelt one would be ignored in silence', () => {
+  test('refuses an unknown variable, so that a misspelt name is not ignored', () => {
     expect(fault({ ...needed, VERDICT_NAT_URL: 'nats://nats:4222' })).toMatch(
       /^VERDICT_NAT_URL: no such setting\. Expected one of .*VERDICT_NATS_URL/,
     )
   })
 
   test.each(['VERDICT', 'VERDICT_COORDINATOR', 'VERDICT_NATS', 'VERDICT_HTTP'])(
-    'takes what Kubernetes says of a Service %s for no setting',
+    'ignores the variables that Kubernetes sets for a Service %s',
     (service) => {
       const links = {
         [`${service}_SERVICE_HOST`]: '10.96.12.7',
@@ -120,7 +120,7 @@ describe('the configuration', () => {
     })
   })
 
-  test('says which value of the file is wrong, and what would go before it', async () => {
+  test('names the invalid value in the file, and the variable that would override it', async () => {
     await withFile('{ "httpPort": "many" }', (file) => {
       expect(fault({ ...needed, VERDICT_CONFIG: file })).toContain(`httpPort in ${file} (or VERDICT_HTTP_PORT): `)
     })
@@ -134,13 +134,13 @@ describe('the configuration', () => {
     })
   })
 
-  test('refuses a file that is not there', () => {
+  test('refuses a file that does not exist', () => {
     expect(fault({ ...needed, VERDICT_CONFIG: 'never-made.json' })).toMatch(/^VERDICT_CONFIG: expected .*\(ENOENT: /)
   })
 })
 
 describe('the command line of a replica', () => {
-  test('goes before the environment, and is named when it is wrong', () => {
+  test('overrides the environment, and an invalid option is named in the error', () => {
     const given = { ...needed, VERDICT_NAMESPACE: 'one', VERDICT_HTTP_PORT: '1' }
     expect(readConfiguration(given, { namespace: 'Two', httpPort: '2' })).toMatchObject({
       namespace: 'two',
@@ -149,19 +149,19 @@ describe('the command line of a replica', () => {
     expect(() => readConfiguration(given, { httpPort: 'x' })).toThrow('--http-port: expected a number')
   })
 
-  test('names another login than the environment, and takes the password of a user from there', () => {
+  test("overrides the login of the environment, but reads the user's password from there", () => {
     const given = { ...needed, VERDICT_NATS_TOKEN: 't', VERDICT_NATS_CREDS: 'file', VERDICT_NATS_PASSWORD: 'p' }
     const { natsUser, natsPassword, natsToken, natsCreds } = readConfiguration(given, { natsUser: 'ops' })
     expect({ natsUser, natsPassword, natsToken, natsCreds }).toEqual({ natsUser: 'ops', natsPassword: 'p' })
     expect(readConfiguration(given, { natsNkey: 'seed' }).natsPassword).toBeUndefined()
   })
 
-  test('may stand where those of other commands are set, too', () => {
+  test('works while the variables of other commands are set', () => {
     expect(readConfiguration({ ...needed, VERDICT_OWNER: 'ops', VERDICT_GROUP: 'eu' })).toMatchObject({ group: 'eu' })
   })
 })
 
-test('settings have the names that the other commands have', async () => {
+test('settings have the same names as in the other commands', async () => {
   const { out } = await new FakeGroup().run('status', '--help')
   const shared = [...out.replaceAll(/\s+/g, ' ').matchAll(/(--[\w-]+) <(?:(?! --).)*?env: (VERDICT_\w+)/g)]
   expect(shared.map(([, flag]) => flag)).toEqual(['--servers', '--namespace', '--owner', '--group'])

@@ -25,7 +25,7 @@ test('a failure of the replica is fatal, with its cause', () => {
   expect(lines).toMatchObject([{ level: fatal, err: { message: 'the disk is full' } }])
 })
 
-test('a line about another replica says who that is, and who writes it', () => {
+test('a line about another replica names both the peer and the replica that logs', () => {
   const { events, lines } = recorded()
   const replica = 'n2' as ReplicaId
   events.write({ kind: 'raft', event: { kind: 'followerSilent', replica, silentMs: 5_000 } })
@@ -56,7 +56,7 @@ test('a flood of messages of other replicas that cannot be used writes few lines
   expect(lines.map(({ dropped }) => dropped)).toEqual([1, 2, 4, 8, 16, 32, 64, 128, 256])
 })
 
-test('what each batch and each decision does is not logged', () => {
+test('single batches and decisions are not logged', () => {
   const { events, lines } = recorded()
   events.write({ kind: 'settled', count: 3 })
   events.write({ kind: 'raft', event: { kind: 'appended', entries: 3, flushMs: 1 } })

@@ -28,13 +28,13 @@ describe('/livez', () => {
     ['knows no leader', leaderless],
     ['lags', lagging],
     ['stops', stopping],
-  ])('is answered by a replica that %s: a restart would not help', (_, subject) => {
+  ])('succeeds for a replica that %s, because a restart would not help', (_, subject) => {
     expect(answer('GET', '/livez', subject)).toMatchObject({ code: 200, body: 'ok\n' })
   })
 })
 
 describe('/readyz', () => {
-  test('is answered by a replica that knows its leader and has applied what is committed', () => {
+  test('succeeds for a replica that knows its leader and has applied the committed entries', () => {
     expect(answer('GET', '/readyz', following)).toMatchObject({ code: 200, body: 'ok\n' })
   })
 
@@ -66,20 +66,20 @@ describe('/readyz', () => {
     ],
     ['may not speak', mute, 'failed permissions: NATS does not let it speak.'],
     ['stops', stopping, 'failed process: stopping'],
-  ])('is refused by a replica that %s, with the reason', (_, subject, reason) => {
+  ])('fails with the reason for a replica that %s', (_, subject, reason) => {
     const { code, body } = answer('GET', '/readyz', subject)
     expect(code).toBe(503)
     expect(body.split('\n')).toContainEqual(reason)
   })
 
-  test('lists its checks when asked to', () => {
+  test('lists its checks with ?verbose', () => {
     expect(answer('GET', '/readyz?verbose', following).body).toBe(
       'ok process: serving\nok leader: n2 in term 3\nok applied: 20000 of 20000\nok permissions: complete\n',
     )
   })
 })
 
-test('/status tells what the replica knows, once it has started', () => {
+test('/status returns the status of the replica once it has started', () => {
   expect(JSON.parse(answer('GET', '/status', following).body)).toMatchObject({ leader: 'n2', term: 3 })
   expect(answer('GET', '/status', starting).code).toBe(503)
 })
@@ -95,7 +95,7 @@ test.each([
   expect(answer(method, url, following).code).toBe(code)
 })
 
-test('a replica that NATS does not admit says so, and does not speak of a majority', () => {
+test('a replica that NATS rejects reports that error instead of a missing majority', () => {
   const why = 'NATS at tls://nats refuses the password of main-n1.'
   const { code, body } = answer('GET', '/readyz', serving({ leader: undefined } as never, undefined, why))
   expect(code).toBe(503)

@@ -23,12 +23,12 @@ const settings = {
 }
 
 let nats: ConfiguredNats | undefined
-let place: string
+let address: string
 
 beforeEach(async () => {
   if (nats !== undefined) return
   nats = await startConfiguredNats(`authorization { user: shop, password: ${secret} }`)
-  place = `127.0.0.1:${nats.port}`
+  address = `127.0.0.1:${nats.port}`
   await verdict('group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', group)
 })
 
@@ -42,19 +42,19 @@ afterAll(async () => {
 })
 
 test('every role and the command line log in by the same variables, or by the address', async () => {
-  const replica = new ReplicaProcess({ ...settings, ...login, VERDICT_NATS_URL: `nats://${place}` })
+  const replica = new ReplicaProcess({ ...settings, ...login, VERDICT_NATS_URL: `nats://${address}` })
   try {
     await replica.start()
-    const variables = { ...login, VERDICT_NATS_URL: `nats://${place}` }
+    const variables = { ...login, VERDICT_NATS_URL: `nats://${address}` }
     expect(await verdictUnder(variables, 'status')).toMatchObject({ code: 0, err: '' })
     const password = { VERDICT_NATS_PASSWORD: secret }
-    expect(await verdictUnder(password, 'status', '--servers', place, '--user', 'shop')).toMatchObject({ code: 0 })
-    expect(await verdict('status', '--servers', `nats://shop:${secret}@${place}`)).toMatchObject({ code: 0, err: '' })
+    expect(await verdictUnder(password, 'status', '--servers', address, '--user', 'shop')).toMatchObject({ code: 0 })
+    expect(await verdict('status', '--servers', `nats://shop:${secret}@${address}`)).toMatchObject({ code: 0, err: '' })
     const file = join(folder.path, 'n1.json')
     writeFileSync(file, JSON.stringify({ natsUser: 'shop', natsPassword: secret, natsUrl: 'nats://127.0.0.1:1' }))
-    const beside = { VERDICT_CONFIG: file, VERDICT_NATS_URL: `nats://${place}` } // as in the container of a replica
+    const beside = { VERDICT_CONFIG: file, VERDICT_NATS_URL: `nats://${address}` } // as in the container of a replica
     expect(await verdictUnder(beside, 'status')).toMatchObject({ code: 0, err: '' })
-    const refused = await verdict('status', '--servers', `nats://shop:wrong@${place}`)
+    const refused = await verdict('status', '--servers', `nats://shop:wrong@${address}`)
     expect(refused).toMatchObject({ code: 4, err: expect.stringContaining('the server rejected the user shop') })
     expect(refused.err).not.toContain('wrong@')
 
@@ -68,24 +68,24 @@ test('every role and the command line log in by the same variables, or by the ad
   }
 })
 
-test('a replica that is not admitted says why, once, and goes on trying', async () => {
+test('a replica that NATS rejects logs the reason once, and keeps retrying', async () => {
   const port = String(await freePort())
-  const servers = `nats://shop:not-${secret}@${place}`
+  const servers = `nats://shop:not-${secret}@${address}`
   const replica = new ReplicaProcess({ ...settings, VERDICT_NATS_URL: servers, VERDICT_HTTP_PORT: port })
   try {
     await replica.start('NATS reported an error')
     const ready = await fetch(`http://127.0.0.1:${port}/readyz`)
     expect(await ready.text()).toMatch(/^failed process: starting: .* rejected the user shop/)
-    const said = JSON.stringify(replica.lines)
-    expect(said).toMatch(/the server rejected the user shop.*VERDICT_NATS_USER/)
-    expect(said).not.toContain(secret)
+    const output = JSON.stringify(replica.lines)
+    expect(output).toMatch(/the server rejected the user shop.*VERDICT_NATS_USER/)
+    expect(output).not.toContain(secret)
     expect(await replica.end('SIGTERM')).toBe(0)
   } finally {
     await replica.discard()
   }
 })
 
-test('a replica whose login cannot be used at all ends, as with any setting', async () => {
+test('a replica exits if its login is invalid, as for any other invalid setting', async () => {
   const { code, err } = await runReplica({
     ...settings,
     VERDICT_HTTP_PORT: '0',
@@ -94,10 +94,10 @@ test('a replica whose login cannot be used at all ends, as with any setting', as
   expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('VERDICT_NATS_CREDS') })
 })
 
-test.runIf(process.platform === 'linux')('the command line shows no login to who lists processes', async () => {
+test.runIf(process.platform === 'linux')('the command line hides its login from the process list', async () => {
   const program = join(import.meta.dirname, '../../../../packages/cli/src/main.ts')
-  const asked = ['status', '--group', 'unknown', '--timeout', '60', '--servers', `nats://shop:${secret}@${place}`]
-  const child = spawn(process.execPath, [...startOptions, program, ...asked], { stdio: 'ignore' })
+  const args = ['status', '--group', 'unknown', '--timeout', '60', '--servers', `nats://shop:${secret}@${address}`]
+  const child = spawn(process.execPath, [...startOptions, program, ...args], { stdio: 'ignore' })
   try {
     const shown = (): string => readFileSync(`/proc/${child.pid}/cmdline`, 'utf8')
     await vi.waitFor(() => expect(shown().replaceAll('\0', '')).toBe('verdict'), { timeout: 20_000, interval: 20 })
@@ -113,7 +113,7 @@ test('the command line takes files for login and TLS', async () => {
   const { ca, server, client } = makeCertificates(folder.path, 'IP:127.0.0.1')
   const tls = `tls { cert_file: "${server.cert}", key_file: "${server.key}", ca_file: "${ca}", verify: true }`
   await using strict = await startConfiguredNats(`${tls}\nauthorization { users: [{ nkey: ${nkey.name} }] }`)
-  const asked = ['status', '--timeout', '0.1', '--servers', `tls://127.0.0.1:${strict.port}`, '--nkey', secret]
-  const { err } = await verdict(...asked, '--tls-ca', ca, '--tls-cert', client.cert, '--tls-key', client.key)
-  expect(err).toContain('No leader of the group main replied') // which is asked only once NATS has admitted us
+  const args = ['status', '--timeout', '0.1', '--servers', `tls://127.0.0.1:${strict.port}`, '--nkey', secret]
+  const { err } = await verdict(...args, '--tls-ca', ca, '--tls-cert', client.cert, '--tls-key', client.key)
+  expect(err).toContain('No leader of the group main replied') // the request is sent only after NATS has accepted the login
 })

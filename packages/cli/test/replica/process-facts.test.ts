@@ -16,6 +16,6 @@ test.each([
   ['a unit', { SYSTEMD_EXEC_PID: '7' }, 'systemd'],
   ['a shell of a unit', { SYSTEMD_EXEC_PID: '6' }, undefined],
   ['a terminal', {}, undefined],
-] as const)('the process of %s is started again by it', (_, env, supervisor) => {
+] as const)('supervisorOf recognizes the process of %s', (_, env, supervisor) => {
   expect(supervisorOf({ env, pid: 7 })).toBe(supervisor)
 })

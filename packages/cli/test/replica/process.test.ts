@@ -105,7 +105,7 @@ describe('a replica does not start', () => {
   })
 })
 
-test('a replica that still waits for NATS stops when it is asked to', async () => {
+test('a replica that still waits for NATS stops on a signal', async () => {
   const replica = new ReplicaProcess({ ...environmentOf('n1'), VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
   try {
     await replica.start('connecting to NATS')
@@ -115,7 +115,7 @@ test('a replica that still waits for NATS stops when it is asked to', async () =
   }
 })
 
-test('a replica whose log has no reader any more stops when it is asked to', async () => {
+test('a replica whose log has no reader any more stops on a signal', async () => {
   const replica = new ReplicaProcess({ ...environmentOf('n1'), VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
   try {
     await replica.start('connecting to NATS')
@@ -126,7 +126,7 @@ test('a replica whose log has no reader any more stops when it is asked to', asy
   }
 })
 
-test('a replica answers on every address, as in its image', async () => {
+test('a replica can listen on all addresses, as in its container image', async () => {
   const port = await freePort()
   const everywhere = { VERDICT_HTTP_HOST: '::', VERDICT_HTTP_PORT: String(port) }
   const replica = new ReplicaProcess({ ...environmentOf('n1'), ...everywhere, VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
@@ -149,7 +149,7 @@ describe('telemetry of a replica', () => {
 
   afterAll(() => nats.stop())
 
-  /** A replica that serves under these variables while something is done with it, and then stops as asked. */
+  /** Runs a replica with these variables during a callback, and then stops it gracefully. */
   async function serving(
     telemetry: Readonly<Record<string, string>>,
     observe: (replica: ReplicaProcess) => Promise<void>,
@@ -174,7 +174,7 @@ describe('telemetry of a replica', () => {
     ['OTEL_RESOURCE_ATTRIBUTES', 'team'],
     ['OTEL_BSP_EXPORT_TIMEOUT', 'soon'],
     ['OTEL_ATTRIBUTE_COUNT_LIMIT', 'many'],
-  ])('%s=%s is told by name, and the replica serves without', async (variable, found) => {
+  ])('%s=%s is reported by name, and the replica serves without telemetry', async (variable, found) => {
     await serving({ OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1', [variable]: found }, async (replica) => {
       const warnings = replica.lines.filter(({ level }) => Number(level) > 30)
       expect(warnings).toEqual([expect.objectContaining({ variable, found, expected: expect.any(String) })])
@@ -182,13 +182,13 @@ describe('telemetry of a replica', () => {
     })
   })
 
-  test('is not in the way of a replica whose collector is down', async () => {
+  test('does not disturb the replica if the collector is down', async () => {
     await serving({ OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1' }, async (replica) => {
       expect(await replica.get('/livez')).toEqual({ code: 200, body: 'ok\n' })
     })
   })
 
-  test('is there for Prometheus', async () => {
+  test('can be scraped by Prometheus', async () => {
     const port = await freePort()
     const telemetry = { OTEL_METRICS_EXPORTER: 'prometheus', OTEL_EXPORTER_PROMETHEUS_PORT: String(port) }
     await serving(telemetry, async () => {
@@ -205,16 +205,16 @@ describe('telemetry of a replica', () => {
 describe('three replicas as processes', () => {
   let nats: NatsServer
   let replicas: ReadonlyMap<string, ReplicaProcess>
-  let asking: readonly string[]
+  let connectionArgs: readonly string[]
 
   async function status(): Promise<GroupStatus> {
     const manifest = join(folder, 'group', 'manifest.json')
-    const { out } = await verdict('status', '--json', '--timeout', '1', '--manifest', manifest, ...asking)
+    const { out } = await verdict('status', '--json', '--timeout', '1', '--manifest', manifest, ...connectionArgs)
     return JSON.parse(out) as GroupStatus
   }
 
   /** The status once there is a leader that every replica which answers follows. */
-  function settledStatus(): Promise<GroupStatus & { readonly leader: string }> {
+  function stableStatus(): Promise<GroupStatus & { readonly leader: string }> {
     return vi.waitFor(async () => {
       const { leader, ...rest } = await status()
       if (leader === null) throw new Error('no replica leads')
@@ -231,7 +231,7 @@ describe('three replicas as processes', () => {
 
   beforeAll(async () => {
     nats = await startNats()
-    asking = ['--servers', nats.url, '--namespace', namespace]
+    connectionArgs = ['--servers', nats.url, '--namespace', namespace]
     replicas = new Map(
       names.map((name) => [name, new ReplicaProcess({ ...environmentOf(name), VERDICT_NATS_URL: nats.url })]),
     )
@@ -244,7 +244,7 @@ describe('three replicas as processes', () => {
   })
 
   test('elect one leader, and all are ready', async () => {
-    const { replicas: found } = await settledStatus()
+    const { replicas: found } = await stableStatus()
     expect(found.map(({ replica, answered }) => ({ replica, answered }))).toEqual(
       names.map((replica) => ({ replica, answered: true })),
     )
@@ -256,13 +256,13 @@ describe('three replicas as processes', () => {
   })
 
   test('are found by the name of their group alone', async () => {
-    const { code, out } = await verdict('status', ...asking)
+    const { code, out } = await verdict('status', ...connectionArgs)
     expect(code).toBe(0)
     expect(out).toMatch(/^group main_[a-z2-7]{13}, led by n[123]$/m)
   })
 
-  test('keep a second process off their stores, and go on', async () => {
-    const before = await settledStatus()
+  test('refuse a second process on their stores, and keep running', async () => {
+    const before = await stableStatus()
     const { code, err } = await runReplica({
       ...environmentOf(before.leader),
       VERDICT_NATS_URL: nats.url,
@@ -272,31 +272,31 @@ describe('three replicas as processes', () => {
     expect(err).toContain(
       `${join(folder, 'group', before.leader)} is in use by process ${replica(before.leader).pid} on`,
     )
-    expect((await settledStatus()).leader).toBe(before.leader)
+    expect((await stableStatus()).leader).toBe(before.leader)
     expect(await replica(before.leader).get('/readyz')).toEqual({ code: 200, body: 'ok\n' })
   })
 
-  test('tell what is recorded of a transaction: nothing of one that never was', async () => {
+  test('report that an unknown transaction has no record', async () => {
     const manifest = parseManifest(readFileSync(join(folder, 'group', 'manifest.json'), 'utf8'))
     const { name: group, incarnation } = manifest
     const id = makeId(
       { group, incarnation, epoch: 1 as Epoch, owner: ownerName('checkout'), mark: 'kept' },
       randomBytes(12),
     )
-    const { code, out } = await verdict('txn', 'show', id, '--json', ...asking)
+    const { code, out } = await verdict('txn', 'show', id, '--json', ...connectionArgs)
     expect({ code, shown: JSON.parse(out) }).toEqual({ code: 3, shown: { id, recorded: false, found: 'none' } })
-    const list = await verdict('txn', 'list', '--in-doubt', '--json', ...asking)
+    const list = await verdict('txn', 'list', '--in-doubt', '--json', ...connectionArgs)
     expect({ code: list.code, shown: JSON.parse(list.out) }).toMatchObject({
       code: 0,
       shown: { unsettled: 0, transactions: [] },
     })
   })
 
-  test('go on under another leader when theirs is asked to stop, and take it back as one of them when it returns', async () => {
-    const before = await settledStatus()
+  test('elect another leader if the leader is stopped, and accept it as a member when it returns', async () => {
+    const before = await stableStatus()
     expect(await replica(before.leader).end('SIGTERM')).toBe(0)
 
-    const after = await settledStatus()
+    const after = await stableStatus()
     expect(after.leader).not.toBe(before.leader)
     expect(after.replicas.find(({ replica }) => replica === before.leader)).toEqual({
       replica: before.leader,
@@ -305,7 +305,7 @@ describe('three replicas as processes', () => {
     })
 
     await replica(before.leader).start()
-    const again = await settledStatus()
+    const again = await stableStatus()
     expect(again.replicas.every(({ answered }) => answered)).toBe(true)
   })
 })

@@ -10,14 +10,14 @@ import { version } from '../../src/version.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..', '..')
 
-/** How a process ended, and what it said. */
+/** The exit code and output of a process. */
 export interface Ended {
   readonly code: number | null
   readonly out: string
   readonly err: string
 }
 
-/** Runs the command line tool in this process, which takes a tenth of the time of one of its own. */
+/** Runs the command line tool in this process, which is ten times faster than a child process. */
 export function verdict(...args: string[]): Promise<Ended> {
   return verdictUnder({}, ...args)
 }
@@ -25,14 +25,14 @@ export function verdict(...args: string[]): Promise<Ended> {
 /** Ends when the last command has. Commands run one after another, since each has the variables of the process for itself. */
 let lastCommand: Promise<unknown> = Promise.resolve()
 
-/** Runs the command line tool in this process under variables of its own. */
+/** Runs the command line tool in this process with these environment variables. */
 export function verdictUnder(environment: Readonly<Record<string, string>>, ...args: string[]): Promise<Ended> {
   const command = lastCommand.then(async () => {
     const outer = process.env
     process.env = withFileOf(cleanEnvironment(environment))
-    const said = { out: '', err: '' }
+    const output = { out: '', err: '' }
     const write = (stream: 'out' | 'err') => (text: string) => {
-      said[stream] += text
+      output[stream] += text
     }
     const terminal = { out: write('out'), err: write('err'), paint: (_: string, text: string) => text }
     try {
@@ -42,7 +42,7 @@ export function verdictUnder(environment: Readonly<Record<string, string>>, ...a
         random: systemRandom,
         withGroupClient,
       })
-      return { code, ...said }
+      return { code, ...output }
     } finally {
       process.env = outer
     }

@@ -6,7 +6,7 @@ const process = globalThis as { stockFolder?: string; loads?: number }
 process.loads = (process.loads ?? 0) + 1
 const { loads, stockFolder = '' } = process
 
-/** Code that is replaced while it runs: each time it was loaded it says another number. */
+/** Code that is replaced while it runs. It returns a different number after each load. */
 export const stock = defineParticipant({
   name: 'stock',
   resource: lmdb({ path: stockFolder, durability: 'weak' }),

@@ -19,7 +19,7 @@ export class NatsCluster implements AsyncDisposable {
   static async start(): Promise<NatsCluster> {
     const ports = await Promise.all(Array.from({ length: 2 * size }, freePort))
     const routes = ports.slice(size)
-    const cluster = new NatsCluster(ports.slice(0, size).map((port, place) => new Member(port, place, routes)))
+    const cluster = new NatsCluster(ports.slice(0, size).map((port, index) => new Member(port, index, routes)))
     await Promise.all(cluster.#members.map((member) => member.start()))
     return cluster
   }
@@ -45,12 +45,12 @@ class Member {
   readonly #guard = new Guard('KILL', this.#folder.path)
   #child: ChildProcess | undefined
 
-  constructor(port: number, place: number, routes: readonly number[]) {
+  constructor(port: number, index: number, routes: readonly number[]) {
     this.port = port
-    const others = routes.filter((_, other) => other !== place).map((route) => `nats://127.0.0.1:${route}`)
+    const others = routes.filter((_, other) => other !== index).map((route) => `nats://127.0.0.1:${route}`)
     const lines = [
       `listen: 127.0.0.1:${port}`,
-      `cluster { name: rolling, listen: 127.0.0.1:${routes[place]}, routes: [${others.join(', ')}] }`,
+      `cluster { name: rolling, listen: 127.0.0.1:${routes[index]}, routes: [${others.join(', ')}] }`,
       'lame_duck_duration: 30s', // the shortest that it takes; with few clients it is over much earlier
       'lame_duck_grace_period: 10ms',
     ]

@@ -1,4 +1,4 @@
-/** One instance of a bank, as a process that ends as the guide says. */
+/** One instance of a bank, as a process that shuts down as the guide describes. */
 import { defineBank } from './bank.ts'
 
 const { BANK = '', DATABASE_URL = '' } = process.env

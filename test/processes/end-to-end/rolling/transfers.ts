@@ -16,22 +16,22 @@ type Run = (verdict: Verdict, transfer: Transfer) => Promise<unknown>
 const move = ({ name, account }: Transfer, cents: number) => ({ transfer: name, account, cents })
 
 const interactive =
-  (to: string, isKept: boolean): Run =>
+  (to: string, hasIdempotencyKey: boolean): Run =>
   (verdict, transfer) => {
     const work = async (tx: Transaction): Promise<void> => {
       await tx.on<Bank>('north').move(move(transfer, -1))
       await pause(Math.random() * thoughtMs)
       await tx.on<Bank>(to).move(move(transfer, 1))
     }
-    return isKept ? verdict.transaction(work, { id: verdict.newId() }) : verdict.transaction(work)
+    return hasIdempotencyKey ? verdict.transaction(work, { id: verdict.newId() }) : verdict.transaction(work)
   }
 
 const oneShot =
-  (to: string, isKept: boolean): Run =>
+  (to: string, hasIdempotencyKey: boolean): Run =>
   (verdict, transfer) =>
     verdict.submit(
       [verdict.call<Bank>('north').move(move(transfer, -1)), verdict.call<Bank>(to).move(move(transfer, 1))],
-      isKept ? { id: verdict.newId() } : {},
+      hasIdempotencyKey ? { id: verdict.newId() } : {},
     )
 
 /**
@@ -40,18 +40,18 @@ const oneShot =
  */
 const kinds: Readonly<Record<string, { readonly run: Run; readonly callers: number }>> = {
   interactive: { run: interactive('south', false), callers: 4 },
-  'interactive, kept id': { run: interactive('south', true), callers: 4 },
+  'interactive, idempotency key': { run: interactive('south', true), callers: 4 },
   'interactive, lone': { run: interactive('north', false), callers: 4 },
   'one-shot': { run: oneShot('south', false), callers: 1 },
-  'one-shot, kept id': { run: oneShot('south', true), callers: 1 },
+  'one-shot, idempotency key': { run: oneShot('south', true), callers: 1 },
   'one-shot, lone': { run: oneShot('north', false), callers: 1 },
 }
 
-/** Callers that run transfers of all kinds without pause, each on an account of its own. */
+/** Callers that run transfers of all kinds without pause, each on a separate account. */
 export class Transfers {
   /** The names of those that were committed, by kind. */
   readonly committed: ReadonlyMap<string, string[]> = new Map(Object.keys(kinds).map((kind) => [kind, []]))
-  /** What callers were told instead. */
+  /** The errors of transfers that did not commit. */
   readonly failures: string[] = []
   readonly #verdict: Verdict
   readonly #callers: readonly Promise<void>[]

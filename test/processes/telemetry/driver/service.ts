@@ -1,4 +1,4 @@
-// A participant on PostgreSQL with one transaction, as the test starts it. Says its spans, one a line.
+// A participant on PostgreSQL that runs one transaction. It prints its spans, one per line.
 import { SpanKind, trace } from '@opentelemetry/api'
 import { startNodeSdk } from '@opentelemetry/sdk-node'
 import { InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace'
@@ -40,7 +40,7 @@ await using _serving = await payments.serve({ world: verdict.world })
 await using client = await connect({ world: verdict.world, owner: 'checkout' })
 for (const account of ['a1', 'a2']) {
   exporter.reset() // the second one finds its connections made
-  // Under an id that is kept it goes through the log, so that all of Verdict's own statements are seen.
+  // With an idempotency key the transaction goes through the log, so that all of Verdict's statements run.
   const options = { id: client.newId(), wait: 'applied' } as const
   await client.transaction((tx) => tx.on<typeof payments>('payments').charge({ account }), options)
 }
