@@ -7,6 +7,7 @@ import {
   type InstanceId,
   type LocalWork,
   type Namespace,
+  type OwnerName,
   type ParticipantName,
   receiveOperation,
   senderOf,
@@ -22,22 +23,22 @@ import { makeInstanceId } from '../core/instance-id.ts'
 import { type Counters, count, noCounters, type Observer } from '../core/observer-event.ts'
 import { groupAnswerOf } from '../core/outcome-action.ts'
 import type { CompleteSettings } from '../core/settings.ts'
-import { Outbox, type OutboxOptions } from '../outbox/outbox.ts'
+import { Outbox, type OutboxHost, type OutboxOptions } from '../outbox/outbox.ts'
 import { Instrumentation } from '../telemetry/instrumentation.ts'
-import { AdmissionQueue, type Admittable } from './admission-queue.ts'
+import { AdmissionQueue, type Admittable, lockTimeoutFor } from './admission-queue.ts'
 import { BranchTable } from './branch-table.ts'
 import { Branches } from './branches.ts'
+import { findOperation, unknownOperation } from './find-operation.ts'
 import { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
 import { InstanceReporter } from './instance-reporter.ts'
 import { JournalCleanup } from './journal-cleanup.ts'
 import { JournalSearch } from './journal-search.ts'
-import { outboxHost } from './outbox-host.ts'
 import { PhaseTwo } from './phase-two.ts'
 import { Publisher } from './publisher.ts'
-import { isStoreRemembered } from './remembered-store.ts'
 import { startResource, stopResource } from './resource-use.ts'
-import { StoreCheck } from './store-check.ts'
+import { tryOperation } from './run-operation.ts'
+import { isStoreRemembered, StoreCheck } from './store-check.ts'
 import { StuckBranches } from './stuck-branches.ts'
 
 /** The NATS queue group of a participant's instances: one of them gets each message. */
@@ -423,4 +424,22 @@ export class Instance {
 
 function noSchedules(participant: ParticipantName): string {
   return `${participant} has schedules, but its resource does not support them or lacks their table. \`verdict postgres schema\` or \`verdict mysql schema\` prints the SQL for the table.`
+}
+
+/** Gives the outbox what it needs of an instance. */
+function outboxHost(context: InstanceContext, admission: AdmissionQueue<Admittable>): OutboxHost {
+  const { participant, operations, facts, world, settings, instrumentation, emit, threw, changed } = context
+  return {
+    ...{ participant, operations, facts, world, settings, instrumentation, emit, threw, changed },
+    async admit(budgetMs) {
+      const slot: Admittable = { owner: participant as string as OwnerName }
+      const isAdmitted = admission.refusal(slot.owner) === undefined && (await admission.admit(slot, budgetMs))
+      return isAdmitted ? () => admission.release(slot) : undefined
+    },
+    lockTimeoutFor: (budgetMs) => lockTimeoutFor(context, budgetMs, budgetMs),
+    checkOperation: (operation) => findOperation(context, `${participant}.${operation.name}`, operation),
+    describeUnknown: (name) => unknownOperation(`${participant}.${name}`, name, Object.keys(operations)),
+    runOperation: (run) => tryOperation(context, run),
+    replyToOperator: (group, reply) => context.publisher.callEnded(group, reply),
+  }
 }

@@ -15,11 +15,11 @@ import {
 } from '@verdict/protocol'
 import type { Subscription, World } from '@verdict/runtime'
 import { ParticipantError } from '../core/errors.ts'
-import { fingerprintOf } from '../core/instance-id.ts'
+import { fingerprintOf, makeInstanceId } from '../core/instance-id.ts'
 import type { StoreIdentity } from '../core/row.ts'
 
 /** How long a starting instance waits for a reply. A leader may need a flush of its group for it. An instance that is slower hangs. */
-export const answerMs = 1_000
+const answerMs = 1_000
 
 /** Two instances that subscribed within this time of each other may have missed each other's question. */
 const newlyMs = 10_000
@@ -250,11 +250,46 @@ function movedError(participant: string, group: GroupId, other: KnownStore, { te
 }
 
 /** Returns undefined for a message that is damaged, or of a later version. It must not keep an instance from starting. */
-export function readMessage(payload: Uint8Array): Message | undefined {
+function readMessage(payload: Uint8Array): Message | undefined {
   try {
     return decodePacket(payload).message
   } catch (error) {
     if (error instanceof WireError) return undefined
     throw error
+  }
+}
+
+/** Asks whether a group remembers this store for a participant, without making it remember one. False if no group replies in time. */
+export async function isStoreRemembered(
+  {
+    world,
+    subjects,
+    participant,
+  }: { readonly world: World; readonly subjects: Subjects; readonly participant: ParticipantName },
+  { lineage, text }: { readonly lineage: string; readonly text: string },
+): Promise<boolean> {
+  const instance = makeInstanceId(world.random.bytes(12), undefined)
+  const replyTo = subjects.standingInstance(participant, instance)
+  const { promise, resolve } = Promise.withResolvers<boolean>()
+  const replies = world.bus.subscribe(replyTo, ({ payload }) => {
+    const reply = readMessage(payload)
+    if (reply?.type === 'recalled') resolve(reply.isRemembered === true)
+  })
+  const timer = world.clock.after(answerMs, () => resolve(false))
+  try {
+    const message: Recall = {
+      type: 'recall',
+      instance,
+      store: { mark: fingerprintOf(lineage), text: cutText(text) },
+      onlyAsks: true,
+    }
+    world.bus.publish(subjects.recall(participant), encodePacket({ request: 0, message }), {
+      replyTo,
+      onNoResponders: () => resolve(false),
+    })
+    return await promise
+  } finally {
+    timer.cancel()
+    replies.unsubscribe()
   }
 }
