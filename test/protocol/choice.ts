@@ -8,12 +8,12 @@ export function everyWay<Result>(run: (choose: Choose) => Result): readonly Resu
   for (let plan = plans.pop(); plan !== undefined; plan = plans.pop()) {
     const taken: number[] = []
     const choose: Choose = (...options) => {
-      const place = plan[taken.length] ?? 0
+      const index = plan[taken.length] ?? 0
       if (taken.length >= plan.length) {
         for (let other = options.length - 1; other > 0; other -= 1) plans.push([...taken, other])
       }
-      taken.push(place)
-      const chosen = options[place]
+      taken.push(index)
+      const chosen = options[index]
       if (chosen === undefined)
         throw new Error('Broken invariant: the same step offers other choices when it is run again.')
       return chosen

@@ -1,9 +1,9 @@
 import type { TransactionId } from '@verdict/protocol'
-import { describeList, describeTold, type ListName } from './describe-message.ts'
+import { describeList, describeResult, type ListName } from './describe-message.ts'
 import { advanceRun, newRun, type Plan, type Run, type RunEvent } from './run.ts'
 import type { Send } from './service.ts'
 
-/** A client on the stage, with one run of the transaction. */
+/** A client of a transcript, with one run of the transaction. */
 export class Client {
   readonly name: string
   readonly run: Run
@@ -20,13 +20,13 @@ export class Client {
     this.#show = show
   }
 
-  /** What it can tell its caller. */
+  /** The result that the client can return to its caller. */
   get knows(): string {
-    return this.isAlive ? `knows: ${describeTold(this.run.told)}` : 'is gone'
+    return this.isAlive ? `knows: ${describeResult(this.run.finalResult)}` : 'is gone'
   }
 
   take(event: RunEvent, id: TransactionId, send: Send): void {
-    const { sealed: sealedBefore, told: toldBefore } = this.run
+    const { sealed: sealedBefore, finalResult: resultBefore } = this.run
     let shown = sealedBefore
     advanceRun(this.run, event, id, this.#plan, (mail) => {
       const { sealed } = this.run
@@ -35,6 +35,6 @@ export class Client {
       shown = sealed
       send(this.name, mail)
     })
-    if (this.run.told !== toldBefore) this.#show(`${this.name} ${this.knows}`)
+    if (this.run.finalResult !== resultBefore) this.#show(`${this.name} ${this.knows}`)
   }
 }

@@ -23,13 +23,12 @@ interface Waiting {
   readonly mail: ModelMessage
 }
 
-/** More turns than any scene needs: a scene that does not come to rest is a mistake of the cores'. */
+/** More turns than any transcript needs. A transcript that does not end within them shows a bug in the cores. */
 const maxTurns = 1_000
 
 /**
- * A stage for the parts of the model, in which the protocol's cores run: one transaction, and no time, network or disk but what the
- * script says. Messages wait until `deliver` or `finish`, rows until `flush` or `finish`. Each command is answered with one line for
- * each thing that is said or done.
+ * Runs the parts of the model from a script: one transaction, with no time, network or disk except what the script commands. Messages wait until `deliver` or
+ * `complete`, and rows until `flush` or `complete`. Each command prints one line for each message or action.
  */
 export class CoreHarness {
   readonly #services = new Map<ParticipantName, Service>()
@@ -48,32 +47,32 @@ export class CoreHarness {
   run(line: string): readonly string[] {
     this.#lines = []
     const [command = '', ...words] = line.split(' ')
-    const [who = '', ...rest] = words
+    const [actor = '', ...rest] = words
     const commands: Readonly<Record<string, () => void>> = {
       participants: () => {
         for (const word of words) this.#open(word)
       },
-      lead: () => this.#lead(who),
-      keep: () => {
+      lead: () => this.#lead(actor),
+      'idempotency-key': () => {
         this.#mark = 'kept'
       },
-      call: () => this.#begin(who, rest, { calls: 1, isOneShot: false }),
-      called: () => this.#called(who, rest),
-      defer: () => this.#begin(who, rest, { calls: 2, isOneShot: false, defers: true }),
-      submit: () => this.#begin(who, rest, { calls: 0, isOneShot: true }),
-      again: () => this.#again(who),
+      call: () => this.#begin(actor, rest, { calls: 1, isOneShot: false }),
+      called: () => this.#called(actor, rest),
+      defer: () => this.#begin(actor, rest, { calls: 2, isOneShot: false, defers: true }),
+      submit: () => this.#begin(actor, rest, { calls: 0, isOneShot: true }),
+      again: () => this.#again(actor),
       deliver: () => this.#deliver(words[0]),
-      lose: () => this.#lose(who),
-      flush: () => this.#serviceOf(who).flush(this.#id, this.#send),
-      finish: () => this.#finish(),
-      fail: () => this.#serviceOf(who).fail(),
-      refuse: () => this.#serviceOf(who).refuse(),
-      read: () => this.#serviceOf(who).read(),
-      crash: () => this.#crash(who),
-      timeout: () => this.#timeout(who),
-      inquire: () => this.#atInstance(who, 'inquired'),
-      'rollback-prepared': () => this.#serviceOf(who).take({ kind: 'lost' }, this.#id, this.#send),
-      resolve: () => this.#resolve(who, rest.join(' ')),
+      lose: () => this.#lose(actor),
+      flush: () => this.#serviceOf(actor).flush(this.#id, this.#send),
+      complete: () => this.#complete(),
+      fail: () => this.#serviceOf(actor).fail(),
+      refuse: () => this.#serviceOf(actor).refuse(),
+      read: () => this.#serviceOf(actor).read(),
+      crash: () => this.#crash(actor),
+      timeout: () => this.#timeout(actor),
+      inquire: () => this.#atInstance(actor, 'inquired'),
+      'rollback-prepared': () => this.#serviceOf(actor).take({ kind: 'lost' }, this.#id, this.#send),
+      resolve: () => this.#resolve(actor, rest.join(' ')),
       status: () => this.#status(),
     }
     const act = commands[command]
@@ -141,7 +140,7 @@ export class CoreHarness {
     client.take({ kind: 'began' }, this.#id, this.#send)
   }
 
-  /** Begins where every call was answered, and shows how the client asks for the commit: what went before is in other scenes. */
+  /** Begins after all calls have replies, and shows the commit request. Other transcripts show the earlier steps. */
   #called(name: string, participants: readonly string[]): void {
     this.#begin(name, participants, { calls: 1, isOneShot: false })
     while (this.#clientOf(name)?.run.sealed === undefined) {
@@ -154,7 +153,7 @@ export class CoreHarness {
   #again(name: string): void {
     const client = this.#clientOf(name)
     if (client === undefined) throw new Error(`There is no client ${name}.`)
-    client.take({ kind: 'asked again' }, this.#id, this.#send)
+    client.take({ kind: 'resent' }, this.#id, this.#send)
   }
 
   /** The time of a leader's work, or of an open branch, is over. */
@@ -194,7 +193,7 @@ export class CoreHarness {
   }
 
   /** Messages arrive and rows are written until nothing is left to happen. */
-  #finish(): void {
+  #complete(): void {
     for (let turns = 0; turns < maxTurns; turns += 1) {
       const [next, ...rest] = this.#waiting
       this.#waiting = rest
@@ -249,12 +248,12 @@ export class CoreHarness {
   /** Whether the named instance listens, or any if none is named. */
   #reach(mail: ToParticipant, to = ''): boolean {
     const service = this.#serviceOf(mail.participant)
-    const places =
+    const indexes =
       mail.instance === 'all'
-        ? service.places
-        : [service.placeOf(mail.instance ?? instanceIn(to))].filter((n) => n >= 0)
-    for (const instance of places) service.take({ kind: 'received', instance, mail }, this.#id, this.#send)
-    return places.length > 0
+        ? service.indexes
+        : [service.indexOfInstance(mail.instance ?? instanceIn(to))].filter((n) => n >= 0)
+    for (const instance of indexes) service.take({ kind: 'received', instance, mail }, this.#id, this.#send)
+    return indexes.length > 0
   }
 
   /** The bus reports to a leader that no instance listens there. */
@@ -272,16 +271,16 @@ export class CoreHarness {
 
   #atInstance(name: string, kind: Exclude<ParticipantEvent['kind'], 'received' | 'lost'>): void {
     const service = this.#serviceOf(name)
-    const instance = service.placeOf(instanceIn(name))
+    const instance = service.indexOfInstance(instanceIn(name))
     service.take({ kind, instance }, this.#id, this.#send)
   }
 
-  /** An operator has mended by hand what a participant could not honour, and says so: the leader has it recorded. */
+  /** An operator has repaired the data of a hazard, and resolves the hazard. The leader proposes that to the log. */
   #resolve(name: string, because: string): void {
     const participant = participantName(name)
     const resolution = { by: 'an operator', as: ownerName('operator'), because, atMs: 0 }
     const command: Command = { kind: 'resolve', id: this.#id, participant, resolution }
-    this.#send(this.#leader?.name ?? 'nobody', { to: 'log', term: this.#term, command })
+    this.#send(this.#leader?.name ?? 'no leader', { to: 'log', term: this.#term, command })
   }
 
   #status(): void {

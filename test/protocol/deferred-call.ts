@@ -1,24 +1,24 @@
 import { beginTry, type CallRow, endTry, firstDue, firstForOthers, newRow, showsTry } from '@verdict/lmdb/internal'
 import type { CallTry } from '@verdict/participant'
-import { stateAfter, type TryResult } from '@verdict/participant/internal'
+import { type AttemptResult, stateAfter } from '@verdict/participant/internal'
 import { type GroupId, maxDeferredBytes, maxPassedCalls, type Token, type TransactionId } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import type { Choose } from './choice.ts'
 import { nothing, q, refusal } from './names.ts'
 
-/** The one call that a database keeps: its branch defers it, or passes on what is there already. */
+/** The only job in a database. The branch either defers it, or forwards it if it is already stored. */
 export interface DeferredCall {
-  /** Its row: from the commit of the branch until the call is done or undone. One that is passed on has its row until that commit. */
+  /** The job's row exists from the commit of the branch until the job is done or compensated. The row of a forwarded job exists until that commit. */
   row: CallRow | undefined
   /** How often its operation has taken effect. */
   done: number
-  /** How often its undo has taken its place. */
+  /** How often its compensation has replaced it. */
   undone: number
-  /** Whether a try had its effect outside of the database. From then on it is never refused: its key is known there. */
+  /** Whether an attempt has had an effect outside the database. The job is never refused after that, because the other system knows its key. */
   hasActed: boolean
   /** Whether the one instance that committed the branch may still try it from memory, without counting the try. */
   isFresh: boolean
-  /** Of a call that the branch passes on to another participant. */
+  /** Set for a job that the branch forwards to another participant. */
   readonly passing?: Passing
 }
 
@@ -30,16 +30,16 @@ interface Passing {
   isStopped: boolean
 }
 
-/** A try of the call at one instance. Its local transaction has locked the row while it is `open`. */
-export interface Try {
+/** An attempt of the job at one instance. While it is `open`, its local transaction locks the row. */
+export interface Attempt {
   readonly of: CallTry
   readonly stage: 'claimed' | 'open' | 'failed'
-  readonly result?: Exclude<TryResult, { kind: 'done' }>
+  readonly result?: Exclude<AttemptResult, { kind: 'done' }>
 }
 
-/** An instance that may make the call. */
+/** An instance that may run the job. */
 export interface Maker {
-  trying?: Try | undefined
+  trying?: Attempt | undefined
 }
 
 /** Beyond it a call fails no more, so that there is an end to the states. */
@@ -55,7 +55,7 @@ export function deferredCall(): DeferredCall {
   return { row: undefined, done: 0, undone: 0, hasActed: false, isFresh: true }
 }
 
-/** A call for `q`, which the database has kept before. */
+/** A job for `q` that is already stored in the database. */
 export function callForOther(): DeferredCall {
   const row = newRow({ key, operation, input: nothing, called: q }, { group }, 0)
   return { ...deferredCall(), row, isFresh: false, passing: { takenBy: undefined, others: 0, isStopped: false } }
@@ -89,13 +89,13 @@ export function stopCall(call: DeferredCall): void {
   call.passing.isStopped = true
 }
 
-/** Whether an instance that looks for calls to make finds this one. */
+/** Whether an instance that polls for jobs finds this one. */
 function isDue(row: CallRow): boolean {
   const of = { groups: [group], operations: [operation], isInterrupted: row.begun }
   return firstDue([[key, row]], of, Number.POSITIVE_INFINITY) !== undefined
 }
 
-/** Whether the instance can go on with its try, or begin one. */
+/** Whether the instance can go on with its attempt, or begin one. */
 export function mayTry(call: DeferredCall | undefined, { trying }: Maker, instances: readonly Maker[]): boolean {
   if (trying !== undefined) return true
   if (call?.row === undefined || !isDue(call.row) || isLocked(instances)) return false
@@ -103,7 +103,7 @@ export function mayTry(call: DeferredCall | undefined, { trying }: Maker, instan
   return call.row.tries < failingTries || instances.every((other) => other.trying === undefined)
 }
 
-/** The next step of a try: claimed, opened, made and, if that failed, settled. Anything may happen between two steps. */
+/** The next step of an attempt: claim, open, run, and record a failure. Any other event may happen between two steps. */
 export function advanceTry(
   call: DeferredCall | undefined,
   instance: Maker,
@@ -123,11 +123,11 @@ export function advanceTry(
       instance.trying = isTheirs ? undefined : { of, stage: 'open' }
       return
     case 'open':
-      instance.trying = made(call, of, choose)
+      instance.trying = runAttempt(call, of, choose)
       return
     case 'failed': {
       if (call.row !== undefined && trying.result !== undefined && !isTheirs) {
-        if (trying.result.kind === 'refused' && trying.result.hasUndo) {
+        if (trying.result.kind === 'refused' && trying.result.hasCompensation) {
           call.row = undefined
           call.undone += 1
         } else call.row = { ...call.row, ...endTry(of, stateAfter(trying.result, of.tries), 0) }
@@ -138,7 +138,7 @@ export function advanceTry(
   }
 }
 
-/** The instance that has committed the branch tries at once, others after a look, which counts the try. */
+/** The instance that has committed the branch runs the job at once. Other instances first claim it, which counts the attempt. */
 function claimed(call: DeferredCall, choose: Choose): CallTry {
   const { row } = call
   if (row === undefined) throw new Error('Broken invariant: a call is claimed that has no row.')
@@ -151,17 +151,17 @@ function claimed(call: DeferredCall, choose: Choose): CallTry {
 }
 
 /** The local transaction does the work and deletes the row, or does neither. Its instance may not learn which. */
-function made(call: DeferredCall, of: CallTry, choose: Choose): Try | undefined {
+function runAttempt(call: DeferredCall, of: CallTry, choose: Choose): Attempt | undefined {
   const mayFail = of.tries < failingTries
-  const refuses = call.hasActed ? [] : (['refuses', 'refuses, and has an undo'] as const)
-  const came = mayFail
-    ? choose('commits', 'commits unheard', 'rolls back unheard', 'fails', ...refuses)
+  const refuses = call.hasActed ? [] : (['refuses', 'refuses, and has a compensation'] as const)
+  const outcome = mayFail
+    ? choose('commits', 'commits without a reply', 'rolls back without a reply', 'fails', ...refuses)
     : choose('commits', ...refuses)
-  if (came === 'fails') return { of, stage: 'failed', result: { kind: 'failed', reason: refusal } }
-  if (came === 'refuses' || came === 'refuses, and has an undo')
-    return { of, stage: 'failed', result: { kind: 'refused', reason: refusal, hasUndo: came !== 'refuses' } }
+  if (outcome === 'fails') return { of, stage: 'failed', result: { kind: 'failed', reason: refusal } }
+  if (outcome === 'refuses' || outcome === 'refuses, and has a compensation')
+    return { of, stage: 'failed', result: { kind: 'refused', reason: refusal, hasCompensation: outcome !== 'refuses' } }
   call.hasActed = true
-  if (came === 'rolls back unheard') return undefined
+  if (outcome === 'rolls back without a reply') return undefined
   call.done += 1
   call.row = undefined
   return undefined

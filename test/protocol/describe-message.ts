@@ -9,14 +9,14 @@ import {
 } from '@verdict/protocol'
 import type { ModelMessage } from './message.ts'
 import type { Resource } from './resource.ts'
-import type { Told } from './run.ts'
+import type { FinalResult } from './run.ts'
 
 /** Names branch lists by letters, because equal lists are easier to see than equal digests. */
 export type ListName = (digest: Digest) => string
 
-// How transcripts show what is said and what is on disk: one line each, in the words of docs/internals/protocol.md.
+// How transcripts show messages and the contents of disks: one line each, in the terms of docs/internals/protocol.md.
 
-/** To whom it goes: `leader` is whichever replica leads. */
+/** The recipient of a message. `leader` is the replica that leads. */
 export function describeAddressee(mail: ModelMessage, clientOf: (run: number) => string): string {
   switch (mail.to) {
     case 'log':
@@ -113,17 +113,17 @@ export function describeRecord(record: DecisionRecord | undefined, listName: Lis
   return `${outcome} for ${listName(digest)}${found.join('')}${settled ? ', settled' : ''}`
 }
 
-/** What a client can tell its caller. */
-export function describeTold(told: Told | undefined): string {
-  switch (told) {
+/** Describes the result that a client returns to its caller. */
+export function describeResult(finalResult: FinalResult | undefined): string {
+  switch (finalResult) {
     case undefined:
       return 'nothing yet'
     case 'gave up':
-      return 'aborted, since its commit was never asked for'
+      return 'aborted, since its commit was never requested'
     case 'replayed':
       return 'committed, by the run before'
     default:
-      return told
+      return finalResult
   }
 }
 

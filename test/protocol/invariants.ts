@@ -6,7 +6,7 @@ import {
   type ParticipantName,
 } from '@verdict/protocol'
 import type { DeferredCall } from './deferred-call.ts'
-import type { ModelMessage, Word } from './message.ts'
+import type { ModelMessage, ParticipantMail } from './message.ts'
 import type { Participant } from './participant-state.ts'
 import type { Run } from './run.ts'
 import type { State } from './state.ts'
@@ -21,7 +21,7 @@ export function violationOf(world: StateSpace, state: State): string | undefined
     const what = violationOfCall(participant)
     if (what !== undefined) return what
   }
-  if (world.isLone) return violationAlone(participants, record, runs)
+  if (world.isLone) return violationOfOnePhaseRow(participants, record, runs)
   const read = violationOfReads(participants, record, runs)
   if (read !== undefined) return read
   const decider = oneWriter(world, runs)
@@ -29,7 +29,7 @@ export function violationOf(world: StateSpace, state: State): string | undefined
     const others = participants.filter(({ name }) => name !== decider)
     const wrote = others.find(({ resource: { row, effects } }) => row.state !== 'nothing' || effects.length > 0)
     if (wrote !== undefined) return `${decider} decides, and ${wrote.name} has a row`
-    return violationAlone(
+    return violationOfOnePhaseRow(
       participants.filter(({ name }) => name === decider),
       record,
       runs,
@@ -61,17 +61,17 @@ function violationOfCall({ name, resource: { row, call } }: Participant): string
   return `the branch of ${name} is ${row.state}, and its deferred call took effect ${call.done} times, was undone ${call.undone} times and ${call.row === undefined ? 'is gone' : 'waits'}`
 }
 
-/** A call for another participant is here until one transaction has passed it on (rule R31). No instance makes it here, and none passes on what was stopped. */
+/** A job for another participant stays here until one transaction has forwarded it (rule R31). It never runs here, and is not forwarded once stopped. */
 function violationOfPassing(
   name: ParticipantName,
   isPassed: boolean,
   { row, done, undone }: DeferredCall,
   { others, isStopped }: NonNullable<DeferredCall['passing']>,
 ): string | undefined {
-  if (done + undone > 0) return `${name} has made a call that is for another participant`
-  if (isStopped && row === undefined) return `${name} has passed on a call that an operator had stopped`
+  if (done + undone > 0) return `${name} has run a job that is for another participant`
+  if (isStopped && row === undefined) return `${name} has forwarded a job that an operator had stopped`
   const there = (row === undefined ? 0 : 1) + (isPassed ? 1 : 0) + others
-  return there === 1 ? undefined : `${name} has a call in ${there} places that it passes on`
+  return there === 1 ? undefined : `${name} has ${there} copies of a job that it forwards`
 }
 
 /** The participant that decides, since all others had only read and have ended (rule R9). */
@@ -93,12 +93,12 @@ function violationOfReads(
   for (const { name, resource } of participants)
     if (resource.ended.some((token) => resource.written.includes(token)))
       return `${name} has ended a branch that had written as if it had only read`
-  for (const { sealed, branches, told } of runs) {
+  for (const { sealed, branches, finalResult } of runs) {
     const isCommitted =
-      told === 'read-only' ||
+      finalResult === 'read-only' ||
       record?.outcome === 'committed' ||
       participants.some(({ resource: { row } }) => row.state === 'committed' && row.digest === sealed?.digest)
-    if (!isCommitted || (sealed === undefined && told !== 'read-only')) continue
+    if (!isCommitted || (sealed === undefined && finalResult !== 'read-only')) continue
     for (const { participant: name, opening } of branches.byParticipant.values()) {
       if (opening === undefined || sealed?.list.some(({ participant }) => participant === name)) continue
       const ended = participants.find((participant) => participant.name === name)?.resource.ended
@@ -116,11 +116,10 @@ function violationAt(
 ): string | undefined {
   const { row, effects } = resource
   if (effects.length > 1) return `effects of ${name} are there twice`
-  if (row.state === 'aborted' && record?.outcome !== 'aborted')
-    return `${name} is aborted without a record that says so`
+  if (row.state === 'aborted' && record?.outcome !== 'aborted') return `${name} is aborted without a matching record`
   if (row.state !== 'committed') return effects.length === 0 ? undefined : `the row of effects of ${name} is gone`
   if (record?.outcome !== 'committed' || record.digest !== row.digest)
-    return `${name} has committed without a record of its list that says so`
+    return `${name} has committed without a matching record of its list`
   const listed = runs
     .find(({ sealed }) => sealed?.digest === row.digest)
     ?.sealed?.list.find(({ participant }) => participant === name)
@@ -130,22 +129,26 @@ function violationAt(
   return undefined
 }
 
-/** A lone transaction is decided by its participant's row, and never by the group (rule R9). */
-function violationAlone(
+/** A one-phase commit is decided by its participant's row, and never by the group (rule R9). */
+function violationOfOnePhaseRow(
   participants: readonly Participant[],
   record: DecisionRecord | undefined,
   runs: readonly Run[],
 ): string | undefined {
   const [participant, ...others] = participants
-  if (participant === undefined || others.length > 0) return 'a lone transaction has other branches'
-  if (record !== undefined) return 'the group has decided a lone transaction'
+  if (participant === undefined || others.length > 0) return 'a one-phase commit has other branches'
+  if (record !== undefined) return 'the group has decided a one-phase commit'
   const { row, effects } = participant.resource
   if (effects.length !== (row.state === 'committed' ? 1 : 0))
     return `effects are there ${effects.length} times, the row is ${row.state}`
-  for (const { sealed, told } of runs) {
-    if (told === 'committed' && row.state !== 'committed') return `committed was told, and the row is ${row.state}`
-    if ((told === 'aborted' && row.state !== 'aborted') || (told === 'gave up' && row.state === 'committed'))
-      return `${told} was told, and the row is ${row.state}`
+  for (const { sealed, finalResult } of runs) {
+    if (finalResult === 'committed' && row.state !== 'committed')
+      return `committed was returned, and the row is ${row.state}`
+    if (
+      (finalResult === 'aborted' && row.state !== 'aborted') ||
+      (finalResult === 'gave up' && row.state === 'committed')
+    )
+      return `${finalResult} was returned, and the row is ${row.state}`
     if (row.state !== 'committed') continue
     const listed = sealed?.digest === row.digest ? sealed.list[0] : undefined
     if (listed === undefined) return 'a list was committed that no client sealed'
@@ -155,7 +158,7 @@ function violationAlone(
   return undefined
 }
 
-/** A commit rests on good votes: each is a promise that is kept from then on (rules R1, R2). */
+/** A commit requires a valid vote of every branch, and each prepared branch stays prepared until it commits (rules R1, R2). */
 function violationOfCommit(
   record: DecisionRecord,
   participants: readonly Participant[] | undefined,
@@ -178,7 +181,7 @@ function violationOfCommit(
   return undefined
 }
 
-/** Settled means done, everywhere, and never forgotten (rules R8, R10). */
+/** A transaction is settled only if every branch has applied the outcome (rules R8, R10). */
 function settledTooSoon(record: DecisionRecord, participants: readonly Participant[]): string | undefined {
   for (const { participant: name, vote, token } of record.branches) {
     const resource = participants.find((participant) => participant.name === name)?.resource
@@ -205,17 +208,17 @@ function boundTwice(runs: readonly Run[]): string | undefined {
   return undefined
 }
 
-/** What a caller was told at the end is so. */
+/** The final result that a caller received is true. */
 function violationFor(
-  { number, told, sealed }: Run,
-  isKept: boolean,
+  { number, finalResult, sealed }: Run,
+  hasIdempotencyKey: boolean,
   record: DecisionRecord | undefined,
   participants: readonly Participant[],
 ): string | undefined {
   const isOwn = record !== undefined && record.digest === sealed?.digest
   const wrong = (): string =>
-    `run ${number} was told "${told}", and ${record === undefined ? 'nothing' : record.outcome} is recorded`
-  switch (told) {
+    `run ${number} returned "${finalResult}", and ${record === undefined ? 'nothing' : record.outcome} is recorded`
+  switch (finalResult) {
     case 'committed':
       return isOwn && record.outcome === 'committed' ? undefined : wrong()
     case 'committed with hazards':
@@ -223,12 +226,12 @@ function violationFor(
       return record?.outcome === 'committed' ? undefined : wrong()
     case 'aborted':
       if (record === undefined) return wrong()
-      return record.outcome === 'committed' && (isKept || isOwn) ? wrong() : undefined
+      return record.outcome === 'committed' && (hasIdempotencyKey || isOwn) ? wrong() : undefined
     case 'gave up':
-      return !isKept && record?.outcome === 'committed' ? wrong() : undefined
+      return !hasIdempotencyKey && record?.outcome === 'committed' ? wrong() : undefined
     case 'read-only': {
       const wrote = participants.find(({ resource: { row } }) => 'digest' in row && row.digest === sealed?.digest)
-      return wrote === undefined ? undefined : `run ${number} was told "read-only", and ${wrote.name} has written`
+      return wrote === undefined ? undefined : `run ${number} returned "read-only", and ${wrote.name} has written`
     }
     case 'in doubt':
     case undefined:
@@ -245,20 +248,20 @@ export function violationOfStep(world: StateSpace, before: State, after: State):
   return `${first.outcome} was recorded, and ${then === undefined ? 'nothing' : `${then.outcome} of another decision`} is now`
 }
 
-/** What has come about in a state: a scenario in which nothing does would prove nothing. */
+/** The labels of what has happened in a state. A scenario in which nothing happens would prove nothing. */
 export function reachedIn(world: StateSpace, state: State): readonly string[] {
   const record = world.record(state)
   const recorded = record === undefined ? [] : [`${record.outcome}${record.settled ? ', settled' : ''}`]
   const calls = world.participants(state).flatMap(({ resource: { call } }) => {
     if (call?.passing !== undefined && call.passing.others > 0) return ['another transaction has passed the call on']
     if (call === undefined || (call.done + call.undone === 0 && call.row?.state !== 'failed')) return []
-    if (call.undone > 0) return ['the call was undone']
-    return [call.done > 0 ? 'the call was made' : 'the call has failed']
+    if (call.undone > 0) return ['the call was compensated']
+    return [call.done > 0 ? 'the call has run' : 'the call has failed']
   })
   return [
     ...recorded,
     ...calls,
-    ...world.runs(state).flatMap(({ told }) => (told === undefined ? [] : [`told ${told}`])),
+    ...world.runs(state).flatMap(({ finalResult }) => (finalResult === undefined ? [] : [`returned ${finalResult}`])),
   ]
 }
 
@@ -274,24 +277,25 @@ export function violationOfMail(
     case 'log':
       return undefined
     case 'group':
-      return mail.from === 'participant' ? violationOfWord(world, after, mail) : undefined
+      return mail.from === 'participant' ? violationOfReport(world, after, mail) : undefined
     case 'participant': {
       const { message } = mail
-      if (message.type === 'outcome') return told(record, message.outcome, message.digest)
+      if (message.type === 'outcome') return violationOfOutcome(record, message.outcome, message.digest)
       if (message.type !== 'inquiryAnswer') return undefined
       const [answer] = message.answers
       if (answer?.answer === 'committed' || answer?.answer === 'aborted')
-        return told(record, answer.answer, answer.digest)
+        return violationOfOutcome(record, answer.answer, answer.digest)
       return undefined
     }
     case 'run': {
       const { message } = mail
       if (message.type === 'result') return undefined
-      if (message.type === 'finished') return toldEnded(message, world.participants(after))
-      if (message.type === 'loneDecided') return toldAlone(message, world.participants(after))
-      if (message.type === 'looked') return toldFound(message.found[0], record, world.record(before))
+      if (message.type === 'finished') return violationOfEndReadOnly(message, world.participants(after))
+      if (message.type === 'loneDecided') return violationOfOnePhase(message, world.participants(after))
+      if (message.type === 'looked') return violationOfLookup(message.found[0], record, world.record(before))
       const { answer, digest } = message
-      if (answer.kind === 'committed' || answer.kind === 'aborted') return told(record, answer.kind, digest)
+      if (answer.kind === 'committed' || answer.kind === 'aborted')
+        return violationOfOutcome(record, answer.kind, digest)
       return answer.kind === 'refused'
         ? `a decision is proposed that breaks a rule: ${answer.reason.message}`
         : undefined
@@ -299,38 +303,42 @@ export function violationOfMail(
   }
 }
 
-function told(record: DecisionRecord | undefined, outcome: string, digest: string): string | undefined {
+function violationOfOutcome(record: DecisionRecord | undefined, outcome: string, digest: string): string | undefined {
   if (record?.outcome === outcome && record.digest === digest) return undefined
-  return `${outcome} is told, and ${record === undefined ? 'nothing' : `${record.outcome} of another list`} is recorded`
+  return `${outcome} is reported, and ${record === undefined ? 'nothing' : `${record.outcome} of another list`} is recorded`
 }
 
 /** Only a branch that has ended with its locks until then replies that it had only read. */
-function toldEnded({ answer, token }: Finished, participants: readonly Participant[]): string | undefined {
+function violationOfEndReadOnly({ answer, token }: Finished, participants: readonly Participant[]): string | undefined {
   const hasEnded = participants.some(({ resource }) => resource.ended.includes(token))
-  return answer.kind !== 'read-only' || hasEnded ? undefined : 'a branch is told to have only read, and was gone'
+  return answer.kind !== 'read-only' || hasEnded ? undefined : 'a branch is reported as read-only, but it was lost'
 }
 
-/** What a participant decided alone stands in its row before it is told. */
-function toldAlone({ answer }: LoneDecided, participants: readonly Participant[]): string | undefined {
+/** The outcome of a one-phase commit is in the journal row before it is reported. */
+function violationOfOnePhase({ answer }: LoneDecided, participants: readonly Participant[]): string | undefined {
   if (answer.kind !== 'committed' && answer.kind !== 'aborted') return undefined
   const isThere = participants.some(({ resource: { row } }) => row.state === answer.kind)
-  return isThere ? undefined : `${answer.kind} is told of a lone transaction, and no row says so`
+  return isThere ? undefined : `${answer.kind} is reported for a one-phase commit, but there is no matching row`
 }
 
-function toldFound(
+function violationOfLookup(
   found: { readonly kind: string; readonly outcome?: string } | undefined,
   record: DecisionRecord | undefined,
   before: DecisionRecord | undefined,
 ): string | undefined {
   if (found?.kind === 'recorded' && found.outcome !== record?.outcome)
-    return `${found.outcome} is told, and is not recorded`
+    return `${found.outcome} is reported, and is not recorded`
   if (found?.kind === 'none' && before !== undefined)
-    return 'it is told that nothing is recorded, and a record is there'
+    return 'it is reported that nothing is recorded, and a record is there'
   return undefined
 }
 
-/** A participant speaks of what is durable (rule R13). */
-function violationOfWord(world: StateSpace, after: State, { participant: name, message }: Word): string | undefined {
+/** A participant's messages report only what is durable (rule R13). */
+function violationOfReport(
+  world: StateSpace,
+  after: State,
+  { participant: name, message }: ParticipantMail,
+): string | undefined {
   const row = world.participants(after).find((participant) => participant.name === name)?.resource.row
   switch (message.type) {
     case 'vote': {
@@ -366,7 +374,7 @@ export function endsWell(world: StateSpace, state: State): boolean {
         resource.row.state !== 'prepared' &&
         resource.call?.row?.state !== 'waiting' &&
         instances.every(
-          ({ branch }) => branch === undefined || ['over', 'read-only', 'prepared'].includes(branch.stage),
+          ({ branch }) => branch === undefined || ['rolled-back', 'read-only', 'prepared'].includes(branch.stage),
         ),
     )
 }

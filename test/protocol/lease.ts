@@ -21,11 +21,11 @@ const clockUs = 0
 export const leased: Space = claimed(claimed(newSpace(), ownerOf(idOf('once'))), ownerName('next'))
 
 const [first] = holdersOf(over(leased), lock)
-if (first === undefined) throw new Error('Broken invariant: nobody holds what was claimed.')
+if (first === undefined) throw new Error('Broken invariant: the claimed lock has no holder.')
 const { token, session } = first
 
-/** What a transaction under the lock wants of the log (rule R20). */
-export const stepsUnderLease: readonly Operation[] = encodeLogOperations([{ kind: 'hold', place: lock, token }])
+/** The log operations of a transaction that commits under the lock (rule R20). */
+export const logOperationsUnderLease: readonly Operation[] = encodeLogOperations([{ kind: 'hold', place: lock, token }])
 
 /** Gives the lock to the next one, as after a long silence of the client. */
 export const passing: Command = { kind: 'end', sessions: [session], clockUs }
@@ -38,7 +38,7 @@ export function holdsLease(space: Space): boolean {
 /** The log after a client has created a session and claimed the lock in it. */
 function claimed(space: Space, owner: OwnerName): Space {
   const { result, space: entered } = applied(space, { kind: 'enter', owner, inbox: owner, ttlMs: 1_000, clockUs })
-  const own = (result.kind === 'entered' ? result.session : undefined) as Revision
+  const session = (result.kind === 'entered' ? result.session : undefined) as Revision
   const deeds = [{ kind: 'claim', place: lock, permits: 1 } as const]
-  return applied(entered, { kind: 'act', session: own, n: 1, deeds, clockUs }).space
+  return applied(entered, { kind: 'act', session, n: 1, deeds, clockUs }).space
 }

@@ -34,7 +34,7 @@ export function over(space: Space): StateSpace {
   }
 }
 
-// There is one transaction, and so one `decide` that counts: where it stands in the log says nothing.
+// There is one transaction, so only one `decide` counts, and its position in the log is irrelevant.
 const anyIndex = 1 as LogIndex
 
 /** Applies a command that was committed, with the product's own state machine. */

@@ -38,8 +38,8 @@ export interface Request {
   readonly message: Commit | Abort | Look
 }
 
-/** What a participant tells the group. */
-export interface Word {
+/** A message from a participant to the group. */
+export interface ParticipantMail {
   readonly to: 'group'
   readonly from: 'participant'
   readonly participant: ParticipantName
@@ -52,7 +52,7 @@ export interface ToParticipant {
   readonly participant: ParticipantName
   readonly instance: InstanceId | 'all' | undefined
   readonly message: Prepare | OutcomeMessage | InquiryAnswer | Call | Release | Finish | Alone
-  /** Who is answered. */
+  /** The run that gets the reply. */
   readonly run?: number
 }
 
@@ -63,8 +63,8 @@ export interface ToRun {
   readonly message: Decided | Looked | CallResult | Finished | LoneDecided
 }
 
-/** One message on its way, with whatever its subject says. */
-export type ModelMessage = Proposal | Request | Word | ToParticipant | ToRun
+/** A message in transit, with the sender and the recipient of its subject. */
+export type ModelMessage = Proposal | Request | ParticipantMail | ToParticipant | ToRun
 
 /** As a trace shows it. */
 export function describe(mail: ModelMessage): string {
@@ -72,7 +72,7 @@ export function describe(mail: ModelMessage): string {
     case 'log':
       return mail.command.kind === 'decide' ? `decide ${mail.command.decision.outcome}` : mail.command.kind
     case 'group':
-      return describeWord(mail)
+      return describeGroupMail(mail)
     case 'participant': {
       const to = mail.instance === 'all' ? `all of ${mail.participant}` : (mail.instance ?? mail.participant)
       return `${mail.message.type}${describeDetail(mail.message)} to ${to}`
@@ -82,7 +82,7 @@ export function describe(mail: ModelMessage): string {
   }
 }
 
-function describeWord(mail: Request | Word): string {
+function describeGroupMail(mail: Request | ParticipantMail): string {
   if (mail.from === 'run') return `${mail.message.type} of run ${mail.run}${shortDigest(mail.message)}`
   const { message, participant } = mail
   return `${message.type}${describeDetail(message)} of ${participant}${shortDigest(message)}`

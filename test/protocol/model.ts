@@ -44,6 +44,6 @@ function line(
 function explained({ counterexample, isCut }: Found): readonly string[] {
   if (isCut) return ['  NOT ALL STATES: there are more than a search may keep in memory.']
   if (counterexample === undefined) return []
-  const steps = counterexample.trace.map((step, place) => `  ${String(place + 1).padStart(3)}. ${step}`)
+  const steps = counterexample.trace.map((step, index) => `  ${String(index + 1).padStart(3)}. ${step}`)
   return [`  COUNTEREXAMPLE: ${counterexample.what}`, ...steps]
 }

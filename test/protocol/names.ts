@@ -26,7 +26,7 @@ export const p: ParticipantName = participantName('p')
 export const q: ParticipantName = participantName('q')
 export const r: ParticipantName = participantName('r')
 
-/** Names that a trace can be read by; who draws them in reality draws 96 random bits. */
+/** Readable names for traces. The product uses 96 random bits instead. */
 export function instanceOf(participant: ParticipantName, life: number): InstanceId {
   return `${participant}.${life + 1}` as InstanceId
 }

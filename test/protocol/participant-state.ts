@@ -8,7 +8,7 @@ import type { ModelMessage, ToParticipant } from './message.ts'
 import { instanceOf } from './names.ts'
 import { type CallHandling, newResource, type Resource } from './resource.ts'
 
-/** One life of a process of the participant. */
+/** One run of a process of the participant. */
 export interface Instance extends Maker {
   readonly name: InstanceId
   isAlive: boolean
@@ -23,12 +23,12 @@ export interface Participant {
   readonly name: ParticipantName
   readonly resource: Resource
   readonly instances: Instance[]
-  /** Openings so far: each gets a token of its own. */
+  /** The number of openings so far. Each gets a new token. */
   openings: number
 }
 
 /** What may happen at a participant beside its protocol. */
-export interface Nature {
+export interface Behavior {
   /** Ways in which preparing may end here. */
   readonly prepares: readonly ('prepared' | 'read-only' | 'refused' | 'uncertain' | 'uncertain, not prepared')[]
   /** Opening, running and preparing take time, in which anything else may happen. */
@@ -40,8 +40,8 @@ export interface Nature {
   /** A call may fail. */
   readonly callsFail: boolean
   /**
-   * What a call may do, and say of it: `unseen` is a write of which its answer does not know, as by a trigger. Without this the participant is of a
-   * release that does not know `finish`.
+   * What a call may do. `writes unseen` is a write that the reply does not report, such as that of a trigger. Without this field, the participant is of a
+   * release that lacks the message `finish`.
    */
   readonly calls?: readonly ('reads' | 'writes' | 'writes unseen')[]
   /** What the branch does with a deferred call. */
@@ -67,14 +67,14 @@ export function newInstance(participant: ParticipantName, life: number): Instanc
 }
 
 /** Stages in which the store has no open transaction of the branch. */
-const ended: ReadonlySet<Branch['stage']> = new Set(['prepared', 'read-only', 'over', 'gone'])
+const ended: ReadonlySet<Branch['stage']> = new Set(['prepared', 'read-only', 'rolled-back', 'released'])
 
 /** Whether the resource writes the branch's row. */
 export function isWriting({ stage }: Branch): boolean {
   return stage === 'preparing' || stage === 'committing'
 }
 
-/** What may happen at a participant on its own. */
+/** The events that may happen at a participant without a message. */
 export function participantIdles(participant: Participant): readonly ParticipantEvent[] {
   const { instances, resource } = participant
   const own = instances.flatMap((one, instance): ParticipantEvent[] => {
@@ -102,12 +102,12 @@ export function isFreeToPass({ instances, resource: { row, call } }: Participant
   return !instances.some(({ isAlive, branch }) => isAlive && branch?.token === takenBy && !ended.has(branch.stage))
 }
 
-/** What an event meets: where it happens, and what may come of it. */
+/** The context of an event: where it happens, and which results it may have. */
 export interface Surroundings {
   readonly participant: Participant
   readonly instance: Instance
   readonly id: TransactionId
-  readonly nature: Nature
+  readonly behavior: Behavior
   readonly send: (mail: ModelMessage) => void
   readonly choose: Choose
 }

@@ -11,12 +11,12 @@ import {
   canDecideFromMemory,
   canOpenAgain,
   canRunAgain,
-  type FinishAnswer,
+  type EndReadOnlyAnswer,
   type GroupAnswer,
   groupAnswerOf,
+  hasEnded,
   type InDoubtBranch,
-  isDenied,
-  isFinished,
+  isContradictedBy,
   mayBeDropped,
   newBranch,
   newOneShot,
@@ -28,7 +28,7 @@ import {
   type UnsignedVote,
   unknownBranch,
   voteFor,
-  voteFromStore,
+  voteFromJournal,
 } from '@verdict/participant/internal'
 import {
   type Alone,
@@ -48,12 +48,12 @@ import { noBranchesInDoubt, recover } from './branches-in-doubt.ts'
 import type { Choose } from './choice.ts'
 import { advanceTry, passByOther, stopCall } from './deferred-call.ts'
 import { limits } from './limits.ts'
-import type { ModelMessage, ToParticipant, Word } from './message.ts'
+import type { ModelMessage, ParticipantMail, ToParticipant } from './message.ts'
 import { nothing, refusal, tokenOf } from './names.ts'
 import {
+  type Behavior,
   isFreeToPass,
   isWriting,
-  type Nature,
   newInstance,
   type Participant,
   type ParticipantEvent,
@@ -70,12 +70,12 @@ import {
   tombstoneIn,
 } from './resource.ts'
 
-/** Changes the participant in place; the product's cores decide, and what they ask for is done as an instance does it. */
+/** Advances the participant in place. The product's cores decide, and their effects are performed as an instance performs them. */
 export function advanceParticipant(
   participant: Participant,
   event: ParticipantEvent,
   id: TransactionId,
-  nature: Nature,
+  behavior: Behavior,
   send: (mail: ModelMessage) => void,
   choose: Choose,
 ): void {
@@ -102,7 +102,7 @@ export function advanceParticipant(
     participant.instances.push(newInstance(participant.name, participant.instances.length))
     return
   }
-  new Desk({ participant, instance, id, nature, send, choose }).happened(event)
+  new InstanceShell({ participant, instance, id, behavior, send, choose }).happened(event)
 }
 
 /** What a row remembers of a branch. */
@@ -113,7 +113,7 @@ function executed(branch: Branch): Executed {
   return { digest: sealed.digest, token, calls, ...(results && { results }) }
 }
 
-class Desk {
+class InstanceShell {
   readonly #at: Surroundings
 
   constructor(at: Surroundings) {
@@ -133,7 +133,7 @@ class Desk {
         return
       case 'ranOut': {
         const { branch } = this.#at.instance
-        if (branch !== undefined) this.#apply(branch, { kind: 'woke' }, branchWakeAtMs(branch, limits))
+        if (branch !== undefined) this.#apply(branch, { kind: 'timer' }, branchWakeAtMs(branch, limits))
         return
       }
       case 'worked':
@@ -157,11 +157,12 @@ class Desk {
         return
       case 'release': {
         const { branch } = this.#at.instance
-        if (branch !== undefined && !isFinished(branch)) this.#apply(branch, { kind: 'released', token: message.token })
+        if (branch !== undefined && !hasEnded(branch))
+          this.#apply(branch, { kind: 'release-requested', token: message.token })
         return
       }
       case 'finish':
-        this.#finish(message, run ?? 0)
+        this.#endReadOnly(message, run ?? 0)
         return
       case 'prepare':
         if (instance === 'all') this.#taken(message)
@@ -175,8 +176,8 @@ class Desk {
         return
       case 'inquiryAnswer':
         for (const answer of message.answers) {
-          const told = groupAnswerOf(answer)
-          if (told !== undefined) this.#end(told)
+          const groupAnswer = groupAnswerOf(answer)
+          if (groupAnswer !== undefined) this.#end(groupAnswer)
         }
         return
     }
@@ -184,7 +185,7 @@ class Desk {
 
   #call({ n, token, nonce, operation, args, leftMs }: Call, run: number): void {
     const { branch, ended } = this.#at.instance
-    const call = { n, operation: { name: operation, args }, leftMs, asker: { inbox: String(run), request: n } }
+    const call = { n, operation: { name: operation, args }, leftMs, replyTo: { inbox: String(run), request: n } }
     const refuse = (result: { kind: 'busy' } | { kind: 'refused'; reason: Reason }): void =>
       this.#answer(run, n, undefined, result)
     if (token !== undefined) {
@@ -198,14 +199,14 @@ class Desk {
   }
 
   /** The client has all results, and wants the branch to end if it has only read (rule R9). */
-  #finish({ token, calls }: Finish, run: number): void {
+  #endReadOnly({ token, calls }: Finish, run: number): void {
     const { branch } = this.#at.instance
-    const asker = { inbox: String(run), request: 0 }
-    if (branch === undefined) this.#finished(run, token, { kind: 'refused', reason: unknownBranch })
-    else this.#apply(branch, { kind: 'finish-asked', token, calls, asker })
+    const replyTo = { inbox: String(run), request: 0 }
+    if (branch === undefined) this.#replyEndReadOnly(run, token, { kind: 'refused', reason: unknownBranch })
+    else this.#apply(branch, { kind: 'end-read-only-requested', token, calls, replyTo })
   }
 
-  #finished(run: number, token: Token, answer: FinishAnswer): void {
+  #replyEndReadOnly(run: number, token: Token, answer: EndReadOnlyAnswer): void {
     const { id, instance, participant } = this.#at
     const message = { type: 'finished', id, token, instance: instance.name, answer } as const
     this.#at.send({ to: 'run', run, participant: participant.name, message })
@@ -222,27 +223,28 @@ class Desk {
     if (listed.kind === 'oneShot' && operations !== undefined && isAnew && !instance.ended) {
       // As where there is no room: its first copy may be prepared already.
       if (!this.#mayOpen) {
-        this.#consult({ kind: 'consult', sealed, otherwise: refusedVote(refusal) })
+        this.#voteFromJournal({ kind: 'vote-from-journal', sealed, otherwise: refusedVote(refusal) })
         return
       }
       const opening = { id, token: this.#newToken(), trace: undefined, readOnly: false, onePhase: undefined }
       this.#begin(newOneShot(opening, sealed, operations, leftMs, 0))
-    } else if (branch !== undefined) this.#apply(branch, { kind: 'prepare-asked', sealed, listed, named })
-    else this.#consult(voteFromStore(sealed, listed, named))
+    } else if (branch !== undefined) this.#apply(branch, { kind: 'prepare-requested', sealed, listed, named })
+    else this.#voteFromJournal(voteFromJournal(sealed, listed, named))
   }
 
-  /** All instances are asked who has taken the one-shot. */
+  /** Handles a leader's search for the instance that runs the one-shot. */
   #taken({ list, digest }: Prepare): void {
     const { participant, instance } = this.#at
     const listed = branchOf(list, participant.name)
     if (listed === undefined) return
     const { branch, ended } = instance
     const sealed = { list, digest }
-    if (branch !== undefined) this.#apply(branch, { kind: 'prepare-asked', sealed, listed, named: false, ofAll: true })
+    if (branch !== undefined)
+      this.#apply(branch, { kind: 'prepare-requested', sealed, listed, named: false, isBroadcast: true })
     else if (!ended && this.#mayOpen) this.#vote(digest, busyNothing)
   }
 
-  /** The owner of a lone transaction asks the participant to decide it (rule R9). */
+  /** Handles a client's request for a one-phase commit (rule R9). */
   #alone({ list, digest, operations, lastCall: last, leftMs, again }: Alone, run: number): void {
     const { participant, instance, id } = this.#at
     const { branch } = instance
@@ -250,10 +252,12 @@ class Desk {
     if (listed === undefined) return
     const sealed: SealedList = { list, digest }
     const named = listed.kind === 'called' && listed.instance === instance.name
-    const request = { asker: { inbox: String(run), request: 0 }, again }
+    const request = { replyTo: { inbox: String(run), request: 0 }, again }
     const lastCall = last && { operation: last, leftMs }
-    if (branch !== undefined) this.#apply(branch, { kind: 'alone-asked', sealed, listed, named, request, lastCall })
-    else if (operations === undefined || instance.ended || !this.#mayOpen) this.#settle(run, digest, unknownBranch)
+    if (branch !== undefined)
+      this.#apply(branch, { kind: 'one-phase-requested', sealed, listed, named, request, lastCall })
+    else if (operations === undefined || instance.ended || !this.#mayOpen)
+      this.#abortWithTombstone(run, digest, unknownBranch)
     else {
       const opening = { id, token: this.#newToken(), trace: undefined, readOnly: false, onePhase: request }
       this.#begin(newOneShot(opening, sealed, operations, leftMs, 0))
@@ -268,7 +272,7 @@ class Desk {
   #apply(branch: Branch, event: BranchEvent, nowMs = 0): void {
     const effects = advanceBranch(branch, event, nowMs, limits)
     const { instance } = this.#at
-    if (branch.stage === 'gone' && instance.branch === branch) instance.branch = undefined
+    if (branch.stage === 'released' && instance.branch === branch) instance.branch = undefined
     for (const effect of effects) this.#perform(branch, effect)
   }
 
@@ -276,39 +280,39 @@ class Desk {
     switch (effect.kind) {
       case 'open':
       case 'run':
-      case 'finish':
+      case 'end-read-only':
       case 'prepare':
       case 'commit':
-        if (!this.#at.nature.isSlow) this.#work()
+        if (!this.#at.behavior.isSlow) this.#work()
         return
       case 'rollback':
         return
       case 'answer':
-        this.#answer(Number(effect.asker.inbox), effect.n, branch, effect.result)
+        this.#answer(Number(effect.replyTo.inbox), effect.n, branch, effect.result)
         return
-      case 'finished':
-        this.#finished(Number(effect.asker.inbox), effect.token, effect.answer)
+      case 'reply-end-read-only':
+        this.#replyEndReadOnly(Number(effect.replyTo.inbox), effect.token, effect.answer)
         return
       case 'vote':
         this.#vote(effect.digest, effect.vote)
         return
-      case 'consult':
-        this.#consult(effect)
+      case 'vote-from-journal':
+        this.#voteFromJournal(effect)
         return
-      case 'look':
-        this.#apply(branch, { kind: 'looked', row: this.#look() })
+      case 'read-row':
+        this.#apply(branch, { kind: 'row-read', row: this.#look() })
         return
-      case 'held': {
+      case 'track-in-doubt': {
         const { list, digest } = effect.sealed
-        this.#recover({ kind: 'held', doubt: { id: this.#at.id, digest, token: branch.token, list } })
+        this.#recover({ kind: 'prepared', doubt: { id: this.#at.id, digest, token: branch.token, list } })
         return
       }
-      case 'tell':
+      case 'reply-one-phase':
         if (effect.answer.kind === 'committed') this.#ended()
-        this.#tellAlone(Number(effect.asker.inbox), effect.digest, effect.answer)
+        this.#replyOnePhase(Number(effect.replyTo.inbox), effect.digest, effect.answer)
         return
-      case 'settle':
-        this.#settle(Number(effect.asker.inbox), effect.digest, effect.reason)
+      case 'abort-with-tombstone':
+        this.#abortWithTombstone(Number(effect.replyTo.inbox), effect.digest, effect.reason)
         return
     }
   }
@@ -322,29 +326,32 @@ class Desk {
       this.#apply(branch, { kind: 'prepare-ended', result: this.#stored(branch, prepareIn) })
     else if (branch.stage === 'committing')
       this.#apply(branch, { kind: 'commit-ended', result: this.#stored(branch, commitIn) })
-    else if (branch.running && branch.finishing !== undefined)
-      this.#apply(branch, { kind: 'finish-ended', result: endReadOnlyIn(this.#at.participant.resource, branch.token) })
+    else if (branch.running && branch.endReadOnly !== undefined)
+      this.#apply(branch, {
+        kind: 'end-read-only-completed',
+        result: endReadOnlyIn(this.#at.participant.resource, branch.token),
+      })
     else if (branch.running) this.#apply(branch, this.#ran(branch))
   }
 
   /** Under an id of the caller's, another run may have prepared it here (rule R17). */
   #opened(branch: Branch): BranchEvent {
     const isRerun = branch.nonce !== undefined && parseId(branch.id).mark === 'kept'
-    return isRerun && this.#look().state !== 'nothing' ? { kind: 'met-row' } : { kind: 'opened' }
+    return isRerun && this.#look().state !== 'nothing' ? { kind: 'journal-row-found' } : { kind: 'opened' }
   }
 
   #ran({ started: n, token }: Branch): BranchEvent {
-    const { nature, choose, participant } = this.#at
-    const came = nature.callsFail ? choose('the call succeeds', 'the call fails') : undefined
-    if (came === 'the call fails') return { kind: 'ran', n, result: { kind: 'refused', reason: refusal } }
+    const { behavior, choose, participant } = this.#at
+    const outcome = behavior.callsFail ? choose('the call succeeds', 'the call fails') : undefined
+    if (outcome === 'the call fails') return { kind: 'ran', n, result: { kind: 'refused', reason: refusal } }
     const { call } = participant.resource
     if (call?.passing !== undefined) {
       if (!isFreeToPass(participant)) return { kind: 'ran', n, result: { kind: 'refused', reason: refusal } }
       call.passing.takenBy = token
     }
     const value = { kind: 'value', value: nothing, ...(n === 1 && { takesLastCall: true }) } as const
-    if (nature.calls === undefined) return { kind: 'ran', n, result: value }
-    const does = choose(...nature.calls)
+    if (behavior.calls === undefined) return { kind: 'ran', n, result: value }
+    const does = choose(...behavior.calls)
     const { written } = participant.resource
     if (does !== 'reads' && !written.includes(token)) written.push(token)
     return { kind: 'ran', n, result: { ...value, written: does === 'writes' } }
@@ -352,12 +359,12 @@ class Desk {
 
   /** What preparing a branch comes to, or committing it alone: `write` writes its row. */
   #stored<Result>(branch: Branch, write: (resource: Resource, row: Executed) => Result) {
-    const { participant, nature, choose } = this.#at
+    const { participant, behavior, choose } = this.#at
     const done = (): Result => write(participant.resource, executed(branch))
-    if (nature.calls !== undefined && !participant.resource.written.includes(branch.token))
+    if (behavior.calls !== undefined && !participant.resource.written.includes(branch.token))
       return { kind: 'read-only' } as const
-    const [only, ...others] = nature.prepares
-    switch (others.length === 0 ? only : choose(...nature.prepares)) {
+    const [only, ...others] = behavior.prepares
+    switch (others.length === 0 ? only : choose(...behavior.prepares)) {
       case 'read-only':
         return { kind: 'read-only' } as const
       case 'refused':
@@ -372,21 +379,21 @@ class Desk {
     }
   }
 
-  /** Makes sure that nothing of the id ever commits here, or tells what is there already. */
-  #settle(run: number, digest: Digest, reason: Reason): void {
+  /** Writes a tombstone so that the id can never commit here, or replies with the outcome in the existing row. */
+  #abortWithTombstone(run: number, digest: Digest, reason: Reason): void {
     const buried = tombstoneIn(this.#at.participant.resource, this.#isUnderway)
     const answer = buried === 'busy' ? ({ kind: 'busy' } as const) : answerFor(this.#look(), digest, reason)
     if (answer.kind === 'aborted') this.#ended()
-    this.#tellAlone(run, digest, answer)
+    this.#replyOnePhase(run, digest, answer)
   }
 
-  #tellAlone(run: number, digest: Digest, answer: OnePhaseAnswer): void {
+  #replyOnePhase(run: number, digest: Digest, answer: OnePhaseAnswer): void {
     const { id, instance, participant } = this.#at
     const message = { type: 'loneDecided', id, digest, instance: instance.name, answer } as const
     this.#at.send({ to: 'run', run, participant: participant.name, message })
   }
 
-  #consult({ sealed, otherwise }: Extract<BranchEffect, { kind: 'consult' }>): void {
+  #voteFromJournal({ sealed, otherwise }: Extract<BranchEffect, { kind: 'vote-from-journal' }>): void {
     const { list, digest } = sealed
     const row = this.#look()
     if (row.state === 'prepared' && row.digest === digest)
@@ -394,32 +401,32 @@ class Desk {
     this.#vote(digest, voteFor(row, digest, otherwise))
   }
 
-  /** The table of rule R8; what comes to `later` is tried again when the outcome, which stays on its way, comes again. */
-  #end(told: GroupAnswer): void {
+  /** Applies the table of rule R8. The action `later` is retried when the outcome is delivered again. */
+  #end(groupAnswer: GroupAnswer): void {
     const { participant, instance } = this.#at
     const known = instance.branch && rowOf(instance.branch)
-    const row = known !== undefined && canDecideFromMemory(known, told) ? known : this.#look()
-    const ending = actionFor(row, told)
+    const row = known !== undefined && canDecideFromMemory(known, groupAnswer) ? known : this.#look()
+    const ending = actionFor(row, groupAnswer)
     switch (ending.kind) {
       case 'finish': {
         const finished = finishIn(participant.resource, ending.branch, ending.ending)
         if (finished === 'absent') {
           this.#notPrepared()
-          this.#end(told)
+          this.#end(groupAnswer)
         } else if (ending.ending === 'discarded' || ending.ending === 'released') this.#notPrepared()
-        else this.#acknowledge(told, ending.ending)
+        else this.#acknowledge(groupAnswer, ending.ending)
         return
       }
       case 'acknowledge':
-        this.#acknowledge(told, ending.applied)
+        this.#acknowledge(groupAnswer, ending.applied)
         return
       case 'tombstone': {
         this.#drop()
-        if (tombstoneIn(participant.resource, this.#isUnderway) === 'done') this.#acknowledge(told, 'aborted')
+        if (tombstoneIn(participant.resource, this.#isUnderway) === 'done') this.#acknowledge(groupAnswer, 'aborted')
         return
       }
       case 'hazard':
-        this.#hazard(told.digest, ending.hazard)
+        this.#hazard(groupAnswer.digest, ending.hazard)
         this.#watch(row)
         return
       case 'ignore':
@@ -431,10 +438,10 @@ class Desk {
     }
   }
 
-  #acknowledge(told: GroupAnswer, applied: Outcome): void {
+  #acknowledge(groupAnswer: GroupAnswer, applied: Outcome): void {
     const { instance, id } = this.#at
     this.#ended()
-    this.#say({ type: 'ack', id, digest: told.digest, instance: instance.name, applied })
+    this.#sendToGroup({ type: 'ack', id, digest: groupAnswer.digest, instance: instance.name, applied })
   }
 
   /** The id has an outcome here: nothing of it runs again. */
@@ -442,12 +449,12 @@ class Desk {
     const { instance } = this.#at
     this.#drop()
     this.#notPrepared()
-    instance.branch = instance.branch && isFinished(instance.branch) ? undefined : instance.branch
+    instance.branch = instance.branch && hasEnded(instance.branch) ? undefined : instance.branch
     instance.ended = true
   }
 
   #hazard(digest: Digest, kind: ReportedHazard): void {
-    this.#say({ type: 'hazard', id: this.#at.id, digest, kind, note: '' })
+    this.#sendToGroup({ type: 'hazard', id: this.#at.id, digest, kind, note: '' })
   }
 
   #watch(row: Row): void {
@@ -463,7 +470,7 @@ class Desk {
   #notPrepared(): void {
     const { branch } = this.#at.instance
     this.#recover({ kind: 'ended', id: this.#at.id })
-    if (branch !== undefined && !isFinished(branch)) this.#apply(branch, { kind: 'ended' })
+    if (branch !== undefined && !hasEnded(branch)) this.#apply(branch, { kind: 'ended' })
   }
 
   #sweep(): void {
@@ -477,9 +484,9 @@ class Desk {
 
   #inquire(): void {
     const { instance } = this.#at
-    for (const { branches } of this.#recover({ kind: 'woke', fraction: 0 }))
-      this.#say({ type: 'inquiry', instance: instance.name, branches })
-    // As a new leader's announcement does: how often it has asked is forgotten, so that asking again is nothing new.
+    for (const { branches } of this.#recover({ kind: 'timer', fraction: 0 }))
+      this.#sendToGroup({ type: 'inquiry', instance: instance.name, branches })
+    // Resets the count of inquiries, as a new leader's announcement does, so that a repeated inquiry makes no new state.
     for (const { group } of instance.doubts.watched.values())
       this.#recover({ kind: 'announced', group, term: 0, fraction: 0 })
   }
@@ -494,7 +501,7 @@ class Desk {
   #look(): Row {
     const { participant, instance } = this.#at
     const row = lookAt(participant.resource, this.#isUnderway)
-    if (instance.branch !== undefined && isDenied(instance.branch, row)) this.#notPrepared()
+    if (instance.branch !== undefined && isContradictedBy(instance.branch, row)) this.#notPrepared()
     return row
   }
 
@@ -503,7 +510,7 @@ class Desk {
   }
 
   get #mayOpen(): boolean {
-    return this.#at.participant.openings < this.#at.nature.openings
+    return this.#at.participant.openings < this.#at.behavior.openings
   }
 
   #newToken(): ReturnType<typeof tokenOf> {
@@ -515,7 +522,7 @@ class Desk {
   #vote(digest: Digest, vote: UnsignedVote): void {
     const { instance, id } = this.#at
     const durability = vote.kind === 'prepared' ? { durability: 'full' as const } : {}
-    this.#say({ type: 'vote', id, digest, vote: { ...vote, ...durability, instance: instance.name } as never })
+    this.#sendToGroup({ type: 'vote', id, digest, vote: { ...vote, ...durability, instance: instance.name } as never })
   }
 
   #answer(
@@ -530,7 +537,7 @@ class Desk {
     this.#at.send({ to: 'run', run, participant: participant.name, message })
   }
 
-  #say(message: Word['message']): void {
+  #sendToGroup(message: ParticipantMail['message']): void {
     this.#at.send({ to: 'group', from: 'participant', participant: this.#at.participant.name, message })
   }
 }

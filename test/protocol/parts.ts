@@ -29,7 +29,7 @@ export const replicaSlot = 2
 export const replicas = 2
 export const participantSlot = replicaSlot + replicas
 
-/** The parts of a scenario, each with the table of its steps, and what a state says of them. */
+/** The parts of a scenario, each with the table of its steps, and the accessors that read them from a state. */
 export class Parts {
   readonly id: TransactionId
   readonly scenario: Scenario
@@ -39,7 +39,7 @@ export class Parts {
   protected readonly replicaSteps: Steps<Replica, ReplicaEvent>
   protected readonly participantSteps: readonly Steps<Participant, ParticipantEvent>[]
   protected readonly runSteps: readonly Steps<Run, RunEvent>[]
-  protected readonly places: ReadonlyMap<ParticipantName, number>
+  protected readonly indexes: ReadonlyMap<ParticipantName, number>
   protected readonly runSlot: number
   protected readonly wordSlot: number
   protected readonly numbers = new Map<number, number>()
@@ -55,10 +55,10 @@ export class Parts {
       (replica) => replicaIdles(replica, scenario),
     )
     this.participantSteps = scenario.participants.map(
-      (nature) =>
+      (behavior) =>
         new Steps(
           this.mails,
-          (participant, event, send, choose) => advanceParticipant(participant, event, id, nature, send, choose),
+          (participant, event, send, choose) => advanceParticipant(participant, event, id, behavior, send, choose),
           participantIdles,
         ),
     )
@@ -70,7 +70,7 @@ export class Parts {
           (run) => runIdles(run, plan),
         ),
     )
-    this.places = new Map(scenario.participants.map(({ name }, place) => [name, place]))
+    this.indexes = new Map(scenario.participants.map(({ name }, index) => [name, index]))
     this.runSlot = participantSlot + this.participantSteps.length
     this.wordSlot = this.runSlot + this.runSteps.length
   }
@@ -86,10 +86,10 @@ export class Parts {
       this.spaces.numberOf(space),
       first?.next ?? elected,
       elected,
-      ...participants.map(({ name, instances, handles }, place) =>
-        this.stepsAt(this.participantSteps, place).numberOf(newParticipant(name, instances, handles)),
+      ...participants.map(({ name, instances, handles }, index) =>
+        this.stepsAt(this.participantSteps, index).numberOf(newParticipant(name, instances, handles)),
       ),
-      ...this.runSteps.map((steps, place) => steps.numberOf(newRun(place))),
+      ...this.runSteps.map((steps, index) => steps.numberOf(newRun(index))),
     ]
     // Like every message it may arrive at any moment, or never.
     const passes = this.isUnderLease ? [this.mails.numberOf({ to: 'log', term: 0, command: passing })] : []
@@ -106,11 +106,11 @@ export class Parts {
     return holdsLease(this.spaceIn(state))
   }
 
-  /** Whether a step is a client's own, or hears one. */
+  /** Whether a step is taken by a client, or receives a client's message. */
   isOfClient(step: Successor, before: State): boolean {
     const mail = step.delivered === undefined ? undefined : this.mail(step.delivered)
     if (mail?.to === 'group' && mail.from === 'run') return true
-    return this.runSteps.some((_, place) => step.state[this.runSlot + place] !== before[this.runSlot + place])
+    return this.runSteps.some((_, index) => step.state[this.runSlot + index] !== before[this.runSlot + index])
   }
 
   /** Whether its one participant decides it, and no group (rule R9). */
@@ -142,11 +142,11 @@ export class Parts {
   }
 
   participants(state: State): readonly Participant[] {
-    return this.participantSteps.map((steps, place) => steps.at(at(state, participantSlot + place)))
+    return this.participantSteps.map((steps, index) => steps.at(at(state, participantSlot + index)))
   }
 
   runs(state: State): readonly Run[] {
-    return this.runSteps.map((steps, place) => steps.at(at(state, this.runSlot + place)))
+    return this.runSteps.map((steps, index) => steps.at(at(state, this.runSlot + index)))
   }
 
   mail(number: number): ModelMessage {
@@ -193,8 +193,8 @@ export class Parts {
     return (this.circumstances(state).term - 1) % replicas
   }
 
-  protected stepsAt<Part, Event>(all: readonly Steps<Part, Event>[], place: number): Steps<Part, Event> {
-    const steps = all[place]
+  protected stepsAt<Part, Event>(all: readonly Steps<Part, Event>[], index: number): Steps<Part, Event> {
+    const steps = all[index]
     if (steps === undefined) throw new Error('Broken invariant: a part that the scenario does not have.')
     return steps
   }

@@ -46,11 +46,11 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import { newSpace, over, recordIn, type Space } from './log.ts'
-import type { ModelMessage, Request, Word } from './message.ts'
+import type { ModelMessage, ParticipantMail, Request } from './message.ts'
 import { budgetMs } from './names.ts'
 import type { Scenario } from './scenario.ts'
 
-/** A client that requested the outcome under a branch list of its own. */
+/** A client that has requested the outcome, with its branch list. */
 interface Waiter {
   readonly run: number
   readonly digest: Digest
@@ -75,10 +75,10 @@ export interface Replica {
 
 export type ReplicaEvent =
   | { readonly kind: 'elected'; readonly term: number; readonly space: Space }
-  /** An entry was applied at the leader; it tells its proposer what came of it. */
+  /** An entry was applied at the leader, and its proposer gets the result. */
   | { readonly kind: 'applied'; readonly space: Space; readonly result: Applied; readonly own: boolean }
   /** `confirmed`: a leadership check would succeed, because no other replica leads. */
-  | { readonly kind: 'received'; readonly mail: Request | Word; readonly confirmed: boolean }
+  | { readonly kind: 'received'; readonly mail: Request | ParticipantMail; readonly confirmed: boolean }
   /** No instance listened on the subject of a message. */
   | {
       readonly kind: 'unreachable'
@@ -103,7 +103,7 @@ export function newReplica(): Replica {
   return { space: newSpace(), leading: undefined }
 }
 
-/** What a leader may do on its own. */
+/** The events that may happen at a leader without a message. */
 export function replicaIdles(
   { leading }: Replica,
   { resends, mayStayUndecided }: Pick<Scenario, 'resends' | 'mayStayUndecided'>,
@@ -115,12 +115,12 @@ export function replicaIdles(
   if (commit !== undefined && commit.stage !== 'deciding') events.push({ kind: 'budgetSpent' })
   const isUnanswered =
     commit?.stage === 'collecting' && commit.branches.some(({ vote, sent }) => vote === 'awaited' && sent < maxSent)
-  const isUntold = delivery?.recipients.some(({ acknowledged, sent }) => !acknowledged && sent < maxSent) ?? false
-  if (resends && (isUnanswered || isUntold)) events.push({ kind: 'resent' })
+  const isUndelivered = delivery?.recipients.some(({ acknowledged, sent }) => !acknowledged && sent < maxSent) ?? false
+  if (resends && (isUnanswered || isUndelivered)) events.push({ kind: 'resent' })
   return events
 }
 
-/** Changes the replica in place; the product's cores decide, and what they ask for is done as the leader's shell does it. */
+/** Advances the replica in place. The product's cores decide, and their effects are performed as the leader's shell performs them. */
 export function advanceReplica(
   replica: Replica,
   event: ReplicaEvent,
@@ -141,7 +141,7 @@ export function advanceReplica(
   if (replica.leading !== undefined) new Leader(replica, replica.leading, id, send).happened(event)
 }
 
-/** Without what is there for people alone: decisions that differ in nothing else are one. */
+/** Removes the fields that only operators read, so that decisions that differ in nothing else are equal. */
 function bare(decision: Extract<CommitEffect, { kind: 'propose' }>['decision']): Decision {
   const reason = { code: 'aborted', message: '', retryable: false }
   // That a holder whose list was lost caused it, the log has to know (rule R1).
@@ -177,7 +177,7 @@ class Leader {
         return
       case 'received':
         if (event.mail.from === 'run') this.#requested(event.mail, event.confirmed)
-        else this.#spoken(event.mail, event.confirmed)
+        else this.#fromParticipant(event.mail, event.confirmed)
         return
       case 'unreachable': {
         const { participant, instance, sent } = event
@@ -190,7 +190,7 @@ class Leader {
         this.#deliver({ kind: 'woke', heldBack: [] })
         return
       case 'undecided':
-        for (const { run, digest } of this.#leave()) this.#say(run, digest, { kind: 'pending' })
+        for (const { run, digest } of this.#leave()) this.#reply(run, digest, { kind: 'pending' })
         return
       case 'budgetSpent':
         this.#advance({ kind: 'woke' }, budgetMs)
@@ -210,7 +210,7 @@ class Leader {
     else this.#take(run, message)
   }
 
-  #spoken({ participant, message }: Word, confirmed: boolean): void {
+  #fromParticipant({ participant, message }: ParticipantMail, confirmed: boolean): void {
     switch (message.type) {
       case 'vote':
         this.#advance({ kind: 'voted', participant, digest: message.digest, vote: message.vote })
@@ -232,7 +232,7 @@ class Leader {
     const waiter: Waiter = { run, digest, oneShot: list[0]?.kind === 'oneShot' }
     const record = this.#record
     if (record !== undefined) {
-      this.#tell(record, waiter)
+      this.#replyFromRecord(record, waiter)
       return
     }
     this.#leading.commit ??= newCommit(this.#id, parseId(this.#id).mark === 'kept')
@@ -305,7 +305,7 @@ class Leader {
       case 'readOnly': {
         const waiters = this.#leave()
         for (const { run, digest } of waiters)
-          this.#say(run, digest, { kind: digest === commit.sealed?.digest ? 'read-only' : 'pending' })
+          this.#reply(run, digest, { kind: digest === commit.sealed?.digest ? 'read-only' : 'pending' })
         return
       }
     }
@@ -345,11 +345,11 @@ class Leader {
     const waiters = isDecided ? this.#leave() : []
     if (result.kind === 'malformed') {
       const reason = { code: reasonCodes.conflict, message: result.found, retryable: false }
-      for (const { run, digest } of waiters) this.#say(run, digest, { kind: 'refused', reason })
+      for (const { run, digest } of waiters) this.#reply(run, digest, { kind: 'refused', reason })
       return
     }
     if (result.kind === 'expired') {
-      for (const { run, digest } of waiters) this.#say(run, digest, { kind: 'expired' })
+      for (const { run, digest } of waiters) this.#reply(run, digest, { kind: 'expired' })
       return
     }
     if (result.kind !== 'recorded') throw new Error(`The search proposes nothing that is applied as ${result.kind}.`)
@@ -357,7 +357,7 @@ class Leader {
     this.begin(record, results)
     // Its hazards may be others now.
     this.#deliver({ kind: 'marked', record })
-    for (const waiter of waiters) this.#tell(record, waiter)
+    for (const waiter of waiters) this.#replyFromRecord(record, waiter)
   }
 
   #deliver(event: DeliveryEvent): void {
@@ -389,11 +389,11 @@ class Leader {
     return waiters
   }
 
-  #tell(record: DecisionRecord, waiter: Waiter): void {
-    this.#say(waiter.run, waiter.digest, replyFrom(record, waiter, record.settled, this.#leading.delivery?.results))
+  #replyFromRecord(record: DecisionRecord, waiter: Waiter): void {
+    this.#reply(waiter.run, waiter.digest, replyFrom(record, waiter, record.settled, this.#leading.delivery?.results))
   }
 
-  #say(run: number, digest: Digest, answer: Decided['answer']): void {
+  #reply(run: number, digest: Digest, answer: Decided['answer']): void {
     const epoch = epochOf(over(this.#replica.space))
     this.#send({ to: 'run', run, message: { type: 'decided', id: this.#id, digest, epoch, answer } })
   }

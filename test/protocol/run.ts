@@ -40,7 +40,7 @@ import {
   sealList,
   type TransactionId,
 } from '@verdict/protocol'
-import { stepsUnderLease } from './lease.ts'
+import { logOperationsUnderLease } from './lease.ts'
 import type { ModelMessage, ToRun } from './message.ts'
 import { budgetMs, nonceOf, nothing, refusal } from './names.ts'
 
@@ -52,11 +52,11 @@ export interface Plan {
   readonly isOneShot: boolean
   /** Whether its last call waits for the commit request, and travels with that. */
   readonly defers?: true
-  /** Whether it asks for the abort after it asked for the commit. */
+  /** Whether it requests an abort after it has requested the commit. */
   readonly mayAbort: boolean
   /** Whether its time may be over, at any moment. */
   readonly timesOut: boolean
-  /** What tells its operations from those of other runs. */
+  /** Distinguishes its operations from those of other runs. */
   readonly operation: string
   /** Whether it makes one more call than it waits for, as no client of ours does. */
   readonly isCareless: boolean
@@ -64,16 +64,16 @@ export interface Plan {
   readonly isUnderLease: boolean
 }
 
-/** What the caller was told at the end. */
-export type Told =
+/** The final result that the caller gets. */
+export type FinalResult =
   | 'committed'
-  /** And an operator has to mend what some participant could not honour. */
+  /** Committed, but an operator has to repair the data of a participant. */
   | 'committed with hazards'
   | 'read-only'
   | 'replayed'
   /** By the group, for this id or for this run's list. */
   | 'aborted'
-  /** Without a record: it gave up before it asked for the commit. */
+  /** Without a record: it gave up before it requested the commit. */
   | 'gave up'
   | 'in doubt'
 
@@ -92,19 +92,19 @@ export interface Run {
   branches: EnlistedBranches
   /** What the branches replied that were to end if they had only read. */
   readonly ends: Map<ParticipantName, BranchEnd>
-  /** A call met another run of this id. */
+  /** A call has found another run of this id. */
   busy: boolean
   sealed: { readonly list: BranchList; readonly digest: Digest } | undefined
-  asking: Resending | undefined
+  resending: Resending | undefined
   /** Good enough if nothing better comes. */
   partial: TransactionResult | undefined
-  told: Told | undefined
+  finalResult: FinalResult | undefined
 }
 
 export type RunEvent =
   | { readonly kind: 'received'; readonly mail: ToRun }
-  /** `asked again`: the request is sent once more, and to another instance if that can help. */
-  | { readonly kind: 'began' | 'asked again' | 'asked to abort' | 'ran out of time' }
+  /** `resent`: the request is sent once more, and to another instance if that can help. */
+  | { readonly kind: 'began' | 'resent' | 'abort requested' | 'ran out of time' }
 
 // Time stands still until it is over; that the same question is sent again is what the set of messages is for.
 const timing: ResendTiming = {
@@ -122,20 +122,20 @@ export function newRun(number: number): Run {
     ends: new Map(),
     busy: false,
     sealed: undefined,
-    asking: undefined,
+    resending: undefined,
     partial: undefined,
-    told: undefined,
+    finalResult: undefined,
   }
 }
 
-/** What a run may do on its own. */
+/** The events that may happen to a run without a message. */
 export function runIdles({ stage, sealed }: Run, { mayAbort, timesOut, participants }: Plan): readonly RunEvent[] {
   if (stage === 'new') return [{ kind: 'began' }]
   if (stage === 'over') return []
   return [
-    ...(mayAbort && stage === 'committing' ? [{ kind: 'asked to abort' } as const] : []),
+    ...(mayAbort && stage === 'committing' ? [{ kind: 'abort requested' } as const] : []),
     ...(stage === 'committing' && (participants.length === 1 || sealed?.list.length === 1)
-      ? [{ kind: 'asked again' } as const]
+      ? [{ kind: 'resent' } as const]
       : []),
     ...(timesOut ? [{ kind: 'ran out of time' } as const] : []),
   ]
@@ -149,10 +149,10 @@ export function advanceRun(
   plan: Plan,
   send: (mail: ModelMessage) => void,
 ): void {
-  new Desk(run, id, plan, send).happened(event)
+  new ClientShell(run, id, plan, send).happened(event)
 }
 
-class Desk {
+class ClientShell {
   readonly #run: Run
   readonly #id: TransactionId
   readonly #plan: Plan
@@ -168,17 +168,17 @@ class Desk {
   happened(event: RunEvent): void {
     switch (event.kind) {
       case 'began':
-        if (this.#isKept) this.#look('looking before')
+        if (this.#hasIdempotencyKey) this.#look('looking before')
         else this.#begin()
         return
       case 'received':
         this.#received(event.mail)
         return
-      case 'asked again':
-        this.#askAgain()
+      case 'resent':
+        this.#resend()
         return
-      case 'asked to abort':
-        this.#ask('abort')
+      case 'abort requested':
+        this.#request('abort')
         return
       case 'ran out of time':
         this.#outOfTime()
@@ -192,7 +192,7 @@ class Desk {
         if (this.#run.stage === 'calling' && participant !== undefined) this.#result(participant, message)
         return
       case 'finished':
-        if (this.#run.stage === 'ending readers' && participant !== undefined) this.#finished(participant, message)
+        if (this.#run.stage === 'ending readers' && participant !== undefined) this.#readerEnded(participant, message)
         return
       case 'decided':
         if (this.#run.stage === 'committing') this.#decided(message)
@@ -297,7 +297,7 @@ class Desk {
     }
   }
 
-  #finished(participant: ParticipantName, { answer, token }: Finished): void {
+  #readerEnded(participant: ParticipantName, { answer, token }: Finished): void {
     const { branches, ends } = this.#run
     if (branches.byParticipant.get(participant)?.opening?.token !== token) return
     if (answer.kind === 'refused') {
@@ -318,16 +318,16 @@ class Desk {
   #seal(branches: readonly ListedBranch[]): void {
     const { isOneShot, isCareless, isUnderLease, participants } = this.#plan
     if (isCareless) for (const participant of participants) this.#call(participant, true)
-    const ofLog = isUnderLease ? [logBranch(isOneShot ? 'oneShot' : 'called', stepsUnderLease)] : []
+    const ofLog = isUnderLease ? [logBranch(isOneShot ? 'oneShot' : 'called', logOperationsUnderLease)] : []
     const list = sealList([...branches, ...ofLog])
     this.#run.sealed = { list, digest: digestOf(this.#id, list) }
     this.#run.stage = 'committing'
-    this.#run.asking = newResending(budgetMs)
-    for (const { kind } of advanceResending(this.#run.asking, { kind: 'begun' }, 0, 0, timing))
-      if (kind === 'send') this.#askForCommit(false)
+    this.#run.resending = newResending(budgetMs)
+    for (const { kind } of advanceResending(this.#run.resending, { kind: 'begun' }, 0, 0, timing))
+      if (kind === 'send') this.#requestCommit(false)
   }
 
-  #askAgain(): void {
+  #resend(): void {
     const { stage, branches } = this.#run
     switch (stage) {
       case 'calling':
@@ -335,7 +335,7 @@ class Desk {
           if (branch.answered < branch.sent) this.#sendCall(branch, branch.sent)
         return
       case 'committing':
-        this.#askForCommit(true)
+        this.#requestCommit(true)
         return
       case 'looking before':
       case 'looking after':
@@ -351,17 +351,17 @@ class Desk {
     }
   }
 
-  /** A lone transaction is its participant's to decide, any other its group's (rule R9). */
-  #askForCommit(again: boolean): void {
+  /** A one-phase commit is decided by its participant, and any other transaction by its group (rule R9). */
+  #requestCommit(again: boolean): void {
     const { sealed, number, branches } = this.#run
     const [only] = sealed?.list ?? []
     if (sealed === undefined || only === undefined || !isOnePhase(this.#id, sealed.list)) {
-      this.#ask('commit')
+      this.#request('commit')
       return
     }
     const { participant } = only
     const operations = only.kind === 'oneShot' ? { operations: [this.#operation] } : {}
-    // After its time it asks for the outcome only.
+    // After its time it requests only the outcome.
     const last = branches.lastCall !== undefined && !again ? { lastCall: branches.lastCall } : {}
     const message: Alone = { type: 'alone', id: this.#id, ...sealed, leftMs: budgetMs, again, ...operations, ...last }
     // If the instance with the branch is gone, any other one can reply.
@@ -369,13 +369,13 @@ class Desk {
     this.#send({ to: 'participant', participant, instance, run: number, message })
   }
 
-  #ask(type: 'commit' | 'abort'): void {
+  #request(type: 'commit' | 'abort'): void {
     const { sealed, number } = this.#run
     if (sealed === undefined) throw new Error('Broken invariant: a commit without a list.')
     const of = { id: this.#id, ...sealed }
     const { isOneShot, isUnderLease } = this.#plan
     const operations = isOneShot ? { operations: this.#operations(sealed.list) } : {}
-    const steps = isUnderLease && !isOneShot ? { steps: stepsUnderLease } : {}
+    const steps = isUnderLease && !isOneShot ? { steps: logOperationsUnderLease } : {}
     this.#send({
       to: 'group',
       from: 'run',
@@ -388,7 +388,7 @@ class Desk {
   }
 
   #operations(list: BranchList): readonly (readonly Operation[])[] {
-    return list.map((branch) => (isLogBranch(branch) ? stepsUnderLease : [this.#operation]))
+    return list.map((branch) => (isLogBranch(branch) ? logOperationsUnderLease : [this.#operation]))
   }
 
   #decided(decided: Decided): void {
@@ -418,7 +418,7 @@ class Desk {
         this.#end('aborted')
         return
       case 'conflict':
-        if (this.#isKept) this.#look('looking at conflict')
+        if (this.#hasIdempotencyKey) this.#look('looking at conflict')
         else this.#end('aborted')
         return
       case 'hazards':
@@ -463,7 +463,7 @@ class Desk {
     }
   }
 
-  /** Before the commit was asked for, giving up releases the branches (rule R3); under a kept id another run may have come to something. */
+  /** Giving up before the commit request releases the branches (rule R3). With an idempotency key, another run may have an outcome. */
   #giveUp(): void {
     const { branches, number } = this.#run
     branches.sealed = true
@@ -471,35 +471,35 @@ class Desk {
       const message = { type: 'release', id: this.#id, token: opening.token } as const
       this.#send({ to: 'participant', participant, instance: opening.instance, run: number, message })
     }
-    if (this.#isKept) this.#look('looking after')
+    if (this.#hasIdempotencyKey) this.#look('looking after')
     else this.#end('gave up')
   }
 
   #outOfTime(): void {
-    const { stage, asking, partial, branches } = this.#run
+    const { stage, resending, partial, branches } = this.#run
     if (stage === 'calling' || stage === 'ending readers') {
       setRollbackOnly(branches, refusal)
       this.#giveUp()
-    } else if (stage === 'committing' && asking !== undefined) {
-      const given = advanceResending(asking, { kind: 'woke' }, budgetMs, 0, timing)
-      if (given.some(({ kind }) => kind === 'giveUp')) {
+    } else if (stage === 'committing' && resending !== undefined) {
+      const effects = advanceResending(resending, { kind: 'woke' }, budgetMs, 0, timing)
+      if (effects.some(({ kind }) => kind === 'giveUp')) {
         if (partial === undefined) this.#end('in doubt')
         else this.#conclude(partial)
       }
     } else this.#end('in doubt')
   }
 
-  #end(told: Told): void {
+  #end(finalResult: FinalResult): void {
     const run = this.#run
     run.stage = 'over'
-    run.told = told
+    run.finalResult = finalResult
   }
 
   get #operation(): Operation {
     return { name: this.#plan.operation, args: nothing }
   }
 
-  get #isKept(): boolean {
+  get #hasIdempotencyKey(): boolean {
     return parseId(this.#id).mark === 'kept'
   }
 }

@@ -1,10 +1,10 @@
 import type { IdKind, ParticipantName } from '@verdict/protocol'
-import type { Nature } from './participant-state.ts'
+import type { Behavior } from './participant-state.ts'
 import type { Plan } from './run.ts'
 
 /**
- * Faults, each at most this often, at any moment. Messages are lost, doubled, delayed and reordered without any bound; so a leader
- * or a client that dies needs no fault of its own: nothing it would still say arrives, and nothing reaches it.
+ * Limits on the faults, which may happen at any moment. Messages are lost, duplicated, delayed and reordered without any limit. The death of a leader or a
+ * client therefore needs no separate fault: it is the same as losing all its messages.
  */
 export interface Faults {
   /** Another replica leads; the one before goes on acting, with what it had applied and what it remembers. */
@@ -23,11 +23,11 @@ export interface Scenario {
   /** What comes about in some of its states: without that the search would show nothing. */
   readonly reaches: readonly string[]
   readonly mark: IdKind
-  readonly participants: readonly (Nature & { readonly name: ParticipantName; readonly instances: number })[]
-  /** The runs of the one transaction: several under a kept id. */
+  readonly participants: readonly (Behavior & { readonly name: ParticipantName; readonly instances: number })[]
+  /** The runs of the one transaction: several with an idempotency key. */
   readonly runs: readonly Plan[]
   readonly faults: Faults
-  /** Begins when every call was answered and the commit is about to be asked for. */
+  /** Begins when every call was answered and the commit is about to be requested. */
   readonly isCalled: boolean
   /** A leader that is deposed goes on acting; else it is gone, with all that it remembered. */
   readonly deposedActs: boolean

@@ -1,11 +1,11 @@
 import { p, q, r } from './names.ts'
-import type { Nature } from './participant-state.ts'
+import type { Behavior } from './participant-state.ts'
 import type { Plan } from './run.ts'
 import type { Faults, Scenario } from './scenario.ts'
 
 const none: Faults = { elections: 0, instanceCrashes: 0, lostBranches: 0 }
 const oneElection: Faults = { ...none, elections: 1 }
-const steady: Nature = { prepares: ['prepared'], isSlow: false, openings: 1, dies: 'never', callsFail: false }
+const steady: Behavior = { prepares: ['prepared'], isSlow: false, openings: 1, dies: 'never', callsFail: false }
 const atP = { ...steady, name: p, instances: 1 }
 const atQ = { ...steady, name: q, instances: 1 }
 const twiceAtP = { ...atP, openings: 2 }
@@ -23,7 +23,7 @@ const patientAtP: Plan = { ...interactive, participants: [p] }
 const impatient: Plan = { ...interactive, timesOut: true }
 const oneShot: Plan = { ...interactive, calls: 0, isOneShot: true }
 const plain: Omit<Scenario, 'name' | 'shows'> = {
-  reaches: ['aborted, settled', 'committed, settled', 'told committed', 'told aborted'],
+  reaches: ['aborted, settled', 'committed, settled', 'returned committed', 'returned aborted'],
   mark: 'once',
   participants: [atP, atQ],
   runs: [interactive],
@@ -40,7 +40,7 @@ export const interactiveOnes: readonly Scenario[] = [
     ...plain,
     name: 'calls',
     shows: 'two calls each, one by one; a call may fail, and the client give up, while another one runs',
-    reaches: ['committed, settled', 'told committed', 'told gave up'],
+    reaches: ['committed, settled', 'returned committed', 'returned gave up'],
     participants: [{ ...atP, callsFail: true, isSlow: true }, atQ],
     runs: [{ ...impatient, calls: 2 }],
     isCalled: false,
@@ -50,7 +50,7 @@ export const interactiveOnes: readonly Scenario[] = [
     ...plain,
     name: 'opened twice',
     shows: 'two instances get the same first call, and the client knows one of both branches',
-    reaches: ['committed, settled', 'told committed', 'told gave up'],
+    reaches: ['committed, settled', 'returned committed', 'returned gave up'],
     participants: [{ ...atP, instances: 2, openings: 2 }, atQ],
     runs: [impatient],
     isCalled: false,
@@ -74,7 +74,7 @@ export const interactiveOnes: readonly Scenario[] = [
   {
     ...plain,
     name: 'abort',
-    shows: 'the client asks for commit and abort of the same list, at any leader',
+    shows: 'the client requests commit and abort of the same list, at any leader',
     runs: [{ ...interactive, mayAbort: true }],
     faults: oneElection,
   },
@@ -123,7 +123,7 @@ export const interactiveOnes: readonly Scenario[] = [
   {
     ...plain,
     name: 'read-only branch',
-    shows: 'one branch wrote nothing, and is told nothing',
+    shows: 'one branch wrote nothing, and receives no outcome',
     participants: [atP, { ...atQ, prepares: ['read-only'] }],
     faults: oneElection,
   },
@@ -131,7 +131,7 @@ export const interactiveOnes: readonly Scenario[] = [
     ...plain,
     name: 'only read',
     shows: 'no branch wrote anything, and nothing is logged',
-    reaches: ['told read-only'],
+    reaches: ['returned read-only'],
     participants: [
       { ...atP, prepares: ['read-only'] },
       { ...atQ, prepares: ['read-only'] },
@@ -142,7 +142,7 @@ export const interactiveOnes: readonly Scenario[] = [
     ...plain,
     name: 'lost branch',
     shows: 'a database loses a prepared branch: it is never settled in silence',
-    reaches: ['committed', 'told committed with hazards'],
+    reaches: ['committed', 'returned committed with hazards'],
     faults: { ...none, lostBranches: 1 },
   },
 ]
@@ -160,7 +160,7 @@ export const loneOnes: readonly Scenario[] = [
     ...plain,
     name: 'lone',
     shows: 'a participant decides by its own row, and may die, or lose the answer of its database, at any moment',
-    reaches: ['told committed', 'told aborted', 'told in doubt'],
+    reaches: ['returned committed', 'returned aborted', 'returned in doubt'],
     participants: [unsureAtP],
     runs: [impatientAtP],
     isCalled: false,
@@ -170,8 +170,8 @@ export const loneOnes: readonly Scenario[] = [
   {
     ...plain,
     name: 'lone one-shot',
-    shows: 'a lone one-shot reaches two instances, again and again: it takes effect once',
-    reaches: ['told committed', 'told aborted', 'told in doubt'],
+    shows: 'a one-shot in one phase reaches two instances, again and again: it takes effect once',
+    reaches: ['returned committed', 'returned aborted', 'returned in doubt'],
     participants: [{ ...unsureAtP, instances: 2 }],
     runs: [{ ...impatientAtP, calls: 0, isOneShot: true }],
     isCalled: false,
@@ -180,14 +180,14 @@ export const loneOnes: readonly Scenario[] = [
   },
 ]
 
-const readsOrWrites: Nature = { ...steady, calls: ['reads', 'writes', 'writes unseen'] }
+const readsOrWrites: Behavior = { ...steady, calls: ['reads', 'writes', 'writes unseen'] }
 
 export const oneWriters: readonly Scenario[] = [
   {
     ...plain,
     name: 'one writer',
     shows: 'each branch reads or writes: those that only read end first, and if one is left its participant decides',
-    reaches: ['committed, settled', 'told committed', 'told read-only', 'told aborted', 'told gave up'],
+    reaches: ['committed, settled', 'returned committed', 'returned read-only', 'returned aborted', 'returned gave up'],
     participants: [
       { ...atP, ...readsOrWrites },
       { ...atQ, ...readsOrWrites },
@@ -200,7 +200,7 @@ export const oneWriters: readonly Scenario[] = [
     ...plain,
     name: 'one writer of three',
     shows: 'two branches end before the third one, or one before two that the log decides',
-    reaches: ['committed, settled', 'told committed', 'told read-only', 'told aborted', 'told gave up'],
+    reaches: ['committed, settled', 'returned committed', 'returned read-only', 'returned aborted', 'returned gave up'],
     participants: [
       { ...atP, ...readsOrWrites, calls: ['reads', 'writes unseen'] },
       { ...atQ, ...readsOrWrites, calls: ['reads', 'writes unseen'] },
@@ -214,7 +214,7 @@ export const oneWriters: readonly Scenario[] = [
     ...plain,
     name: 'one writer, two leaders',
     shows: 'both may have written, and the leader is deposed once the log decides',
-    reaches: ['committed, settled', 'told committed', 'told read-only', 'told aborted', 'told gave up'],
+    reaches: ['committed, settled', 'returned committed', 'returned read-only', 'returned aborted', 'returned gave up'],
     participants: [
       { ...atP, calls: ['reads', 'writes unseen'] },
       { ...atQ, calls: ['reads', 'writes'] },
@@ -228,7 +228,7 @@ export const oneWriters: readonly Scenario[] = [
     ...plain,
     name: 'one writer, instance gone',
     shows: 'the instance of the reader or of the writer dies at any moment, and another one finds nothing',
-    reaches: ['told committed', 'told aborted', 'told gave up', 'told in doubt'],
+    reaches: ['returned committed', 'returned aborted', 'returned gave up', 'returned in doubt'],
     participants: [
       { ...atP, calls: ['reads'], dies: 'at any time', isSlow: true },
       { ...atQ, calls: ['writes'], dies: 'at any time', isSlow: true },
@@ -286,7 +286,7 @@ export const underLeases: readonly Scenario[] = [
   {
     ...plain,
     name: 'one-shot under a lease',
-    shows: 'operations and steps travel together, and the lock passes on at any moment',
+    shows: 'operations and log operations travel together, and the lock passes on at any moment',
     reaches: ['aborted, settled', 'committed, settled'],
     participants: [atP],
     runs: [{ ...oneShot, participants: [p], isUnderLease: true }],
@@ -308,8 +308,8 @@ export const overlapping: readonly Scenario[] = [
   {
     ...plain,
     name: 'two lists, two leaders',
-    shows: 'two lists of one kept id at the same participant, and another leader',
-    reaches: ['aborted, settled', 'committed, settled', 'told replayed'],
+    shows: 'two lists of one idempotency key at the same participant, and another leader',
+    reaches: ['aborted, settled', 'committed, settled', 'returned replayed'],
     mark: 'kept',
     participants: [twiceAtP],
     runs: [
@@ -322,8 +322,8 @@ export const overlapping: readonly Scenario[] = [
   {
     ...plain,
     name: 'reruns',
-    shows: 'two runs of one kept id overlap, and may be given up: paid once (rule R17)',
-    reaches: ['committed, settled', 'told committed', 'told replayed', 'told in doubt'],
+    shows: 'two runs of one idempotency key overlap, and may be given up: paid once (rule R17)',
+    reaches: ['committed, settled', 'returned committed', 'returned replayed', 'returned in doubt'],
     mark: 'kept',
     participants: [twiceAtP],
     runs: [patientAtP, impatientAtP],
@@ -337,8 +337,8 @@ export const deferring: readonly Scenario[] = [
   {
     ...plain,
     name: 'deferred call',
-    shows: 'two instances make a deferred call, and one may die at any moment: it takes effect once, or is undone',
-    reaches: ['told committed', 'the call was made', 'the call was undone', 'the call has failed'],
+    shows: 'two instances run a deferred call, and one may die at any moment: it takes effect once, or is undone',
+    reaches: ['returned committed', 'the call has run', 'the call was compensated', 'the call has failed'],
     participants: [{ ...atP, instances: 2, dies: 'at any time', handles: 'defers' }],
     runs: [impatientAtP],
     faults: { ...none, instanceCrashes: 1 },
@@ -348,7 +348,7 @@ export const deferring: readonly Scenario[] = [
     ...plain,
     name: 'deferred call, sent with the commit',
     shows: 'the last call of a branch comes with the commit request, which may be doubled, lost or late, and may fail',
-    reaches: ['told committed', 'told aborted', 'told in doubt', 'the call was made'],
+    reaches: ['returned committed', 'returned aborted', 'returned in doubt', 'the call has run'],
     participants: [{ ...unsureAtP, callsFail: true, handles: 'defers' }],
     runs: [{ ...impatientAtP, calls: 2, defers: true }],
     isCalled: false,
@@ -358,8 +358,8 @@ export const deferring: readonly Scenario[] = [
   {
     ...plain,
     name: 'deferred call, two participants',
-    shows: 'a call of a transaction that may abort is made if that commits, and never else',
-    reaches: ['committed, settled', 'aborted, settled', 'the call was made'],
+    shows: 'a call of a transaction that may abort runs only if that transaction commits',
+    reaches: ['committed, settled', 'aborted, settled', 'the call has run'],
     participants: [
       { ...atP, handles: 'defers' },
       { ...atQ, prepares: ['prepared', 'refused'] },
@@ -373,9 +373,9 @@ export const deferring: readonly Scenario[] = [
     reaches: [
       'committed, settled',
       'aborted, settled',
-      'told gave up',
-      'the call was made',
-      'the call was undone',
+      'returned gave up',
+      'the call has run',
+      'the call was compensated',
       'the call has failed',
       'another transaction has passed the call on',
     ],
@@ -406,8 +406,8 @@ export const largeScenarios: readonly Scenario[] = [
   {
     ...plain,
     name: 'two lists, two instances',
-    shows: 'the second list meets an instance that remembers nothing of the first one',
-    reaches: ['aborted, settled', 'committed, settled', 'told replayed'],
+    shows: 'the second list reaches an instance that remembers nothing of the first one',
+    reaches: ['aborted, settled', 'committed, settled', 'returned replayed'],
     mark: 'kept',
     participants: [{ ...atP, instances: 2, openings: 1 }],
     runs: [
@@ -435,7 +435,7 @@ export const largeScenarios: readonly Scenario[] = [
   {
     ...plain,
     name: 'two lists, one branch shared',
-    shows: 'two lists of one kept id, one branch shared, and another leader',
+    shows: 'two lists of one idempotency key, one branch shared, and another leader',
     mark: 'kept',
     participants: [twiceAtP, atQ],
     runs: [oneShot, { ...oneShot, participants: [p], operation: 'other work' }],
@@ -445,7 +445,7 @@ export const largeScenarios: readonly Scenario[] = [
   {
     ...plain,
     name: 'reruns, two participants',
-    shows: 'two runs of one kept id overlap at two participants',
+    shows: 'two runs of one idempotency key overlap at two participants',
     mark: 'kept',
     participants: [twiceAtP, { ...atQ, openings: 2 }],
     runs: [interactive, interactive],

@@ -48,9 +48,9 @@ class Search {
     const initial = this.#world.initial()
     this.#numberOf(initial, -1)
     let counterexample = this.#check(initial, 0)
-    for (let place = 0; place < this.#states.length && counterexample === undefined; place += 1) {
+    for (let index = 0; index < this.#states.length && counterexample === undefined; index += 1) {
       if (this.#states.length > maxStates) break
-      counterexample = this.#expand(place)
+      counterexample = this.#expand(index)
     }
     const isCut = this.#states.length > maxStates
     if (counterexample === undefined && !isCut && this.#world.scenario.mustEnd !== 'never')
@@ -65,23 +65,23 @@ class Search {
     }
   }
 
-  #expand(place: number): Counterexample | undefined {
-    const state = this.#states[place]
+  #expand(index: number): Counterexample | undefined {
+    const state = this.#states[index]
     if (state === undefined) throw new Error('Broken invariant: a state is expanded that was not found.')
     for (const step of this.#world.successors(state)) {
       this.#transitions += 1
       const steps = [step]
       const next = this.#world.saturated(state, step.state, (send) => steps.push(send))
       for (const [nth, { sent, state: after }] of steps.entries()) {
-        const what = this.#misspoken(state, after, sent)
-        if (what !== undefined) return { what, trace: this.#trace(place, steps.slice(0, nth + 1)) }
+        const what = this.#violationOfSent(state, after, sent)
+        if (what !== undefined) return { what, trace: this.#trace(index, steps.slice(0, nth + 1)) }
       }
       const changed = violationOfStep(this.#world, state, next)
-      if (changed !== undefined) return { what: changed, trace: this.#trace(place, steps) }
+      if (changed !== undefined) return { what: changed, trace: this.#trace(index, steps) }
       const before = this.#states.length
-      const number = this.#numberOf(next, place)
+      const number = this.#numberOf(next, index)
       if (this.#counts(step, state)) {
-        this.#from.push(place)
+        this.#from.push(index)
         this.#to.push(number)
       }
       if (number < before) continue
@@ -98,7 +98,7 @@ class Search {
     return mustEnd === 'with its clients' || !this.#world.isOfClient(step, before)
   }
 
-  #misspoken(before: State, after: State, sent: readonly number[]): string | undefined {
+  #violationOfSent(before: State, after: State, sent: readonly number[]): string | undefined {
     for (const mail of sent) {
       const what = violationOfMail(this.#world, before, after, this.#world.mail(mail))
       if (what !== undefined) return what
@@ -162,7 +162,7 @@ class Search {
   #trace(number: number, last: readonly Successor[] = []): readonly string[] {
     const path: State[] = []
     for (let to = number; to !== -1; to = this.#parents[to] ?? -1) path.unshift(this.#states[to] ?? [])
-    const steps = path.flatMap((state, place) => (place === 0 ? [] : this.#stepsTo(path[place - 1] ?? [], state)))
+    const steps = path.flatMap((state, index) => (index === 0 ? [] : this.#stepsTo(path[index - 1] ?? [], state)))
     const needed = new Set<number>()
     const shown: string[] = []
     for (const { label, delivered, sent, changes } of [...steps, ...last.map(whole)].toReversed()) {

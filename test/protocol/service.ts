@@ -3,17 +3,17 @@ import type { InstanceId, TransactionId } from '@verdict/protocol'
 import { describeRow, type ListName } from './describe-message.ts'
 import type { ModelMessage } from './message.ts'
 import { advanceParticipant } from './participant.ts'
-import { isWriting, type Nature, type Participant, type ParticipantEvent } from './participant-state.ts'
+import { type Behavior, isWriting, type Participant, type ParticipantEvent } from './participant-state.ts'
 
 /** What was last shown of a branch. */
 type Shown = Pick<Branch, 'token' | 'stage' | 'started'>
 
 export type Send = (from: string, mail: ModelMessage) => void
 
-/** A participant on the stage. Its database opens branches and runs calls at once, and writes a row when the script lets it flush. */
+/** A participant of a transcript. Its database opens branches and runs calls at once, and writes a row when the script lets it flush. */
 export class Service {
   readonly participant: Participant
-  #nature: Nature = {
+  #behavior: Behavior = {
     prepares: ['prepared'],
     isSlow: true,
     openings: 8,
@@ -39,26 +39,26 @@ export class Service {
 
   /** From now on its database refuses whatever it is to write. */
   refuse(): void {
-    this.#nature = { ...this.#nature, prepares: ['refused'] }
+    this.#behavior = { ...this.#behavior, prepares: ['refused'] }
   }
 
   /** From now on operations that it runs only read. */
   read(): void {
-    this.#nature = { ...this.#nature, calls: ['reads'] }
+    this.#behavior = { ...this.#behavior, calls: ['reads'] }
   }
 
   /** From now on operations that it runs fail. */
   fail(): void {
-    this.#nature = { ...this.#nature, callsFail: true }
+    this.#behavior = { ...this.#behavior, callsFail: true }
   }
 
-  /** The places of all instances that are alive. */
-  get places(): readonly number[] {
-    return this.participant.instances.flatMap(({ isAlive }, place) => (isAlive ? [place] : []))
+  /** The indexes of all instances that are alive. */
+  get indexes(): readonly number[] {
+    return this.participant.instances.flatMap(({ isAlive }, index) => (isAlive ? [index] : []))
   }
 
   /** The index of the named instance if it runs; without a name, of any running one. */
-  placeOf(name: InstanceId | undefined): number {
+  indexOfInstance(name: InstanceId | undefined): number {
     return this.participant.instances.findIndex(
       (instance) => instance.isAlive && (name === undefined || instance.name === name),
     )
@@ -82,13 +82,13 @@ export class Service {
   }
 
   #step(event: ParticipantEvent, id: TransactionId, send: Send): void {
-    const speaker = 'instance' in event ? this.participant.instances[event.instance]?.name : undefined
-    // What was done before something is said is shown before it.
-    const say = (mail: ModelMessage): void => {
+    const sender = 'instance' in event ? this.participant.instances[event.instance]?.name : undefined
+    // Actions are shown before the messages that follow them.
+    const emit = (mail: ModelMessage): void => {
       this.#showChanges()
-      send(speaker ?? this.participant.name, mail)
+      send(sender ?? this.participant.name, mail)
     }
-    advanceParticipant(this.participant, event, id, this.#nature, say, (...options) => worst(options))
+    advanceParticipant(this.participant, event, id, this.#behavior, emit, (...options) => worst(options))
     this.#showChanges()
   }
 
@@ -108,7 +108,7 @@ export class Service {
         const written = stage === 'preparing' ? 'prepared' : 'committed'
         this.#show(`${name} writes row ${written} for ${this.#listName(sealed.digest)}`)
       }
-      if (stage === 'over') this.#show(`${name} rolls back ${token}`)
+      if (stage === 'rolled-back') this.#show(`${name} rolls back ${token}`)
     }
   }
 }
@@ -118,7 +118,7 @@ function describeWork({ nonce, started, token }: Branch): string {
   return started === 1 ? `opens ${token} and runs call 1` : `runs call ${started} in ${token}`
 }
 
-/** Where the model leaves something to chance, the script has asked for the worse: it stands last. */
+/** Where the model has a choice, the script has enabled the worst option, which is the last one. */
 function worst<Option>(options: readonly Option[]): Option {
   const last = options.at(-1)
   if (last === undefined) throw new Error('Broken invariant: a choice without options.')

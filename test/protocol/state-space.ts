@@ -7,7 +7,7 @@ import type { Faults } from './scenario.ts'
 import { at, isSame, type State, type Successor } from './state.ts'
 import type { Steps } from './steps.ts'
 
-// Places in the table of known numbers, far enough apart.
+// Offsets in the table of known numbers, far enough apart.
 const appended = 2 ** 16
 const bounced = 2 ** 17
 const electing = 2 ** 18
@@ -41,7 +41,7 @@ export class StateSpace extends Parts {
 
   /**
    * Sends whatever can be sent without any other change. Nothing ever waits for the absence of a message, so that whatever can
-   * happen without these can happen with them: nothing is overlooked, and sets that differ only in them need not be told apart.
+   * happen without these can happen with them: nothing is overlooked, and sets that differ only in them need not be distinguished.
    */
   saturated(before: State, state: State, note?: (step: Successor) => void): State {
     let full = state
@@ -103,16 +103,16 @@ export class StateSpace extends Parts {
         if (only === undefined || only === replicaSlot + this.liveReplica(state)) this.#append(state, mail, number)
         return
       case 'group':
-        for (let place = 0; place < replicas; place += 1) {
-          const slot = replicaSlot + place
+        for (let index = 0; index < replicas; index += 1) {
+          const slot = replicaSlot + index
           if (only !== undefined && only !== slot) continue
           if (this.replicaSteps.at(at(state, slot)).leading === undefined) continue
-          const confirmed = place === this.liveReplica(state)
+          const confirmed = index === this.liveReplica(state)
           const event = this.numbered(number, confirmed ? 1 : 0, () =>
             this.replicaSteps.eventOf({ kind: 'received', mail, confirmed }),
           )
-          const who = confirmed ? '' : ' (deposed)'
-          this.#take(state, slot, this.replicaSteps, event, () => `${describe(mail)} at replica ${place}${who}`)
+          const suffix = confirmed ? '' : ' (deposed)'
+          this.#take(state, slot, this.replicaSteps, event, () => `${describe(mail)} at replica ${index}${suffix}`)
         }
         return
       case 'participant':
@@ -129,11 +129,12 @@ export class StateSpace extends Parts {
   }
 
   #deliverTo(state: State, mail: ToParticipant, number: number, only: number | undefined): void {
-    const place = this.places.get(mail.participant)
-    if (place === undefined) throw new Error(`Broken invariant: a message to ${mail.participant}, who is not there.`)
-    const slot = participantSlot + place
+    const index = this.indexes.get(mail.participant)
+    if (index === undefined)
+      throw new Error(`Broken invariant: a message to ${mail.participant}, which does not exist.`)
+    const slot = participantSlot + index
     if (only !== undefined && only !== slot) return
-    const steps = this.stepsAt(this.participantSteps, place)
+    const steps = this.stepsAt(this.participantSteps, index)
     const { instances } = steps.at(at(state, slot))
     instances.forEach(({ name, isAlive }, instance) => {
       const isNamed = mail.instance !== undefined && mail.instance !== 'all'
@@ -154,15 +155,15 @@ export class StateSpace extends Parts {
     const event = this.numbered(number, bounced, () =>
       this.replicaSteps.eventOf({ kind: 'unreachable', participant, instance, sent: type }),
     )
-    for (let place = 0; place < replicas; place += 1) {
-      const slot = replicaSlot + place
+    for (let index = 0; index < replicas; index += 1) {
+      const slot = replicaSlot + index
       if (this.replicaSteps.at(at(state, slot)).leading === undefined) continue
       this.#take(
         state,
         slot,
         this.replicaSteps,
         event,
-        () => `replica ${place} learns that ${instance} does not listen`,
+        () => `replica ${index} learns that ${instance} does not listen`,
       )
     }
   }
@@ -183,25 +184,25 @@ export class StateSpace extends Parts {
 
   #idle(state: State, slot: number): void {
     if (slot < participantSlot) {
-      const place = slot - replicaSlot
-      const who = place === this.liveReplica(state) ? '' : ' (deposed)'
+      const index = slot - replicaSlot
+      const suffix = index === this.liveReplica(state) ? '' : ' (deposed)'
       for (const event of this.replicaSteps.ownEvents(at(state, slot)))
         this.#take(
           state,
           slot,
           this.replicaSteps,
           event,
-          () => `replica ${place}${who}: ${this.replicaSteps.event(event).kind}`,
+          () => `replica ${index}${suffix}: ${this.replicaSteps.event(event).kind}`,
         )
     } else if (slot < this.runSlot) {
       const steps = this.stepsAt(this.participantSteps, slot - participantSlot)
       for (const event of steps.ownEvents(at(state, slot)))
         this.#take(state, slot, steps, event, () => this.#nameOf(steps, at(state, slot), event))
     } else {
-      const place = slot - this.runSlot
-      const steps = this.stepsAt(this.runSteps, place)
+      const index = slot - this.runSlot
+      const steps = this.stepsAt(this.runSteps, index)
       for (const event of steps.ownEvents(at(state, slot)))
-        this.#take(state, slot, steps, event, () => `run ${place} ${steps.event(event).kind}`)
+        this.#take(state, slot, steps, event, () => `run ${index} ${steps.event(event).kind}`)
     }
   }
 
@@ -214,32 +215,32 @@ export class StateSpace extends Parts {
     const { term, left } = this.circumstances(state)
     if (left.elections > 0) this.#elect(state, term + 1)
     if (left.instanceCrashes > 0) {
-      this.participantSteps.forEach((steps, place) => {
-        const slot = participantSlot + place
+      this.participantSteps.forEach((steps, index) => {
+        const slot = participantSlot + index
         steps.at(at(state, slot)).instances.forEach(({ isAlive, name }, instance) => {
-          if (!isAlive || !this.#mayDie(place, at(state, slot))) return
-          const event = this.numbered(place, crashing + instance, () => steps.eventOf({ kind: 'crashed', instance }))
+          if (!isAlive || !this.#mayDie(index, at(state, slot))) return
+          const event = this.numbered(index, crashing + instance, () => steps.eventOf({ kind: 'crashed', instance }))
           const spent = this.#spend(state, 'instanceCrashes')
           this.#take(spent, slot, steps, event, () => `${name} is gone, another one starts`, state, true)
         })
       })
     }
     if (left.lostBranches > 0) {
-      this.participantSteps.forEach((steps, place) => {
-        const slot = participantSlot + place
+      this.participantSteps.forEach((steps, index) => {
+        const slot = participantSlot + index
         const { name, resource } = steps.at(at(state, slot))
         if (resource.row.state !== 'prepared') return
-        const event = this.numbered(place, losing, () => steps.eventOf({ kind: 'lost' }))
+        const event = this.numbered(index, losing, () => steps.eventOf({ kind: 'lost' }))
         const label = (): string => `the database of ${name} loses its prepared branch`
         this.#take(this.#spend(state, 'lostBranches'), slot, steps, event, label, state, true)
       })
     }
   }
 
-  #mayDie(place: number, participant: number): boolean {
-    const dies = this.scenario.participants[place]?.dies
+  #mayDie(index: number, participant: number): boolean {
+    const dies = this.scenario.participants[index]?.dies
     if (dies !== 'once prepared') return dies === 'at any time'
-    return this.stepsAt(this.participantSteps, place).at(participant).resource.row.state === 'prepared'
+    return this.stepsAt(this.participantSteps, index).at(participant).resource.row.state === 'prepared'
   }
 
   #elect(state: State, term: number): void {
@@ -251,16 +252,16 @@ export class StateSpace extends Parts {
       )
       next[replicaSlot + this.liveReplica(state)] = gone?.next ?? 0
     }
-    const place = (term - 1) % replicas
+    const index = (term - 1) % replicas
     const event = this.numbered(term, electing + at(state, logSlot), () =>
       this.replicaSteps.eventOf({ kind: 'elected', term, space: this.spaceIn(state) }),
     )
     this.#take(
       next,
-      replicaSlot + place,
+      replicaSlot + index,
       this.replicaSteps,
       event,
-      () => `replica ${place} leads in term ${term}`,
+      () => `replica ${index} leads in term ${term}`,
       state,
       true,
     )

@@ -34,7 +34,7 @@ function pictureOf(transcript: string): Picture {
     else if (line.startsWith('    ') && !isStatus) story.event(line.trim())
   }
   const title = lines[0]?.replace(/^# \d+\. /, '').split('. ')[0] ?? ''
-  return makePicture(title, 'order', story.finish(), (lane) => story.lanes.get(lane))
+  return makePicture(title, 'order', story.complete(), (lane) => story.lanes.get(lane))
 }
 
 class Story {
@@ -44,19 +44,20 @@ class Story {
   #leader = ''
   #step = 0
 
-  command([name = '', who = '', ...others]: readonly string[]): void {
-    if (name === 'participants') for (const participant of [who, ...others]) this.lanes.set(participant, 'participant')
-    if (name === 'call' || name === 'called' || name === 'submit') this.lanes.set(who, 'client')
+  command([name = '', actor = '', ...others]: readonly string[]): void {
+    if (name === 'participants')
+      for (const participant of [actor, ...others]) this.lanes.set(participant, 'participant')
+    if (name === 'call' || name === 'called' || name === 'submit') this.lanes.set(actor, 'client')
     // The calls of such a scene went before it.
     if (name === 'called') for (const participant of others) this.#lock(participant)
     if (name === 'lead') {
-      this.lanes.set(who, 'replica')
-      this.#leader = who
-      this.#moment(who, 'started', `${who} leads`)
+      this.lanes.set(actor, 'replica')
+      this.#leader = actor
+      this.#moment(actor, 'started', `${actor} leads`)
     }
-    if (name === 'crash') this.#moment(who, 'died', `${who} is killed`)
-    if (name === 'timeout') this.#moment(who, 'note', 'the time is over')
-    if (name === 'rollback-prepared') this.#moment(who, 'note', 'the database loses the branch')
+    if (name === 'crash') this.#moment(actor, 'died', `${actor} is killed`)
+    if (name === 'timeout') this.#moment(actor, 'note', 'the time is over')
+    if (name === 'rollback-prepared') this.#moment(actor, 'note', 'the database loses the branch')
   }
 
   event(line: string): void {
@@ -71,7 +72,7 @@ class Story {
     this.#happen(lane, withoutList(words.join(' ')))
   }
 
-  finish(): readonly PictureEvent[] {
+  complete(): readonly PictureEvent[] {
     this.#step += 1
     for (const lane of this.#locks.keys()) this.#unlock(lane)
     return this.#events

@@ -177,7 +177,7 @@ class EventLog {
 
   /**
    * Logs a failure. `what` is an operation's name or one of a few words, and each is counted separately. The first and the last failure of a deferred call are
-   * always logged, and so is an interruption, because each call is separate work that someone may be waiting for.
+   * always logged, and so is an interruption, because each call is separate work that a user may be waiting for.
    */
   #failed({ what, id, error, call, attempt, retryInMs }: Extract<ParticipantEvent, { kind: 'failed' }>): void {
     const again = retryInMs === undefined ? '' : `; retrying in ${Math.ceil(retryInMs / 1_000)} s`
@@ -192,10 +192,10 @@ class EventLog {
   }
 
   #inDoubt({ group, ids }: Extract<ParticipantEvent, { kind: 'in-doubt' }>): void {
-    const told = ids.filter((id) => isPowerOfTwo(this.#wait(id)))
-    if (told.length === 0) return
+    const logged = ids.filter((id) => isPowerOfTwo(this.#wait(id)))
+    if (logged.length === 0) return
     this.#log.warn(
-      { group, transactions: told.slice(0, maxNamed), count: told.length },
+      { group, transactions: logged.slice(0, maxNamed), count: logged.length },
       'in doubt: asked the group for outcomes',
     )
   }
@@ -227,19 +227,19 @@ function isPowerOfTwo(count: number): boolean {
  * the work has to go on, so the error is not thrown.
  */
 export function guardHandler(participant: string, onEvent: Observer): Observer {
-  let isTold = false
-  const tell = (error: unknown): void => {
-    if (isTold) return
-    isTold = true
+  let hasWarned = false
+  const warn = (error: unknown): void => {
+    if (hasWarned) return
+    hasWarned = true
     const message = `The onEvent callback of ${participant} failed: ${describeError(error)}. Fix the callback, because an error on the event 'opened' aborts the transaction.`
     process.emitWarning(message, { code: 'VERDICT_EVENT_HANDLER' })
   }
   return (event) => {
     try {
       const pending: unknown = onEvent(event)
-      if (pending instanceof Promise) pending.catch(tell)
+      if (pending instanceof Promise) pending.catch(warn)
     } catch (error) {
-      tell(error)
+      warn(error)
       if (event.kind === 'opened') throw error
     }
   }

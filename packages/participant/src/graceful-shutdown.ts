@@ -16,7 +16,7 @@ type Exit = (this: void, ...args: Parameters<typeof process.exit>) => never
 const othersMs = 10_000
 
 /**
- * The same after a repeated signal without other listeners. Frameworks repeat the signal when they have finished. It is not zero, because
+ * The same after a repeated signal without other listeners. Frameworks repeat the signal when they are done. It is not zero, because
  * npm repeats a signal that its child already got.
  */
 const repeatedMs = 1_000
@@ -74,42 +74,42 @@ class GracefulShutdown {
 
 /**
  * Delays calls of `process.exit` until the returned function is called. Other listeners of the signal, such as telemetry, often end the
- * process when they have finished.
+ * process when they are done.
  */
 function holdExit(): () => void {
   const exit = Reflect.get(process, 'exit') as Exit
-  let asked: Parameters<Exit> | undefined
+  let exitArgs: Parameters<Exit> | undefined
   const replaceExit = (by: (...args: Parameters<Exit>) => void): void => {
     process.exit = by as Exit
     syncBuiltinESMExports()
   }
   replaceExit((...args) => {
-    asked ??= args
+    exitArgs ??= args
   })
   return () => {
     replaceExit(exit)
-    if (asked !== undefined) exit(...asked)
+    if (exitArgs !== undefined) exit(...exitArgs)
   }
 }
 
 const key = Symbol.for('@verdict/participant: graceful shutdown of this process')
 
 /** Hot reloading may load this module again. The first copy keeps listening, and stops the instances of all copies. */
-const known = globalThis as typeof globalThis & { [key]?: GracefulShutdown }
+const globals = globalThis as typeof globalThis & { [key]?: GracefulShutdown }
 
 /** Makes the signal shut the process down, from now on. */
 export function shutDownOn(signal: EndSignal): void {
-  known[key] ??= new GracefulShutdown()
-  known[key].listen(signal)
+  globals[key] ??= new GracefulShutdown()
+  globals[key].listen(signal)
 }
 
 /**
- * Runs the start of a service. If the process is told to end meanwhile, this neither resolves nor rejects. Otherwise the program would open
+ * Runs the start of a service. If the process receives the signal meanwhile, this neither resolves nor rejects. Otherwise the program would open
  * its server, or an error would end it before its requests are answered.
  */
 export async function unlessShuttingDown<T>(work: () => Promise<T>): Promise<T> {
   const ended = async (): Promise<void> => {
-    if (known[key]?.hasBegun) await new Promise(() => undefined)
+    if (globals[key]?.hasBegun) await new Promise(() => undefined)
   }
   await ended()
   try {

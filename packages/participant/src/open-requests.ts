@@ -73,7 +73,7 @@ function stopAccepting(acceptor: Acceptor): void {
   }
 }
 
-/** Tells an HTTP/1 client that the connection closes after this response. Its next request then goes to another process. */
+/** Notifies an HTTP/1 client that the connection closes after this response. Its next request then goes to another process. */
 function announceEnd(response: ServerResponse | ServerHttp2Stream): void {
   if ('setHeader' in response && !response.headersSent) response.setHeader('connection', 'close')
 }

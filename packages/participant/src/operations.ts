@@ -26,22 +26,22 @@ const unchecked: UncheckedInput<unknown> = {
  */
 export function runnable(
   participant: string,
-  given: unknown,
+  option: unknown,
   refusals?: unknown,
 ): Readonly<Record<string, AnyOperation>> {
-  if (typeof given !== 'object' || given === null) {
+  if (typeof option !== 'object' || option === null) {
     throw new ParticipantError(
       'bad-definition',
-      `The operations of ${participant} are ${kindOf(given)}: expected an object of functions, such as { charge }.`,
+      `The operations of ${participant} are ${kindOf(option)}: expected an object of functions, such as { charge }.`,
     )
   }
-  if (Object.keys(given).length === 0 && !isPlain(given)) {
+  if (Object.keys(option).length === 0 && !isPlain(option)) {
     throw new ParticipantError(
       'bad-definition',
-      `The operations of ${participant} are ${kindOf(given)}, but Verdict does not use the methods of a class. List each operation, as in { charge: (input, context) => accounts.charge(input, context) }.`,
+      `The operations of ${participant} are ${kindOf(option)}, but Verdict does not use the methods of a class. List each operation, as in { charge: (input, context) => accounts.charge(input, context) }.`,
     )
   }
-  const operations = Object.entries(given).map(([name, operation]: [string, unknown]) => {
+  const operations = Object.entries(option).map(([name, operation]: [string, unknown]) => {
     const fault = faultInName(name) ?? faultIn(operation)
     if (fault !== undefined) {
       const message = `The operation ${participant}.${name} cannot be used: ${fault}.`
@@ -52,10 +52,10 @@ export function runnable(
   const known = readRefusals(participant, refusals)
   // A definition stays the same object, since its author may change it until it is called.
   if (known.length === 0 && operations.every(([, operation]) => typeof operation === 'object'))
-    return given as Readonly<Record<string, AnyOperation>>
+    return option as Readonly<Record<string, AnyOperation>>
   return Object.fromEntries(
     operations.map(([name, operation]) => {
-      const definition = typeof operation === 'object' ? operation : alone(operation)
+      const definition = typeof operation === 'object' ? operation : fromFunction(operation)
       return [name, known.length === 0 ? definition : refusing(participant, definition, known)]
     }),
   )
@@ -66,13 +66,13 @@ function isPlain(value: object): boolean {
   return prototype === null || Object(prototype).constructor?.name === 'Object'
 }
 
-function alone(run: AnyOperation['run']): AnyOperation {
+function fromFunction(run: AnyOperation['run']): AnyOperation {
   return { input: unchecked, run: (input, context) => run(input, context) }
 }
 
 /** The operation that runs code given to `tx.local`. The same errors refuse as in other operations. */
 export function localOperation(participant: string, refusals: unknown, run: AnyOperation['run']): AnyOperation {
-  return refusing(participant, alone(run), readRefusals(participant, refusals))
+  return refusing(participant, fromFunction(run), readRefusals(participant, refusals))
 }
 
 /** Wraps an operation, so that errors of these classes refuse. */
@@ -101,17 +101,17 @@ function isFailure(error: unknown): boolean {
 }
 
 /** @throws ParticipantError `bad-definition` */
-function readRefusals(participant: string, given: unknown): readonly Refusing[] {
-  if (given === undefined) return []
+function readRefusals(participant: string, option: unknown): readonly Refusing[] {
+  if (option === undefined) return []
   const bad = (what: string): ParticipantError =>
     new ParticipantError(
       'bad-definition',
       `The refusals of ${participant} cannot be used: ${what}. Expected one of your error classes, an array of them, or an object of classes by codes of 1 to ${maxLabelLength} characters, such as { declined: PaymentDeclined }.`,
     )
-  const hasCodes = typeof given === 'object' && given !== null && !Array.isArray(given)
+  const hasCodes = typeof option === 'object' && option !== null && !Array.isArray(option)
   const classes: readonly (readonly [string | undefined, unknown])[] = hasCodes
-    ? Object.entries(given)
-    : [given].flat().map((errors) => [undefined, errors])
+    ? Object.entries(option)
+    : [option].flat().map((errors) => [undefined, errors])
   return classes.map(([code, errors]) => {
     if (!isClass(errors)) throw bad(`${code ?? 'they are'}${code === undefined ? '' : ' is'} ${kindOf(errors)}`)
     if (code === undefined && errors === Error) throw bad('the class Error would turn every failure into a refusal')

@@ -12,9 +12,9 @@ const key = Symbol.for('@verdict/participant: instances that this process serves
 const instances: Set<ServedInstance> = instancesOfProcess()
 
 function instancesOfProcess(): Set<ServedInstance> {
-  const known = globalThis as typeof globalThis & { [key]?: Set<ServedInstance> }
-  known[key] ??= new Set()
-  return known[key]
+  const globals = globalThis as typeof globalThis & { [key]?: Set<ServedInstance> }
+  globals[key] ??= new Set()
+  return globals[key]
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '@verdict/runtime'
 
-/** One timer that follows a schedule: it fires once, at the time that was set last. */
+/** A timer that can be moved. It fires once, at the time that was set last. */
 export class WakeTimer {
   readonly #clock: Clock
   readonly #wake: () => void

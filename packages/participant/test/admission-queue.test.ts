@@ -8,14 +8,14 @@ const wrote = (value: string) => ({ kind: 'value', value: payloadOf({ wrote: val
 /** First calls beyond the capacity. */
 async function inLine(env: TestEnvironment, ...numbers: readonly number[]): Promise<void> {
   for (const n of numbers) env.call({ operation: 'write', id: idOf(n) }, { value: `${n}` })
-  await env.settle()
+  await env.advance()
 }
 
 /** The replies to calls beyond the capacity. */
 const later = (env: TestEnvironment) => env.results.slice(env.store.capacity)
 const opens = (env: TestEnvironment): number => env.store.log.filter((method) => method === 'open').length
 
-describe('beyond the capacity a first call', () => {
+describe('a first call beyond the capacity', () => {
   test('waits in its queue, and is served in order as branches end, never more at a time than the capacity', async () => {
     const env = await TestEnvironment.set()
     const tokens = await env.filled()
@@ -24,7 +24,7 @@ describe('beyond the capacity a first call', () => {
       expect(later(env)).toEqual(['101', '102', '103'].slice(0, ended).map(wrote))
       expect(env.store.open.size).toBe(env.store.capacity)
       env.release(idOf(ended + 1), token)
-      await env.settle()
+      await env.advance()
     }
     await inLine(env, 104)
     expect(later(env)).toEqual(['101', '102', '103'].map(wrote))
@@ -37,10 +37,10 @@ describe('beyond the capacity a first call', () => {
     await inLine(env, 101)
     const rollback = env.store.hold('rollback')
     env.release(idOf(1), token)
-    await env.settle()
+    await env.advance()
     expect(later(env)).toEqual([])
     rollback()
-    await env.settle()
+    await env.advance()
     expect(later(env)).toEqual([wrote('101')])
   })
 
@@ -52,23 +52,23 @@ describe('beyond the capacity a first call', () => {
     await inLine(env, 101)
     const finish = env.store.hold('finish')
     env.outcome('committed', list, token, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(later(env)).toEqual([])
     finish()
-    await env.settle()
+    await env.advance()
     expect(later(env)).toEqual([wrote('101')])
   })
 
-  test('waits as long as for a lock, is refused as overloaded, and takes no slot later', async () => {
+  test('waits up to the lock timeout, is then refused as overloaded, and takes no slot later', async () => {
     const env = await TestEnvironment.set({ lockTimeoutMs: 1_000 })
     const [token] = await env.filled()
     await inLine(env, 101)
-    await env.settle(700)
+    await env.advance(700)
     expect(later(env)).toEqual([])
-    await env.settle(300)
+    await env.advance(300)
     expect(later(env)).toMatchObject([refusedAs('overloaded')])
     env.release(idOf(1), token)
-    await env.settle()
+    await env.advance()
     expect(opens(env)).toBe(env.store.capacity)
   })
 
@@ -76,17 +76,17 @@ describe('beyond the capacity a first call', () => {
     const env = await TestEnvironment.set()
     await env.filled()
     env.call({ operation: 'write', id: idOf(101), leftMs: 400 }, { value: 'b' })
-    await env.settle(210)
+    await env.advance(210)
     expect(later(env)).toMatchObject([refusedAs('overloaded')])
   })
 
-  test('that has waited gives its locks no more than what is left of its budget', async () => {
+  test('that has waited limits its lock timeout to the rest of its budget', async () => {
     const env = await TestEnvironment.set()
     const [token] = await env.filled()
     env.call({ operation: 'write', id: idOf(101), leftMs: 1_000 }, { value: 'b' })
-    await env.settle(300)
+    await env.advance(300)
     env.release(idOf(1), token)
-    await env.settle()
+    await env.advance()
     expect(later(env)).toEqual([wrote('b')])
     expect(env.store.lockTimeoutsMs.at(-1)).toBeLessThanOrEqual(350)
   })
@@ -96,11 +96,11 @@ describe('beyond the capacity a first call', () => {
     const [token] = await env.filled()
     await inLine(env, 101)
     env.outcome('aborted', calledList(env.instance(), token, 1), undefined, { id: idOf(101) })
-    await env.settle()
+    await env.advance()
     await inLine(env, 102)
     expect(later(env)).toMatchObject([refusedAs('client-aborted')])
     env.release(idOf(1), token)
-    await env.settle()
+    await env.advance()
     expect(later(env)).toMatchObject([refusedAs('client-aborted'), wrote('102')])
     expect(opens(env)).toBe(env.store.capacity + 1)
   })
@@ -111,31 +111,31 @@ describe('beyond the capacity a first call', () => {
     await inLine(env, 101, 102, 103)
     expect(later(env)).toMatchObject([refusedAs('overloaded')])
     for (const [ended, token] of tokens.slice(0, 2).entries()) env.release(idOf(ended + 1), token)
-    await env.settle()
+    await env.advance()
     expect(later(env)).toMatchObject([refusedAs('overloaded'), wrote('101'), wrote('102')])
   })
 
-  test('repeated while it waits, is joined: one opening, one run', async () => {
+  test('that is repeated while it waits opens one branch and runs once', async () => {
     const env = await TestEnvironment.set()
     const [token] = await env.filled()
     await inLine(env, 101, 101)
     env.release(idOf(1), token)
-    await env.settle()
+    await env.advance()
     expect(later(env)).toEqual([wrote('101')])
     expect(opens(env)).toBe(env.store.capacity + 1)
   })
 })
 
-test('beyond the capacity a one-shot waits, joined by its repetitions, and votes once it has run', async () => {
+test('a one-shot beyond the capacity waits, runs once however often it is repeated, and then votes', async () => {
   const env = await TestEnvironment.set()
   const [token] = await env.filled()
   const operations = [writing('b')]
   for (let n = 0; n < 2; n += 1) env.prepare(oneShotList(operations), { operations, id: idOf(101) })
-  await env.settle()
-  expect(env.said('vote')).toEqual([])
+  await env.advance()
+  expect(env.sent('vote')).toEqual([])
   env.release(idOf(1), token)
-  await env.settle()
-  expect(env.said('vote')).toMatchObject([{ vote: { kind: 'prepared' } }])
+  await env.advance()
+  expect(env.sent('vote')).toMatchObject([{ vote: { kind: 'prepared' } }])
   expect(opens(env)).toBe(env.store.capacity + 1)
 })
 
@@ -145,17 +145,17 @@ test('an instance that stops admits waiting branches as others end, and stops wh
   await inLine(env, 101)
   const operations = [writing('b')]
   env.prepare(oneShotList(operations), { operations, id: idOf(102) })
-  await env.settle()
+  await env.advance()
   let isStopped = false
   void env.servings[0]?.stop().then(() => {
     isStopped = true
   })
-  await env.settle()
+  await env.advance()
   expect(later(env)).toEqual([])
   for (const [position, token] of tokens.entries()) env.release(idOf(position + 1), token)
-  await env.settle()
+  await env.advance()
   expect(later(env)).toMatchObject([{ kind: 'value' }])
-  expect(env.said('vote')).toMatchObject([{ vote: { kind: 'prepared' } }])
+  expect(env.sent('vote')).toMatchObject([{ vote: { kind: 'prepared' } }])
   expect(isStopped).toBe(false)
   expect(opens(env)).toBe(env.store.capacity + 2)
 })

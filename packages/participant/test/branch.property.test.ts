@@ -7,24 +7,24 @@ import {
   called,
   debit,
   failed,
+  type Harness,
   here,
   inbox,
   kinds,
-  type Life,
   leftMs,
   list,
   nonce,
   seal,
   token,
   value,
-} from './life.ts'
+} from './branch-harness.ts'
 import { loneList, nonceOf, tokenOf } from './names.ts'
 
-describe('whatever happens to it', () => {
+describe('for any sequence of events on a branch', () => {
   const n = fc.integer({ min: 1, max: 4 })
   const someToken = fc.constantFrom(token, tokenOf(9))
-  const asker = { inbox, request: 5 }
-  const call = n.map((number) => ({ n: number, operation: debit, leftMs, asker }))
+  const replyTo = { inbox, request: 5 }
+  const call = n.map((number) => ({ n: number, operation: debit, leftMs, replyTo }))
   const event: fc.Arbitrary<BranchEvent> = fc.oneof(
     { weight: 2, arbitrary: fc.constant<BranchEvent>({ kind: 'opened' }) },
     { weight: 4, arbitrary: fc.record({ kind: fc.constant('called'), token: someToken, call }) },
@@ -41,16 +41,16 @@ describe('whatever happens to it', () => {
         result: fc.constantFrom(value(1), { kind: 'refused', reason: failed } as const),
       }),
     },
-    fc.constant<BranchEvent>({ kind: 'released', token }),
+    fc.constant<BranchEvent>({ kind: 'release-requested', token }),
     fc.constant<BranchEvent>({ kind: 'dropped', reason: failed }),
-    fc.constant<BranchEvent>({ kind: 'woke' }),
-    fc.constant<BranchEvent>({ kind: 'met-row' }),
+    fc.constant<BranchEvent>({ kind: 'timer' }),
+    fc.constant<BranchEvent>({ kind: 'journal-row-found' }),
     {
       weight: 3,
       arbitrary: fc.record({ calls: n, of: someToken }).map(({ calls, of }): BranchEvent => {
         const sealed = seal(list(calls, of))
         return {
-          kind: 'prepare-asked',
+          kind: 'prepare-requested',
           sealed,
           listed: { kind: 'called', participant: 'payments' as never, instance: here, token: of, calls },
           named: true,
@@ -64,11 +64,11 @@ describe('whatever happens to it', () => {
         const [listed] = sealed.list
         if (listed === undefined) throw new Error('the list is empty')
         return {
-          kind: 'alone-asked',
+          kind: 'one-phase-requested',
           sealed,
           listed,
           named: true,
-          request: { asker: { inbox, request: 9 }, again: false },
+          request: { replyTo: { inbox, request: 9 }, again: false },
         }
       }),
     },
@@ -81,17 +81,20 @@ describe('whatever happens to it', () => {
   )
 
   /** Plays a history, and returns all effects of the branch in order. */
-  function play(events: readonly BranchEvent[], steps: readonly number[]): { life: Life; effects: BranchEffect[] } {
-    const life = called()
-    const effects = [...life.effects]
+  function play(
+    events: readonly BranchEvent[],
+    steps: readonly number[],
+  ): { harness: Harness; effects: BranchEffect[] } {
+    const harness = called()
+    const effects = [...harness.effects]
     const once = events.findIndex(({ kind }) => kind === 'opened')
     events.forEach((one, position) => {
       // The resource opens once.
       if (one.kind === 'opened' && position !== once) return
-      life.nowMs += steps[position] ?? 0
-      effects.push(...life.on(one))
+      harness.nowMs += steps[position] ?? 0
+      effects.push(...harness.on(one))
     })
-    return { life, effects }
+    return { harness, effects }
   }
 
   const history = fc.tuple(
@@ -106,14 +109,14 @@ describe('whatever happens to it', () => {
         const runs = effects.flatMap((effect) => (effect.kind === 'run' ? [effect.n] : []))
         expect(runs).toEqual(runs.map((_, position) => position + 1))
         const done = kinds(effects)
-        const ends = done.flatMap((kind, place) => (['prepare', 'commit', 'rollback'].includes(kind) ? [place] : []))
+        const ends = done.flatMap((kind, index) => (['prepare', 'commit', 'rollback'].includes(kind) ? [index] : []))
         expect(ends.length).toBeLessThanOrEqual(1)
         if (ends[0] !== undefined) expect(done.slice(ends[0] + 1)).not.toContain('run')
       }),
     )
   })
 
-  test('a vote prepared is for exactly the calls that ran, and comes after preparing', () => {
+  test('a prepared vote covers exactly the calls that ran, and is sent after preparing', () => {
     fc.assert(
       fc.property(history, ([events, steps]) => {
         const { effects } = play(events, steps)
@@ -131,13 +134,15 @@ describe('whatever happens to it', () => {
     fc.assert(
       fc.property(history, ([events, steps]) => {
         const { effects } = play(events, steps)
-        const told = effects.findIndex((effect) => effect.kind === 'tell' && effect.answer.kind === 'committed')
-        if (told < 0) return
-        const before = effects.slice(0, told)
+        const replyIndex = effects.findIndex(
+          (effect) => effect.kind === 'reply-one-phase' && effect.answer.kind === 'committed',
+        )
+        if (replyIndex < 0) return
+        const before = effects.slice(0, replyIndex)
         const commit = before.find((effect) => effect.kind === 'commit')
         const calls = before.filter(({ kind }) => kind === 'run').length
         expect(commit).toMatchObject({ sealed: { digest: seal(loneList(here, token, calls)).digest } })
-        expect(kinds(before)).not.toContain('settle')
+        expect(kinds(before)).not.toContain('abort-with-tombstone')
       }),
     )
   })
@@ -147,7 +152,7 @@ describe('whatever happens to it', () => {
       fc.property(history, ([events, steps]) => {
         const first = play(events, steps)
         expect(play(events, steps)).toEqual(first)
-        expect(structuredClone(first.life.branch)).toEqual(first.life.branch)
+        expect(structuredClone(first.harness.branch)).toEqual(first.harness.branch)
       }),
     )
   })

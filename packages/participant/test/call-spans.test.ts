@@ -34,9 +34,9 @@ describe('a call', () => {
   test('is one span, active while the operation runs, below that of its client', async () => {
     const env = await set()
     env.call({ operation: 'traced', trace: client }, { gate: 'g' })
-    await env.settle()
+    await env.advance()
     env.gates.open('g')
-    await env.settle()
+    await env.advance()
     expect(recorded.tree).toEqual([
       'SERVER payments/traced',
       '  INTERNAL open',
@@ -56,15 +56,15 @@ describe('a call', () => {
     expect(env.results).toEqual([{ kind: 'value', value: payloadOf(traceId) }])
   })
 
-  test('each later one is a span of its own, also when it waits for the one before', async () => {
+  test('after the first has a separate span, also when it waits for the call before it', async () => {
     const env = await set()
     const token = await env.opened('a', { trace: client })
     const to = env.instance()
     env.call({ operation: 'traced', n: 2, token, trace: senderOf(8) }, { gate: 'g' }, to)
     env.call({ operation: 'traced', n: 3, token, trace: senderOf(9) }, { gate: 'g' }, to)
-    await env.settle()
+    await env.advance()
     env.gates.open('g')
-    await env.settle()
+    await env.advance()
     expect(recorded.tree.slice(-4)).toEqual([
       'SERVER payments/traced',
       '  INTERNAL user',
@@ -81,10 +81,10 @@ describe('a call', () => {
     const env = await set()
     for (const trace of [client, later]) {
       env.call({ operation: 'traced', trace }, { gate: 'g' })
-      await env.settle()
+      await env.advance()
     }
     env.gates.open('g')
-    await env.settle()
+    await env.advance()
     expect(recorded.tree).toEqual([
       'SERVER payments/traced',
       'SERVER payments/traced',
@@ -101,15 +101,15 @@ describe('a call', () => {
     const env = await set()
     await env.opened('a', { trace: client })
     env.call({ operation: 'write', trace: later }, { value: 'a' })
-    await env.settle()
+    await env.advance()
     expect(parentOf(recorded.named('payments/write', 1))).toBe(spanOf(later))
   })
 
-  test('that gets no second reply, since its value was too large to keep, says so', async () => {
+  test('that gets no second reply, because its value was too large to cache, marks its span as failed', async () => {
     const env = await set({ maxKeptBytes: 1 })
     await env.opened('a', { trace: client })
     env.call({ operation: 'write', trace: later }, { value: 'a' })
-    await env.settle()
+    await env.advance()
     expect(recorded.tree.at(-1)).toBe('SERVER payments/write !maxKeptBytes')
     expect(env.answers).toHaveLength(1)
   })
@@ -118,20 +118,20 @@ describe('a call', () => {
     ['refuse', { code: 'sold-out' }, 'sold-out', 'sold-out {"account":"a"}'],
     ['fail', { message: 'lock' }, 'lock-timeout', expect.stringContaining('It waited too long for a lock.')],
     ['write', { value: 3 }, 'invalid-input', expect.stringContaining('value: ')],
-  ])('%s of %j, refused, says so with code and reason', async (operation, input, code, message) => {
+  ])('%s of %j that is refused records the code and the reason', async (operation, input, code, message) => {
     const env = await set()
     env.call({ operation }, input)
-    await env.settle()
+    await env.advance()
     expect(recorded.tree[0]).toBe(`SERVER payments/${operation} !${code}`)
     const span = recorded.named(`payments/${operation}`)
     expect(span.attributes).toMatchObject({ 'verdict.reason.code': code, 'verdict.reason.message': message })
     expect(span.events).toEqual([])
   })
 
-  test('that crashes keeps the thrown error', async () => {
+  test('that throws records the error', async () => {
     const env = await set()
     env.call({ operation: 'fail' }, { message: 'oops' })
-    await env.settle()
+    await env.advance()
     const span = recorded.named('payments/fail')
     expect(span.attributes['error.type']).toBe('operation-failed')
     expect(span.events).toMatchObject([
@@ -141,27 +141,27 @@ describe('a call', () => {
 
   test("of an unknown operation has a fixed name, not the caller's", async () => {
     const env = await set()
-    env.call({ operation: 'unheard-of' }, {})
-    await env.settle()
+    env.call({ operation: 'no-such-operation' }, {})
+    await env.advance()
     const span = recorded.named('payments/_OTHER')
     expect(span.attributes).toMatchObject({ 'rpc.method': '_OTHER', 'error.type': 'unknown-operation' })
   })
 
-  test('that meets another run of its id, or no branch, says so', async () => {
+  test('that finds another run of its id, or no branch, records the cause', async () => {
     const env = await set()
     await env.opened('a')
     env.call({ operation: 'write', nonce: nonceOf(2) }, { value: 'b' })
     env.call({ operation: 'write', id: idOf(2), n: 2, token: tokenOf(1) }, { value: 'b' }, env.instance())
-    await env.settle()
+    await env.advance()
     expect(recorded.tree.slice(-2)).toEqual(['SERVER payments/write !busy', 'SERVER payments/write !unknown-branch'])
   })
 
-  test('that waits for a slot in vain shows where the time went', async () => {
+  test('that times out waiting for a slot shows the wait in a child span', async () => {
     const env = await set({ lockTimeoutMs: 500 })
     await env.filled()
     recorded.reset()
     env.call({ operation: 'write', id: idOf(100) }, { value: 'b' })
-    await env.settle(600)
+    await env.advance(600)
     expect(recorded.tree).toEqual(['SERVER payments/write !overloaded', '  INTERNAL open !overloaded'])
   })
 })
@@ -173,7 +173,7 @@ describe('where nothing is recorded', () => {
     const env = await set()
     env.gates.open('g')
     env.call({ operation: 'traced', trace: senderOf(1, '00') }, { gate: 'g' })
-    await env.settle()
+    await env.advance()
     expect(recorded.spans).toEqual([])
     expect(env.results).toEqual([{ kind: 'value', value: payloadOf(traceId) }])
   })
@@ -183,7 +183,7 @@ describe('where nothing is recorded', () => {
     const env = await set()
     env.gates.open('g')
     env.call({ operation: 'traced' }, { gate: 'g' })
-    await env.settle()
+    await env.advance()
     expect(env.results).toEqual([{ kind: 'value', value: payloadOf('none') }])
   })
 
@@ -192,9 +192,9 @@ describe('where nothing is recorded', () => {
     recorded = new Recorded(new AlwaysOffSampler())
     const { env, list, token } = await prepared()
     env.outcome('committed', list, token, { trace: later })
-    await env.settle()
+    await env.advance()
     expect(env.store.effects).toEqual(['a'])
-    expect(env.said('ack')).toHaveLength(1)
+    expect(env.sent('ack')).toHaveLength(1)
     expect(recorded.spans).toEqual([])
   })
 })

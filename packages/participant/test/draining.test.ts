@@ -9,7 +9,7 @@ describe('an instance that stops', () => {
   test('without work stops at once, and closes its resource', async () => {
     const env = await TestEnvironment.set(settings)
     const stopped = track(env.servings[0]?.stop())
-    await env.settle()
+    await env.advance()
     expect(stopped.done).toBe(true)
     expect(env.store.log.at(-1)).toBe('stop')
   })
@@ -20,14 +20,14 @@ describe('an instance that stops', () => {
     const stopped = track(env.servings[0]?.stop())
     const list = calledList(env.instance(), token, 2)
     env.call({ operation: 'write', n: 2, token }, { value: 'b' }, env.instance())
-    await env.settle()
+    await env.advance()
     env.prepare(list, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(stopped.done).toBe(false)
     env.outcome('committed', list, token, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(env.store.effects).toEqual(['a', 'b'])
-    expect(env.said('ack')).toHaveLength(1)
+    expect(env.sent('ack')).toHaveLength(1)
     expect(stopped.done).toBe(true)
   })
 
@@ -47,13 +47,13 @@ describe('an instance that stops', () => {
     const token = await env.opened('a')
     const list = calledList(env.instance(), token, 1)
     env.prepare(list, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     env.call({ operation: 'gated', id: idOf(2), leftMs: 60_000 }, { gate: 'never' })
-    await env.settle()
+    await env.advance()
     const stopped = track(env.servings[0]?.stop())
-    await env.settle(1_900)
+    await env.advance(1_900)
     expect(stopped.done).toBe(false)
-    await env.settle(200)
+    await env.advance(200)
     expect(stopped.done).toBe(true)
     expect(env.store.open.size).toBe(0)
     expect(env.store.prepared.size).toBe(1)
@@ -65,30 +65,30 @@ describe('an instance that stops', () => {
     const operations = [{ name: 'gated', args: payloadOf({ gate: 'never' }) }]
     const list = oneShotList(operations)
     env.prepare(list, { operations })
-    await env.settle()
+    await env.advance()
     const stopped = track(env.servings[0]?.stop())
-    await env.settle(2_100)
+    await env.advance(2_100)
     expect(stopped.done).toBe(true)
-    expect(env.said('vote')).toMatchObject([{ vote: { kind: 'busy', found: 'nothing' } }])
+    expect(env.sent('vote')).toMatchObject([{ vote: { kind: 'busy', found: 'nothing' } }])
     expect(env.store.open.size).toBe(0)
     await env.start('payments-2')
     env.prepare(oneShotList([writing('b')]), { operations: [writing('b')] })
-    await env.settle()
-    expect(env.said('vote').at(-1)).toMatchObject({ vote: { kind: 'prepared' } })
+    await env.advance()
+    expect(env.sent('vote').at(-1)).toMatchObject({ vote: { kind: 'prepared' } })
   })
 
   test('waits for a branch that was cancelled while it was opened, and rolls it back first', async () => {
     const env = await TestEnvironment.set(settings)
     const open = env.store.hold('open')
     env.call({ operation: 'write' }, { value: 'a' })
-    await env.settle()
+    await env.advance()
     env.outcome('aborted', calledList(env.instance(), tokenOf(1), 1), undefined)
-    await env.settle()
+    await env.advance()
     const stopped = track(env.servings[0]?.stop())
-    await env.settle()
+    await env.advance()
     expect(stopped.done).toBe(false)
     open()
-    await env.settle()
+    await env.advance()
     expect(stopped.done).toBe(true)
     expect(env.store.log.slice(-2)).toEqual(['rollback', 'stop'])
   })
@@ -97,21 +97,21 @@ describe('an instance that stops', () => {
     const env = await TestEnvironment.set(settings)
     const token = await env.opened('a')
     env.prepare(calledList(env.instance(), token, 1), { to: env.instance() })
-    await env.settle()
+    await env.advance()
     const stopped = track(env.servings[0]?.stop())
-    await env.settle(2_100)
+    await env.advance(2_100)
     expect(stopped.done).toBe(true)
     const { length } = env.store.log
-    const said = env.words.length
-    await env.settle(60_000)
+    const sentBefore = env.groupMessages.length
+    await env.advance(60_000)
     expect(env.store.log).toHaveLength(length)
-    expect(env.words).toHaveLength(said)
+    expect(env.groupMessages).toHaveLength(sentBefore)
   })
 
-  test('stops once, however often it is told to', async () => {
+  test('stops only once, however often stop is called', async () => {
     const env = await TestEnvironment.set(settings)
     const all = [track(env.servings[0]?.stop()), track(env.servings[0]?.[Symbol.asyncDispose]())]
-    await env.settle()
+    await env.advance()
     expect(all.map(({ done }) => done)).toEqual([true, true])
     expect(env.store.log.filter((method) => method === 'stop')).toHaveLength(1)
   })
@@ -124,7 +124,7 @@ test('a one-shot that still reaches it is refused as draining, retryable, unless
   const operations = [writing('b')]
   const list = oneShotList(operations)
   env.prepare(list, { operations, id: idOf(2), to: env.instance() })
-  await env.settle()
+  await env.advance()
   const shown = {
     id: idOf(3),
     digest: digestOf(idOf(3), list),
@@ -134,8 +134,8 @@ test('a one-shot that still reaches it is refused as draining, retryable, unless
   } as const
   env.store.prepared.set(idOf(3), shown)
   env.prepare(list, { operations, id: idOf(3), to: env.instance() })
-  await env.settle()
-  expect(env.said('vote').map(({ vote }) => vote)).toMatchObject([
+  await env.advance()
+  expect(env.sent('vote').map(({ vote }) => vote)).toMatchObject([
     { kind: 'refused', reason: { code: 'draining', retryable: true } },
     { kind: 'prepared', token: tokenOf(7) },
   ])

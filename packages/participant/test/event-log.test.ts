@@ -26,7 +26,7 @@ test('normal calls and transactions are not logged', () => {
   expect(lines).toEqual([])
 })
 
-test('each hazard is an error of its own, for an operator', () => {
+test('each hazard is logged as a separate error', () => {
   const { write, lines } = recorded()
   for (const n of [1, 2, 3]) write({ kind: 'hazard', id: idOf(n), hazard: 'effects-lost' })
   expect(lines.map(({ level, fields }) => [level, fields['transaction']])).toEqual(
@@ -34,7 +34,7 @@ test('each hazard is an error of its own, for an operator', () => {
   )
 })
 
-test('what an operator did to a deferred call is logged each time, with the name that NATS knows', () => {
+test("an operator's action on a deferred call is logged each time, with the name that NATS authenticated", () => {
   const { write, lines } = recorded()
   const given = { by: 'alice', because: 'never charged', owner: ownerName('ops') }
   for (const how of ['stopped', 'undone'] as const)
@@ -49,7 +49,7 @@ test('what an operator did to a deferred call is logged each time, with the name
   )
 })
 
-test('a failed try of a deferred call is logged with its key and the time of the next', () => {
+test('a failed attempt of a deferred call is logged with its key and the time of the retry', () => {
   const { write, lines } = recorded()
   const call = callKey(idOf(1), 1)
   write({ kind: 'failed', id: idOf(1), what: 'mailer.send', error: new Error('down'), call, retryInMs: 8_000 })
@@ -63,23 +63,23 @@ test('endless retries are logged more and more rarely', () => {
   expect(lines.map(({ fields }) => fields['attempt'])).toEqual([1, 2, 4, 8, 16, 32, 64])
 })
 
-test('a lasting doubt is logged more and more rarely, and a new one at once', () => {
+test('a branch that stays in doubt is logged more and more rarely, and a new one at once', () => {
   const { write, lines } = recorded()
-  for (let asked = 0; asked < 100; asked++) write({ kind: 'in-doubt', group, ids: [idOf(1)] })
+  for (let inquiryCount = 0; inquiryCount < 100; inquiryCount++) write({ kind: 'in-doubt', group, ids: [idOf(1)] })
   expect(lines).toHaveLength(7)
   write({ kind: 'in-doubt', group, ids: [idOf(1), idOf(2)] })
   expect(lines.at(-1)?.fields).toMatchObject({ transactions: [idOf(2)], count: 1 })
 })
 
-test('a branch whose outcome came is a new one when it is in doubt again', () => {
+test('a branch that is in doubt again after its outcome is logged as new', () => {
   const { write, lines } = recorded()
-  for (let asked = 0; asked < 3; asked++) write({ kind: 'in-doubt', group, ids: [idOf(1)] })
+  for (let inquiryCount = 0; inquiryCount < 3; inquiryCount++) write({ kind: 'in-doubt', group, ids: [idOf(1)] })
   write({ kind: 'finished', id: idOf(1), outcome: 'aborted' })
   write({ kind: 'in-doubt', group, ids: [idOf(1)] })
   expect(lines).toHaveLength(3)
 })
 
-test('a flood of failures and of unusable messages writes few lines, each kind on its own', () => {
+test('a flood of failures and of unusable messages writes few lines, counted separately by kind', () => {
   const { write, lines } = recorded()
   for (let n = 0; n < 500; n++) {
     write({ kind: 'failed', id: idOf(1), what: 'payments.charge', error: new TypeError('no such account') })
@@ -104,7 +104,7 @@ test('a store that is down is logged more and more rarely, and its final refusal
   expect(lines[0]).toMatchObject({ level: 'error', fields: { why: 'The connection was lost.' } })
 })
 
-test('a stuck branch is an error, for an operator', () => {
+test('a stuck branch is logged as an error', () => {
   const { write, lines } = recorded()
   write({ kind: 'trouble', id: idOf(1), trouble: 'failing', note: 'the disk is full' })
   expect(lines).toMatchObject([{ level: 'error', fields: { transaction: idOf(1), trouble: 'failing' } }])

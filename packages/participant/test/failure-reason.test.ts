@@ -13,18 +13,18 @@ const lock = (transaction: string): Reason => {
 const patience = { outOfTime: false, leftMs: 900, lockTimeoutMs: 3_000 }
 const failing = { participant: 'payments', operation: 'charge', id, ...patience }
 
-function told(error: unknown, explain: (thrown: unknown) => Reason | undefined = () => undefined): Reason {
+function reasonFor(error: unknown, explain: (thrown: unknown) => Reason | undefined = () => undefined): Reason {
   return failureReason(error, { ...failing, explain })
 }
 
 describe('the reason of an operation that failed', () => {
-  test('is final only if the transaction waits for a lock of its own', () => {
-    expect(told(new Error('lock'), () => lock('main_1'))).toMatchObject({
+  test('is a permanent lock timeout only if the transaction itself holds the lock', () => {
+    expect(reasonFor(new Error('lock'), () => lock('main_1'))).toMatchObject({
       code: 'lock-timeout',
       retryable: false,
       message: expect.stringContaining('waiting for its own lock'),
     })
-    expect(told(new Error('lock'), () => lock('main_2'))).toMatchObject({ retryable: true })
+    expect(reasonFor(new Error('lock'), () => lock('main_2'))).toMatchObject({ retryable: true })
   })
 
   test("is the resource's explanation of any error within it", () => {
@@ -34,7 +34,7 @@ describe('the reason of an operation that failed', () => {
       new AggregateError([new Error('other'), inner]),
       new Error('outer', { cause: new AggregateError([inner]) }),
     ])
-      expect(told(error)).toMatchObject({ code: 'lock-timeout' })
+      expect(reasonFor(error)).toMatchObject({ code: 'lock-timeout' })
   })
 
   test('is that of an error class of the service, where it extends Refusal', () => {
@@ -43,7 +43,7 @@ describe('the reason of an operation that failed', () => {
         super('sold-out', `No ${sku} is left.`)
       }
     }
-    expect(told(new SoldOut('mug'))).toMatchObject({
+    expect(reasonFor(new SoldOut('mug'))).toMatchObject({
       code: 'sold-out',
       message: 'No mug is left.',
       retryable: false,
@@ -55,20 +55,20 @@ describe('the reason of an operation that failed', () => {
     const { refuse } = await import('../src/contract/refusal.ts')
     const refusal = refuse('sold-out', 'No mug is left.')
     expect(refusal).not.toBeInstanceOf(Refusal)
-    expect(told(refusal)).toMatchObject({ code: 'sold-out', message: 'No mug is left.' })
+    expect(reasonFor(refusal)).toMatchObject({ code: 'sold-out', message: 'No mug is left.' })
   })
 
-  test('names the cause, if the thrown error says little', () => {
+  test('includes the cause of the thrown error', () => {
     const refused = new AggregateError([new Error('connect ECONNREFUSED ::1:80')])
-    const { message } = told(new TypeError('fetch failed', { cause: refused }))
+    const { message } = reasonFor(new TypeError('fetch failed', { cause: refused }))
     expect(message).toBe(
       'payments.charge failed: TypeError: fetch failed, because of AggregateError, because of Error: connect ECONNREFUSED ::1:80',
     )
   })
 
-  test('ends also where errors are the causes of each other', () => {
+  test('is computed even if the causes of the error form a cycle', () => {
     const error = new Error('a')
     error.cause = new Error('b', { cause: error })
-    expect(told(error).message).toBe('payments.charge failed: Error: a, because of Error: b')
+    expect(reasonFor(error).message).toBe('payments.charge failed: Error: a, because of Error: b')
   })
 })

@@ -17,13 +17,13 @@ async function flood(env: TestEnvironment): Promise<void> {
     const call = { operation: 'write', args: payloadOf({ value: 'x' }), nonce: nonceOf(2), n: 1, leftMs: 10_000 }
     env.send(of.firstCall(me, flooder), { type: 'call', id: idOf(1_000 + n, flooder), ...call } satisfies Call, its)
   }
-  await env.settle()
+  await env.advance()
 }
 
 /** Transactions of another owner: each is served at once, and ended. */
 async function goesOn(env: TestEnvironment, count = 20): Promise<void> {
   for (let n = 1; n <= count; n += 1) env.release(idOf(n), await env.opened('a', { id: idOf(n) }))
-  await env.settle()
+  await env.advance()
 }
 
 const wrote = (value: string) => ({ kind: 'value', value: payloadOf({ wrote: value }) })
@@ -46,7 +46,7 @@ describe('an owner that begins more transactions than there are slots', () => {
   test('has all slots again when no other owner was active for a while', async () => {
     const env = await TestEnvironment.set()
     await goesOn(env, 1)
-    await env.settle(60_000)
+    await env.advance(60_000)
     await flood(env)
     expect(env.store.open.size).toBe(env.store.capacity)
   })
@@ -56,18 +56,18 @@ describe('an owner that begins more transactions than there are slots', () => {
     await flood(env)
     const waiting = [1, 2, 3]
     for (const n of waiting) env.call({ operation: 'write', id: idOf(n) }, { value: `${n}` })
-    await env.settle()
+    await env.advance()
     expect(env.results).toEqual([])
     for (const n of waiting) env.outcome('aborted', unknown, undefined, { id: idOf(1_000 + n, flooder) })
-    await env.settle()
+    await env.advance()
     expect(env.results).toEqual(waiting.map((n) => wrote(`${n}`)))
   })
 
-  test('reads in the error how many slots it has', async () => {
+  test('gets an error that states how many slots it holds', async () => {
     const env = await TestEnvironment.set({ maxWaitingForRoom: 0 })
     await env.filled()
     env.call({ operation: 'write', id: idOf(100) }, { value: 'a' })
-    await env.settle()
+    await env.advance()
     expect(env.results.at(-1)).toMatchObject({
       kind: 'refused',
       reason: { code: 'overloaded', message: expect.stringContaining('allows 8 open or prepared branches') },
@@ -81,14 +81,14 @@ describe('an owner whose transactions keep the resource busy blocks no other one
     const env = await TestEnvironment.set({ maxLooks: 2 })
     const release = env.store.hold('look')
     for (let n = 0; n < many; n += 1) env.prepare(unknown, { id: idOf(1_000 + n, flooder) })
-    await env.settle()
-    expect(env.said('vote')).toHaveLength(many - 2)
+    await env.advance()
+    expect(env.sent('vote')).toHaveLength(many - 2)
     env.prepare(unknown, { id: idOf(1) })
-    await env.settle()
-    expect(env.said('vote')).toHaveLength(many - 2)
+    await env.advance()
+    expect(env.sent('vote')).toHaveLength(many - 2)
     release()
-    await env.settle()
-    expect(env.said('vote').filter((vote) => vote.id === idOf(1))).toHaveLength(1)
+    await env.advance()
+    expect(env.sent('vote').filter((vote) => vote.id === idOf(1))).toHaveLength(1)
   })
 
   test('outcomes are applied', async () => {
@@ -96,19 +96,19 @@ describe('an owner whose transactions keep the resource busy blocks no other one
     const release = env.store.hold('tombstone')
     for (let n = 0; n < many; n += 1) env.outcome('aborted', unknown, undefined, { id: idOf(1_000 + n, flooder) })
     env.outcome('aborted', unknown, undefined, { id: idOf(1) })
-    await env.settle()
+    await env.advance()
     release()
-    await env.settle()
-    expect(env.said('ack').map((ack) => ack.id)).toEqual([idOf(1_000, flooder), idOf(1_001, flooder), idOf(1)])
+    await env.advance()
+    expect(env.sent('ack').map((ack) => ack.id)).toEqual([idOf(1_000, flooder), idOf(1_001, flooder), idOf(1)])
   })
 
-  test('one-phase commits are settled', async () => {
+  test('one-phase commits are answered', async () => {
     const env = await TestEnvironment.set({ maxLooks: 2 })
     const release = env.store.hold('tombstone')
     const list = loneList(env.instance(), tokenOf(1), 1)
     for (let n = 0; n < many; n += 1) {
       const lone = idOf(1_000 + n, flooder)
-      const asked = {
+      const request = {
         type: 'alone',
         id: lone,
         list,
@@ -116,13 +116,13 @@ describe('an owner whose transactions keep the resource busy blocks no other one
         leftMs: 5_000,
         again: false,
       } as const
-      env.send(of.firstCall(me, flooder), asked, its)
+      env.send(of.firstCall(me, flooder), request, its)
     }
-    env.alone(list, { id: idOf(1) })
-    await env.settle()
+    env.commitOnePhase(list, { id: idOf(1) })
+    await env.advance()
     expect(env.decided).toEqual([])
     release()
-    await env.settle()
+    await env.advance()
     expect(env.decided).toMatchObject([{ kind: 'aborted' }])
   })
 })

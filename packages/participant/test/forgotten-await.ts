@@ -9,7 +9,7 @@ import { id } from './names.ts'
 const [, , others = 'alone'] = process.argv
 
 const work = new SessionWork(id)
-const tell = ({ message }: Error): void => console.log(message)
+const print = ({ message }: Error): void => console.log(message)
 const save = async (order: string): Promise<void> => {
   try {
     await work.ask(`a put of ${order}`, async () => await setTimeout(5))
@@ -21,14 +21,14 @@ const save = async (order: string): Promise<void> => {
   }
 }
 
-const returning = new OperationRun({ participant: 'payments', operation: 'debit', id }, tell)
+const returning = new OperationRun({ participant: 'payments', operation: 'debit', id }, print)
 operationScope.run(returning, () => ['a', 'b'].forEach((order) => void save(order)))
 try {
   returning.returned()
 } catch (error) {
   console.log(String(error))
 }
-const throwing = new OperationRun({ participant: 'payments', operation: 'credit', id }, tell)
+const throwing = new OperationRun({ participant: 'payments', operation: 'credit', id }, print)
 operationScope.run(throwing, () => ['c'].forEach((order) => void save(order)))
 throwing.ended()
 

@@ -90,8 +90,8 @@ describe('a process that still starts ends at the signal', () => {
     ['its migration fails', 'any process'],
     ['it waits for NATS', 'process 1'],
     ['it migrates', 'process 1'],
-  ])('while %s, as %s', async ([moment = '', place], { skip }) => {
-    const before = place === 'process 1' ? asFirst : []
+  ])('while %s, as %s', async ([moment = '', role], { skip }) => {
+    const before = role === 'process 1' ? asFirst : []
     if (spawnSync('env', [...before, 'true']).status !== 0) skip('unshare may make no namespace for processes here')
     await using silent = createServer().listen(0, '127.0.0.1')
     await once(silent, 'listening')

@@ -21,10 +21,10 @@ const payments = participantName('payments')
 const group = groupId(groupName('main'), makeIncarnation(new Uint8Array(8)))
 
 /** A group that records the first store of payments that is reported to it, and payments on virtual time. */
-class Scene {
+class Setup {
   readonly #simulation = new Simulation({ seed: 1 })
-  readonly heard: string[] = []
-  readonly told: string[] = []
+  readonly reportedStores: string[] = []
+  readonly results: string[] = []
   #remembered: KnownStore | undefined
   #group: World['bus'] | undefined
   #questions: Subscription | undefined
@@ -48,8 +48,8 @@ class Scene {
     if (bus === undefined) throw new Error('the group has not begun')
     this.#questions = bus.subscribe(on.recall('*'), ({ payload }) => {
       const { message } = decodePacket(payload)
-      if (message.type !== 'recall') throw new Error(`a ${message.type} is asked`)
-      this.heard.push(message.store.text)
+      if (message.type !== 'recall') throw new Error(`a ${message.type} was received`)
+      this.reportedStores.push(message.store.text)
       this.#remembered ??= message.store
       const isOther = this.#remembered.mark !== message.store.mark
       const answer = { type: 'recalled', group, ...(isOther && { other: this.#remembered }) } as const
@@ -76,14 +76,14 @@ class Scene {
     let stop = (): Promise<void> => Promise.resolve()
     this.#simulation
       .process(`payments at ${begunMs}`, async (world) => {
-        const failed = (error: unknown): void => void this.told.push(String(error))
+        const failed = (error: unknown): void => void this.results.push(String(error))
         try {
           const serving = await participant.serve({
             world: { ...world, bus: busOf(world.bus) },
             ...(listens && { onEvent: (event) => event.kind === 'failed' && failed(event.error) }),
           })
           stop = () => serving.stop()
-          this.told.push(`serves ${this.#simulation.nowMs - begunMs < 500 ? 'at once' : 'late'}`)
+          this.results.push(`serves ${this.#simulation.nowMs - begunMs < 500 ? 'at once' : 'late'}`)
         } catch (error) {
           failed(error)
         }
@@ -102,21 +102,21 @@ class Scene {
   }
 }
 
-test("R9: a group without a leader at an instance's start is asked once it has one, and another store stops the instance then", async () => {
-  const scene = new Scene()
-  const stop = await scene.start({ lineage: 'east' })
-  await scene.lead(1)
+test('R9: an instance queries a group again once it has a leader, and stops if the group has recorded another store', async () => {
+  const setup = new Setup()
+  const stop = await setup.start({ lineage: 'east' })
+  await setup.lead(1)
   await stop()
-  expect([scene.told, scene.heard]).toEqual([['serves at once'], ['the store east']])
-  scene.depose()
-  await scene.start({ lineage: 'west' })
-  await scene.lead(2)
+  expect([setup.results, setup.reportedStores]).toEqual([['serves at once'], ['the store east']])
+  setup.depose()
+  await setup.start({ lineage: 'west' })
+  await setup.lead(2)
   const refusal = /previously used another store.* it used the store east, and now uses the store west/
-  expect(scene.told.slice(1)).toEqual(['serves at once', expect.stringMatching(refusal)])
+  expect(setup.results.slice(1)).toEqual(['serves at once', expect.stringMatching(refusal)])
 })
 
-/** A bus that reports only with the next message that nobody received the first one. */
-function tardy(bus: World['bus']): World['bus'] {
+/** A bus that reports only with the next message that the first one had no responders. */
+function withLateNoResponders(bus: World['bus']): World['bus'] {
   let report: (() => void) | undefined
   const publish: World['bus']['publish'] = (subject, payload, options) => {
     bus.publish(subject, payload, report === undefined ? { ...options, onNoResponders: () => {} } : options)
@@ -126,31 +126,31 @@ function tardy(bus: World['bus']): World['bus'] {
   return { ...bus, publish, subscribe: bus.subscribe.bind(bus), flush: bus.flush.bind(bus), close: bus.close.bind(bus) }
 }
 
-test('R9: a late report that there is no other instance does not end the question to the group', async () => {
-  const scene = new Scene()
-  await scene.lead(1)
-  await (await scene.start({ lineage: 'east' }))()
-  await scene.start({ lineage: 'west' }, { busOf: tardy })
-  expect(scene.told).toEqual(['serves at once', expect.stringContaining('previously used another store')])
+test('R9: a late report that there is no other instance does not end the request to the group', async () => {
+  const setup = new Setup()
+  await setup.lead(1)
+  await (await setup.start({ lineage: 'east' }))()
+  await setup.start({ lineage: 'west' }, { busOf: withLateNoResponders })
+  expect(setup.results).toEqual(['serves at once', expect.stringContaining('previously used another store')])
 })
 
 test('R9: a service without an event handler writes to stderr that it no longer serves', async () => {
-  const scene = new Scene()
-  await scene.lead(1)
-  await (await scene.start({ lineage: 'east' }))()
-  scene.depose()
+  const setup = new Setup()
+  await setup.lead(1)
+  await (await setup.start({ lineage: 'east' }))()
+  setup.depose()
   using written = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
-  await scene.start({ lineage: 'west' }, { listens: false })
-  await scene.lead(2)
+  await setup.start({ lineage: 'west' }, { listens: false })
+  await setup.lead(2)
   expect(written.mock.calls).toEqual([[expect.stringContaining('verdict store moved payments')]])
-  expect(scene.told).toEqual(['serves at once', 'serves at once'])
+  expect(setup.results).toEqual(['serves at once', 'serves at once'])
 })
 
 test('R9: a store that ends with its process, or has no lasting identity, is reported to no group', async () => {
-  const scene = new Scene()
-  await scene.lead(1)
-  for (const store of [{ lineage: 'east', endsWithProcess: true }, {}] as const) await (await scene.start(store))()
-  expect([scene.told, scene.heard]).toEqual([['serves at once', 'serves at once'], []])
-  await scene.start({ lineage: 'west' })
-  expect(scene.heard).toEqual(['the store west'])
+  const setup = new Setup()
+  await setup.lead(1)
+  for (const store of [{ lineage: 'east', endsWithProcess: true }, {}] as const) await (await setup.start(store))()
+  expect([setup.results, setup.reportedStores]).toEqual([['serves at once', 'serves at once'], []])
+  await setup.start({ lineage: 'west' })
+  expect(setup.reportedStores).toEqual(['the store west'])
 })

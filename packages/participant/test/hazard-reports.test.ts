@@ -9,8 +9,8 @@ const list = calledList(instanceOf(5), tokenOf(5), 1)
 async function reported(settings = {}): Promise<TestEnvironment> {
   const env = await TestEnvironment.set({ inquiryPauseMs: 1_000, maxStuckRetryMs: 4_000, ...settings })
   env.outcome('committed', list, tokenOf(5))
-  await env.settle()
-  expect(env.said('hazard')).toMatchObject([{ id, kind: 'effects-lost', instance: env.instance() }])
+  await env.advance()
+  expect(env.sent('hazard')).toMatchObject([{ id, kind: 'effects-lost', instance: env.instance() }])
   return env
 }
 
@@ -25,12 +25,12 @@ function note(
 describe('a hazard', () => {
   test('is reported again, with growing pauses up to a maximum, until its group confirms it', async () => {
     const env = await reported()
-    await env.settle(15_100)
-    expect(env.said('hazard')).toHaveLength(1 + 5) // after 1, 3, 7, 11 and 15 s
+    await env.advance(15_100)
+    expect(env.sent('hazard')).toHaveLength(1 + 5) // after 1, 3, 7, 11 and 15 s
     expect(env.count('hazard')).toBe(1)
     note(env)
-    await env.settle(60_000)
-    expect(env.said('hazard')).toHaveLength(1 + 5)
+    await env.advance(60_000)
+    expect(env.sent('hazard')).toHaveLength(1 + 5)
   })
 
   test.each([
@@ -39,29 +39,29 @@ describe('a hazard', () => {
   ] as const)('is reported again though %s is noted', async (_, kind, from) => {
     const env = await reported()
     note(env, kind, from)
-    await env.settle(1_100)
-    expect(env.said('hazard')).toHaveLength(2)
+    await env.advance(1_100)
+    expect(env.sent('hazard')).toHaveLength(2)
   })
 
   test('is checked before each report: restored data are acknowledged', async () => {
     const env = await reported()
     env.store.rows.set(id, { state: 'committed', mode: 'logged', digest: digestOf(id, list), token: tokenOf(5) })
-    await env.settle(60_000)
-    expect(env.said('hazard')).toHaveLength(1)
-    expect(env.said('ack')).toMatchObject([{ applied: 'committed' }])
+    await env.advance(60_000)
+    expect(env.sent('hazard')).toHaveLength(1)
+    expect(env.sent('ack')).toMatchObject([{ applied: 'committed' }])
   })
 
   test('is reported for a while only, once its id is too old: row and record may both be deleted', async () => {
     const env = await reported()
     env.control({ type: 'announce', term: 1, epoch: 9 as Epoch, horizon: 8 as Epoch })
-    await env.settle(600_000)
-    expect(env.said('hazard')).toHaveLength(1 + 10)
+    await env.advance(600_000)
+    expect(env.sent('hazard')).toHaveLength(1 + 10)
   })
 
   test('is reported once for each outcome that arrives, if too many wait', async () => {
     const env = await reported({ maxReports: 1 })
     env.outcome('committed', list, tokenOf(5), { id: idOf(2) })
-    await env.settle(1_100)
-    expect(env.said('hazard').filter((report) => report.id === idOf(2))).toHaveLength(1)
+    await env.advance(1_100)
+    expect(env.sent('hazard').filter((report) => report.id === idOf(2))).toHaveLength(1)
   })
 })

@@ -31,11 +31,11 @@ const own = (env: TestEnvironment): string => of.call(me, env.instance(), owner)
 async function rejected(send: (env: TestEnvironment) => void): Promise<TestEnvironment> {
   const env = await TestEnvironment.set()
   send(env)
-  await env.settle()
+  await env.advance()
   expect(env.servings[0]?.counters.rejected).toBe(1)
   expect(env.events.filter(({ kind }) => kind === 'rejected')).toMatchObject([{ sender: expect.any(String) }])
   expect(env.store.log.filter((method) => method !== 'inDoubt')).toEqual([])
-  expect(env.words).toEqual([])
+  expect(env.groupMessages).toEqual([])
   return env
 }
 

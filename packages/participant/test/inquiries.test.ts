@@ -23,7 +23,7 @@ async function prepared(): Promise<Prepared> {
   const token = await env.opened('a', { trace: { traceparent } })
   const list = calledList(env.instance(), token, 1)
   env.prepare(list, { to: env.instance() })
-  await env.settle()
+  await env.advance()
   return { env, list, token }
 }
 
@@ -38,21 +38,21 @@ function answer(
   env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, env.instance())
 }
 
-test('an outcome that was sent while the bus was away is inquired about once it is back', async () => {
+test('an instance inquires about a missed outcome once the bus has reconnected', async () => {
   const env = await TestEnvironment.set(settings, 0)
   let regain = (): void => {}
-  const whenRegained = (tell: () => void) => {
-    regain = tell
+  const whenRegained = (listener: () => void) => {
+    regain = listener
     return { unsubscribe: () => {} }
   }
   await env.start('payments-1', (world) => Object.assign(world.bus, { whenRegained }))
   const list = calledList(env.instance(), await env.opened(), 1)
   env.prepare(list, { to: env.instance() })
-  await env.settle()
-  expect(env.said('inquiry')).toEqual([])
+  await env.advance()
+  expect(env.sent('inquiry')).toEqual([])
   regain()
-  await env.settle(100)
-  expect(env.said('inquiry')).toMatchObject([{ branches: [{ id }] }])
+  await env.advance(100)
+  expect(env.sent('inquiry')).toMatchObject([{ branches: [{ id }] }])
 })
 
 /** Leaves a prepared branch in the store that is in no instance's memory. */
@@ -66,15 +66,15 @@ describe('a prepared branch that disappeared without an outcome', () => {
   test('is found by the sweep, which revokes its vote and sends no inquiry', async () => {
     const { env, list } = await prepared()
     env.store.prepared.delete(id)
-    await env.settle(2_100)
+    await env.advance(2_100)
     const digest = digestOf(id, list)
-    expect(env.said('vote')).toMatchObject([
+    expect(env.sent('vote')).toMatchObject([
       { digest, vote: { kind: 'prepared' } },
       { digest, vote: { kind: 'refused', reason: { code: 'unknown-branch' } } },
     ])
-    const asked = env.said('inquiry').length
-    await env.settle(10_000)
-    expect(env.said('inquiry')).toHaveLength(asked)
+    const inquiryCount = env.sent('inquiry').length
+    await env.advance(10_000)
+    expect(env.sent('inquiry')).toHaveLength(inquiryCount)
   })
 
   test('is still inquired about if an operator committed it: the outcome may be another', async () => {
@@ -82,29 +82,32 @@ describe('a prepared branch that disappeared without an outcome', () => {
     env.store.prepared.delete(id)
     env.store.rows.set(id, { state: 'committed', mode: 'logged', digest: digestOf(id, list), token })
     env.prepare(list, { to: env.instance() })
-    await env.settle(5_000)
-    expect(env.said('inquiry').length).toBeGreaterThan(1)
+    await env.advance(5_000)
+    expect(env.sent('inquiry').length).toBeGreaterThan(1)
     answer(env, list, 'aborted')
-    await env.settle()
-    expect(env.said('hazard')).toMatchObject([{ kind: 'aborted-met-committed' }])
+    await env.advance()
+    expect(env.sent('hazard')).toMatchObject([{ kind: 'aborted-met-committed' }])
   })
 
-  test.each([{ state: 'aborted' }, new Error('away')])('takes no vote back when it finds %j', async (row) => {
-    const { env } = await prepared()
-    env.store.script('inDoubt', [])
-    env.store.script('look', row)
-    await env.settle(1_900)
-    expect(env.said('vote')).toHaveLength(1)
-  })
+  test.each([{ state: 'aborted' }, new Error('away')])(
+    'does not have its vote revoked if reading its row gives %j',
+    async (row) => {
+      const { env } = await prepared()
+      env.store.script('inDoubt', [])
+      env.store.script('look', row)
+      await env.advance(1_900)
+      expect(env.sent('vote')).toHaveLength(1)
+    },
+  )
 })
 
 describe('a prepared branch without an outcome', () => {
   test('is left to its leader first, then inquired about, with the list and the trace', async () => {
     const { env, list, token } = await prepared()
-    await env.settle(900)
-    expect(env.said('inquiry')).toEqual([])
-    await env.settle(200)
-    expect(env.said('inquiry')).toEqual([
+    await env.advance(900)
+    expect(env.sent('inquiry')).toEqual([])
+    await env.advance(200)
+    expect(env.sent('inquiry')).toEqual([
       {
         type: 'inquiry',
         instance: env.instance(),
@@ -115,51 +118,51 @@ describe('a prepared branch without an outcome', () => {
 
   test('is inquired about again while the answer is pending or lost, and no more once it has ended', async () => {
     const { env, list, token } = await prepared()
-    await env.settle(1_100)
+    await env.advance(1_100)
     answer(env, list, 'pending')
-    await env.settle(5_000)
-    const asked = env.said('inquiry').length
-    expect(asked).toBeGreaterThan(3)
+    await env.advance(5_000)
+    const inquiryCount = env.sent('inquiry').length
+    expect(inquiryCount).toBeGreaterThan(3)
     answer(env, list, 'committed', token)
-    await env.settle()
+    await env.advance()
     expect(env.store.effects).toEqual(['a'])
-    expect(env.said('ack')).toHaveLength(1)
-    await env.settle(5_000)
-    expect(env.said('inquiry')).toHaveLength(asked)
+    expect(env.sent('ack')).toHaveLength(1)
+    await env.advance(5_000)
+    expect(env.sent('inquiry')).toHaveLength(inquiryCount)
   })
 
   test('is inquired about when a leader announces itself, after a random delay; a young one is not', async () => {
     const { env } = await prepared()
     const announce = { type: 'announce', term: 2, epoch: 7 as never, horizon: 0 as never } as const
     env.send(of.news(group), announce)
-    await env.settle(900)
-    expect(env.said('inquiry')).toEqual([])
-    await env.settle(6_000)
-    const asked = env.said('inquiry').length
+    await env.advance(900)
+    expect(env.sent('inquiry')).toEqual([])
+    await env.advance(6_000)
+    const inquiryCount = env.sent('inquiry').length
     env.send(of.news(group), { ...announce, term: 3 })
-    await env.settle(250)
-    expect(env.said('inquiry')).toHaveLength(asked + 1)
+    await env.advance(250)
+    expect(env.sent('inquiry')).toHaveLength(inquiryCount + 1)
   })
 
   test.each(['discard', 'expired'] as const)(
-    'that the group knows nothing of (%s) is rolled back, without a row',
+    'of which the group has no record (%s) is rolled back, without a row',
     async (how) => {
       const { env, list } = await prepared()
       answer(env, list, how)
-      await env.settle()
+      await env.advance()
       expect(env.store.prepared.size).toBe(0)
       expect(env.store.rows.size).toBe(0)
-      expect(env.said('ack')).toEqual([])
+      expect(env.sent('ack')).toEqual([])
       expect(env.store.log).toContain('look')
-      await env.settle(5_000)
-      expect(env.said('inquiry')).toEqual([])
+      await env.advance(5_000)
+      expect(env.sent('inquiry')).toEqual([])
     },
   )
 
-  test('of another digest than a discard names is kept', async () => {
+  test('is not rolled back by a discard that names another digest', async () => {
     const { env } = await prepared()
     answer(env, calledList(instanceOf(9), tokenOf(9), 1), 'discard')
-    await env.settle()
+    await env.advance()
     expect(env.store.prepared.size).toBe(1)
   })
 })
@@ -169,21 +172,21 @@ describe('a branch that an earlier run left prepared', () => {
     const env = await TestEnvironment.set(settings, 0)
     const list = left(env)
     await env.start('payments-1')
-    await env.settle(300)
-    expect(env.said('inquiry')).toMatchObject([{ branches: [{ id, digest: digestOf(id, list), token: tokenOf(9) }] }])
+    await env.advance(300)
+    expect(env.sent('inquiry')).toMatchObject([{ branches: [{ id, digest: digestOf(id, list), token: tokenOf(9) }] }])
     answer(env, list, 'committed', tokenOf(9))
-    await env.settle()
+    await env.advance()
     expect(env.store.effects).toEqual(['a'])
   })
 
-  test('is found by a later sweep, also after the store was away', async () => {
+  test('is found by a later sweep, also after the store was unreachable', async () => {
     const env = await TestEnvironment.set(settings)
     env.store.script('inDoubt', new Error('away'), new Error('away'))
     left(env)
-    await env.settle(2_900)
-    expect(env.said('inquiry')).toEqual([])
-    await env.settle(1_500)
-    expect(env.said('inquiry').length).toBeGreaterThan(0)
+    await env.advance(2_900)
+    expect(env.sent('inquiry')).toEqual([])
+    await env.advance(1_500)
+    expect(env.sent('inquiry').length).toBeGreaterThan(0)
   })
 
   test.each(['discard', 'expired'] as const)(
@@ -192,17 +195,17 @@ describe('a branch that an earlier run left prepared', () => {
       const env = await TestEnvironment.set(settings)
       const list = left(env, 'changed')
       answer(env, list, how)
-      await env.settle()
+      await env.advance()
       expect(env.store.prepared.size).toBe(1)
       expect(env.count('quarantined')).toBe(1)
       answer(env, list, 'aborted', tokenOf(9))
-      await env.settle()
+      await env.advance()
       expect(env.store.rows.get(id)).toEqual({ state: 'aborted' })
     },
   )
 })
 
-test('one inquiry is about many', async () => {
+test('one inquiry covers many branches', async () => {
   const env = await TestEnvironment.set(settings, 0)
   for (let n = 1; n <= 100; n += 1) {
     const list = calledList(instanceOf(9), tokenOf(9), 1)
@@ -215,32 +218,32 @@ test('one inquiry is about many', async () => {
     })
   }
   await env.start('payments-1')
-  await env.simulation.runUntil(() => env.said('inquiry').flatMap(({ branches }) => branches).length >= 100, {
+  await env.simulation.runUntil(() => env.sent('inquiry').flatMap(({ branches }) => branches).length >= 100, {
     withinMs: 1_000,
   })
-  expect(new Set(env.said('inquiry').flatMap(({ branches }) => branches.map((branch) => branch.id))).size).toBe(100)
+  expect(new Set(env.sent('inquiry').flatMap(({ branches }) => branches.map((branch) => branch.id))).size).toBe(100)
 })
 
 test('an answer about a transaction of another group is ignored', async () => {
   const { env, list } = await prepared()
   const answers = [{ id, digest: digestOf(id, list), answer: 'discard' as const }]
   env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, env.instance(), otherGroup)
-  await env.settle()
+  await env.advance()
   expect(env.store.prepared.size).toBe(1)
 })
 
-test('another instance that voted by the row has the list for its inquiry, in case the first is gone', async () => {
+test('another instance that voted from the journal includes the list in its inquiry, in case the first instance is gone', async () => {
   const env = await TestEnvironment.set(settings, 0)
   const first = await env.start('payments-1')
   const token = await env.opened()
   const list = calledList(env.instance(), token, 1)
   env.prepare(list, { to: env.instance() })
-  await env.settle()
+  await env.advance()
   first.crash()
   await env.start('payments-2')
   env.prepare(list)
-  await env.settle(1_300)
-  expect(env.said('inquiry')[0]).toMatchObject({ instance: env.instance(2), branches: [{ id, list }] })
+  await env.advance(1_300)
+  expect(env.sent('inquiry')[0]).toMatchObject({ instance: env.instance(2), branches: [{ id, list }] })
 })
 
 test('a branch that another instance has just prepared is left to its leader, although this one voted for it', async () => {
@@ -250,11 +253,11 @@ test('a branch that another instance has just prepared is left to its leader, al
   const at = answer?.message.type === 'result' ? answer.message.instance : env.instance()
   const list = calledList(at, token, 1)
   env.prepare(list, { to: at })
-  await env.settle()
+  await env.advance()
   env.prepare(list, { to: at === env.instance(1) ? env.instance(2) : env.instance(1) })
-  await env.settle(900)
-  expect(env.said('vote')).toHaveLength(2)
-  expect(env.said('inquiry')).toEqual([])
-  await env.settle(400)
-  expect(new Set(env.said('inquiry').map(({ instance }) => instance)).size).toBe(2)
+  await env.advance(900)
+  expect(env.sent('vote')).toHaveLength(2)
+  expect(env.sent('inquiry')).toEqual([])
+  await env.advance(400)
+  expect(new Set(env.sent('inquiry').map(({ instance }) => instance)).size).toBe(2)
 })

@@ -15,12 +15,12 @@ test('each instance describes itself and its store to the leader that requests i
   const token = await env.opened()
   env.prepare(calledList(env.instance(), token, 1), { to: env.instance() })
   announce(env)
-  await env.settle()
-  expect(env.said('instanceReport')).toEqual([])
+  await env.advance()
+  expect(env.sent('instanceReport')).toEqual([])
   env.store.condition = { findings: Array.from({ length: 20 }, () => finding), preparedLeft: 3 }
   announce(env, { report: true })
-  await env.settle()
-  const reports = env.said('instanceReport').toSorted((one, other) => other.prepared - one.prepared)
+  await env.advance()
+  const reports = env.sent('instanceReport').toSorted((one, other) => other.prepared - one.prepared)
   expect(reports).toMatchObject([
     { instance: env.instance(1), version, prepared: 1, condition: { preparedLeft: 3 } },
     { instance: env.instance(2), prepared: 0 },
@@ -34,15 +34,15 @@ test('a store that hangs or fails delays no report for long, and is examined onc
   const release = env.store.hold('examine')
   announce(env, { report: true })
   announce(env, { report: true })
-  await env.settle(1_100)
+  await env.advance(1_100)
   const late = { condition: { findings: [{ severity: 'warning', what: expect.stringContaining('within a second') }] } }
-  expect(env.said('instanceReport')).toMatchObject([late, late])
+  expect(env.sent('instanceReport')).toMatchObject([late, late])
   expect(env.store.log.filter((method) => method === 'examine')).toHaveLength(1)
   release()
-  await env.settle()
+  await env.advance()
   env.store.script('examine', new Error('the disk is gone'))
   announce(env, { report: true })
-  await env.settle()
-  expect(env.said('instanceReport')[2]?.condition?.findings).toMatchObject([{ cure: expect.stringMatching(/log/) }])
+  await env.advance()
+  expect(env.sent('instanceReport')[2]?.condition?.findings).toMatchObject([{ cure: expect.stringMatching(/log/) }])
   expect(env.events).toContainEqual(expect.objectContaining({ kind: 'failed', what: 'examining the store' }))
 })

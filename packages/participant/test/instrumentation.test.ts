@@ -21,13 +21,13 @@ test('messages whose handling threw do not pile up: the oldest of ten thousand a
     troubles: () => 0,
     calls: () => undefined,
   })
-  const asker = { inbox: 'an inbox', request: 1 }
+  const replyTo = { inbox: 'an inbox', request: 1 }
   const call = { type: 'call', nonce: nonceOf(1), n: 1, operation: 'read', args: payloadOf({}), leftMs: 1 } as const
   for (let n = 0; n <= 10_000; n += 1) {
-    watch.arrived({ kind: 'call', message: { ...call, id: idOf(n) }, asker }, () => undefined)
+    watch.arrived({ kind: 'call', message: { ...call, id: idOf(n) }, replyTo }, () => undefined)
   }
   for (const n of [0, 1]) {
-    watch.leaving({ type: 'result', id: idOf(n), n: 1, instance, result: { kind: 'busy' } }, asker)
+    watch.leaving({ type: 'result', id: idOf(n), n: 1, instance, result: { kind: 'busy' } }, replyTo)
   }
   expect(recorded.spans.map(({ attributes }) => attributes['verdict.transaction.id'])).toEqual([idOf(1)])
 })

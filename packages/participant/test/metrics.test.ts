@@ -27,7 +27,7 @@ async function prepared(settings = {}): Promise<Prepared> {
   const token = await env.opened('a')
   const list = calledList(env.instance(), token, 1)
   env.prepare(list, { to: env.instance() })
-  await env.settle()
+  await env.advance()
   return { env, list, token }
 }
 
@@ -44,15 +44,15 @@ const secondsOf = ({ value }: Point): number | undefined => (value as Histogram)
 test('a call is measured from its arrival to its reply, by operation and error', async () => {
   const env = await set()
   env.call({ operation: 'gated' }, { gate: 'g' })
-  await env.settle(200)
+  await env.advance(200)
   env.gates.open('g')
-  await env.settle()
-  for (const [n, operation] of ['refuse', 'unheard-of'].entries()) {
+  await env.advance()
+  for (const [n, operation] of ['refuse', 'no-such-operation'].entries()) {
     env.call({ operation, id: idOf(10 + n) }, { code: 'sold-out' })
-    await env.settle()
+    await env.advance()
   }
   env.call({ operation: 'gated', nonce: nonceOf(2) }, { gate: 'g' })
-  await env.settle()
+  await env.advance()
   const points = await recorded.points('rpc.server.call.duration')
   expect(points.map(({ attributes }) => attributes)).toEqual([
     { ...operations, 'rpc.method': 'payments/gated' },
@@ -68,16 +68,16 @@ test('votes are counted by kind, and preparing is measured', async () => {
   const token = await env.opened('a')
   const release = env.store.hold('prepare')
   env.prepare(calledList(env.instance(), token, 1), { to: env.instance() })
-  await env.settle(300)
+  await env.advance(300)
   release()
-  await env.settle()
+  await env.advance()
   env.prepare(calledList(env.instance(), token, 2), { to: env.instance(), id: idOf(2) })
   env.prepare(calledList(instanceOf(9), token, 2), { id: idOf(3) })
   env.prepare(oneShotList([{ name: 'read', args: writing('a').args }]), {
     id: idOf(4),
     operations: [{ name: 'read', args: writing('a').args }],
   })
-  await env.settle()
+  await env.advance()
   expect(await counted('verdict.participant.votes')).toEqual(
     expect.arrayContaining(
       ['prepared', 'refused', 'busy', 'read-only'].map((vote) => [{ ...here, 'verdict.vote': vote }, 1]),
@@ -93,7 +93,7 @@ test('endings are counted, and measured from the arrival of the outcome', async 
   env.outcome('committed', list, token)
   env.outcome('committed', calledList(instanceOf(5), tokenOf(5), 1), tokenOf(5), { id: idOf(2) })
   env.outcome('aborted', calledList(instanceOf(5), tokenOf(5), 1), undefined, { id: idOf(3) })
-  await env.settle(600)
+  await env.advance(600)
   expect(await counted('verdict.participant.endings')).toEqual(
     expect.arrayContaining(['committed', 'hazard'].map((ending) => [{ ...here, 'verdict.ending': ending }, 1])),
   )
@@ -108,7 +108,7 @@ test('a discarded branch has ended too', async () => {
   const { env, list } = await prepared()
   const answers = [{ id, digest: digestOf(id, list), answer: 'discard' as const }]
   env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, env.instance())
-  await env.settle()
+  await env.advance()
   expect(await counted('verdict.participant.endings')).toEqual([[{ ...here, 'verdict.ending': 'discarded' }, 1]])
 })
 
@@ -125,32 +125,32 @@ describe('the branches of an instance', () => {
     (await recorded.points('verdict.participant.in_doubt.age'))[0]?.value,
   ]
 
-  test('is read when metrics are collected: branches that wait, are open, are prepared', async () => {
+  test('are counted by state when metrics are collected: waiting, open and prepared', async () => {
     const env = await set({ lockTimeoutMs: 10_000 })
     const [token] = await env.filled()
     env.prepare(calledList(env.instance(), token, 1), { to: env.instance() })
     env.call({ operation: 'write', id: idOf(100) }, { value: 'b' })
-    await env.settle()
+    await env.advance()
     expect(await branches()).toEqual({ waiting: 1, open: env.store.capacity - 1, prepared: 1 })
   })
 
-  test('in doubt, with the age of the oldest, until the outcome is applied', async () => {
+  test('that are in doubt are reported with the age of the oldest, until the outcome is applied', async () => {
     const { env, list, token } = await prepared()
     expect(await inDoubt()).toEqual([1, expect.closeTo(0.02, 2)])
-    await env.settle(30_000)
+    await env.advance(30_000)
     expect(await inDoubt()).toEqual([1, expect.closeTo(30, 1)])
     env.outcome('committed', list, token)
-    await env.settle()
+    await env.advance()
     expect(await inDoubt()).toEqual([0, 0])
   })
 
-  test('in doubt since an earlier run is at least as old as the minimum age of the sweep', async () => {
+  test('that an earlier run left in doubt are at least as old as the minimum age of the sweep', async () => {
     const env = await set({ inquireAfterMs: 5_000 }, 0)
     const list = calledList(instanceOf(9), tokenOf(9), 1)
     const row = { id, digest: digestOf(id, list), token: tokenOf(9), writes: [], history: 'same' as const }
     env.store.prepared.set(id, row)
     await env.start('payments-1')
-    await env.settle(10_000)
+    await env.advance(10_000)
     expect(await inDoubt()).toEqual([1, expect.closeTo(15, 1)])
   })
 
@@ -158,13 +158,13 @@ describe('the branches of an instance', () => {
     const { env } = await prepared()
     const last = await inDoubt()
     const stopping = env.servings[0]?.stop()
-    await env.settle(60_000)
+    await env.advance(60_000)
     await stopping
     expect(await inDoubt()).toEqual(last)
   })
 })
 
-describe('a refusal is counted by the limit that was met', () => {
+describe('a refusal is counted by the limit that was reached', () => {
   const list = calledList(instanceOf(5), tokenOf(5), 1)
   test.each<readonly [string, object, (env: TestEnvironment) => Promise<void> | void]>([
     [
@@ -173,7 +173,7 @@ describe('a refusal is counted by the limit that was met', () => {
       async (env) => {
         await env.filled()
         env.call({ operation: 'write', id: idOf(100) }, { value: 'b' })
-        await env.settle(600)
+        await env.advance(600)
       },
     ],
     [
@@ -191,7 +191,7 @@ describe('a refusal is counted by the limit that was met', () => {
         const token = await env.opened('a')
         for (const n of [2, 3, 4]) {
           env.call({ operation: 'gated', n, token }, { gate: 'never' }, env.instance())
-          await env.settle()
+          await env.advance()
         }
       },
     ],
@@ -238,36 +238,36 @@ describe('a refusal is counted by the limit that was met', () => {
         env.prepare(list)
       },
     ],
-  ])('%s', async (limit, settings, meet) => {
+  ])('%s', async (limit, settings, reachLimit) => {
     const env = await set(settings)
     expect(await recorded.points('verdict.limit.refusals')).toEqual([])
-    await meet(env)
-    await env.settle()
+    await reachLimit(env)
+    await env.advance()
     expect(await counted('verdict.limit.refusals')).toEqual([[{ ...here, 'verdict.limit': limit }, 1]])
   })
 })
 
-test('a gap is refused without any limit being met', async () => {
+test('a gap in the calls is refused without counting toward any limit', async () => {
   const env = await set()
   const token = await env.opened('a')
   env.call({ operation: 'write', n: 9, token }, { value: 'b' }, env.instance())
-  await env.settle()
+  await env.advance()
   expect(await recorded.points('verdict.limit.refusals')).toEqual([])
 })
 
 test('a thousand ids, and hundreds of codes and unknown operations, make no new series', async () => {
   const env = await set()
   const round = async (n: number): Promise<void> => {
-    env.call({ operation: `unheard-of-${n}`, id: idOf(n) }, {})
+    env.call({ operation: `no-such-operation-${n}`, id: idOf(n) }, {})
     env.call({ operation: 'refuse', id: idOf(n + 1) }, { code: `code-${n}` })
     env.call({ operation: 'write', id: idOf(n + 2) }, { value: 'a' })
     env.prepare(calledList(instanceOf(9), tokenOf(9), 1), { id: idOf(n + 3) })
     env.outcome('committed', calledList(instanceOf(9), tokenOf(9), 1), tokenOf(9), { id: idOf(n + 4) })
-    await env.settle(5)
+    await env.advance(5)
     for (const { message } of env.answers.splice(0)) {
       if (message.type === 'result' && message.token) env.release(message.id, message.token)
     }
-    await env.settle(5)
+    await env.advance(5)
   }
   const series = async (): Promise<number> =>
     [...(await recorded.metrics()).values()].reduce((sum, points) => sum + points.length, 0)

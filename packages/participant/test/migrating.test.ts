@@ -17,7 +17,7 @@ async function starting(migrate: () => unknown): Promise<{ env: TestEnvironment;
     outcomes.push(await serving.catch((error: Error) => error))
   })
   process.start()
-  await env.settle(3_000)
+  await env.advance(3_000)
   return { env, outcomes }
 }
 
@@ -25,21 +25,21 @@ test('while a service migrates, branches left prepared are ended, and no call is
   const lock = Promise.withResolvers<void>()
   const { env, outcomes } = await starting(() => lock.promise)
   env.call({ operation: 'write', id: idOf(2) }, { value: 'early' })
-  const [asked] = env.words.flatMap((word) => (word.type === 'inquiry' ? [word.instance] : []))
+  const [inquirer] = env.groupMessages.flatMap((message) => (message.type === 'inquiry' ? [message.instance] : []))
   const answers: InquiryAnswer['answers'] = [{ id, digest: digestOf(id, list), answer: 'committed', token: tokenOf(9) }]
-  env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, asked)
-  await env.settle()
+  env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, inquirer)
+  await env.advance()
   expect(env.store.effects).toEqual(['a'])
   expect(env.answers).toEqual([])
   expect(outcomes).toEqual([])
 
   lock.resolve()
-  await env.settle()
-  expect(outcomes).toMatchObject([{ instance: asked }])
+  await env.advance()
+  expect(outcomes).toMatchObject([{ instance: inquirer }])
   await env.opened('late', { id: idOf(3) })
 })
 
-test('an error of the migration is thrown by serve, and nothing goes on', async () => {
+test('serve throws the error of a migration, and the instance stops', async () => {
   const { env, outcomes } = await starting(() => Promise.reject(new Error('no such column')))
   expect(outcomes).toMatchObject([{ message: 'no such column' }])
   expect(env.store.log.at(-1)).toBe('stop')

@@ -42,7 +42,7 @@ export function idOf(n: number, of: typeof owner = owner): TransactionId {
 }
 
 /** The n-th idempotency key of `owner`. */
-export function keptIdOf(n: number): TransactionId {
+export function idempotencyKeyOf(n: number): TransactionId {
   return makeId({ group: groupName('main'), incarnation, epoch: 7 as never, owner, mark: 'kept' }, bytes(n))
 }
 

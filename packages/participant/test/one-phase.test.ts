@@ -12,27 +12,27 @@ const refusing: Operation = { name: 'refuse', args: payloadOf({ code: 'not-today
 const gated = (gate: string): Operation => ({ name: 'gated', args: payloadOf({ gate }) })
 
 describe('a branch with a request for a one-phase commit', () => {
-  test('commits under token and exact number of calls, with one flush and no message to a group', async () => {
+  test('commits if the token and the number of calls match, with one flush and no message to a group', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
     const list = loneList(env.instance(), token, 1)
-    env.alone(list, { to: env.instance() })
-    await env.settle()
+    env.commitOnePhase(list, { to: env.instance() })
+    await env.advance()
     expect(env.decided).toEqual([committed()])
     expect(env.store.log).toEqual(['inDoubt', 'open', 'commit'])
     expect(env.store.rows.get(id)).toEqual({ state: 'committed', mode: 'lone', digest: digestOf(id, list), token })
     expect(env.store.effects).toEqual(['a'])
-    expect(env.words).toEqual([])
+    expect(env.groupMessages).toEqual([])
     expect(env.servings[0]?.counters.committed).toBe(1)
   })
 
-  test('reports how long it took there, in the first reply', async () => {
+  test('reports its durations in the first reply', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
     const list = loneList(env.instance(), token, 1)
     for (let times = 0; times < 2; times += 1) {
-      env.alone(list, { to: env.instance() })
-      await env.settle()
+      env.commitOnePhase(list, { to: env.instance() })
+      await env.advance()
     }
     const answers = env.answers.flatMap(({ message }) => (message.type === 'loneDecided' ? [message.answer] : []))
     expect(answers).toMatchObject([{ took: { runMs: 0, commitMs: 0 } }, { kind: 'committed' }])
@@ -47,24 +47,24 @@ describe('a branch with a request for a one-phase commit', () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
     const release = env.store.hold('tombstone')
-    env.alone(listFor(env, token as never), { to: env.instance() })
-    await env.settle()
+    env.commitOnePhase(listFor(env, token as never), { to: env.instance() })
+    await env.advance()
     expect(env.decided).toEqual([])
     release()
-    await env.settle()
+    await env.advance()
     expect(env.decided).toEqual([aborted('unknown-branch')])
     expect(env.store.rows.get(id)).toEqual({ state: 'aborted' })
     expect(env.store.open.size).toBe(0)
     expect(env.store.effects).toEqual([])
   })
 
-  test('that is not there gets a tombstone, and no late copy of it commits', async () => {
+  test('that does not exist gets a tombstone, and no late copy of it commits', async () => {
     const env = await TestEnvironment.set()
-    env.alone(loneList(instanceOf(9), tokenOf(9), 1))
-    await env.settle()
+    env.commitOnePhase(loneList(instanceOf(9), tokenOf(9), 1))
+    await env.advance()
     expect(env.decided).toEqual([aborted('unknown-branch')])
     env.call({ operation: 'write' }, { value: 'late' })
-    await env.settle()
+    await env.advance()
     expect(env.results).toEqual([{ kind: 'busy' }])
   })
 
@@ -73,10 +73,10 @@ describe('a branch with a request for a one-phase commit', () => {
     const token = await env.opened('a')
     const at = env.servings.findIndex(({ counters }) => counters.opened === 1) + 1
     const list = loneList(env.instance(at), token, 1)
-    env.alone(list, { to: env.instance(at) })
-    await env.settle()
-    for (const n of [1, 2]) env.alone(list, { to: env.instance(n), again: true })
-    await env.settle()
+    env.commitOnePhase(list, { to: env.instance(at) })
+    await env.advance()
+    for (const n of [1, 2]) env.commitOnePhase(list, { to: env.instance(n), again: true })
+    await env.advance()
     expect(env.decided).toEqual([committed(), committed(), committed()])
     expect(env.store.effects).toEqual(['a'])
   })
@@ -86,21 +86,21 @@ describe('a branch with a request for a one-phase commit', () => {
     const token = await env.opened('a')
     const list = loneList(env.instance(), token, 1)
     const release = env.store.hold('commit')
-    for (const again of [false, true]) env.alone(list, { to: env.instance(), again })
-    await env.settle()
+    for (const again of [false, true]) env.commitOnePhase(list, { to: env.instance(), again })
+    await env.advance()
     expect(env.decided).toEqual([])
     release()
-    await env.settle()
+    await env.advance()
     expect(env.answers.filter(({ message }) => message.type === 'loneDecided')).toMatchObject([{ request: 3 }])
   })
 
   test('under another list than the committed one replies with no outcome', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
-    env.alone(loneList(env.instance(), token, 1), { to: env.instance() })
-    await env.settle()
-    env.alone(loneList(env.instance(), token, 2), { to: env.instance() })
-    await env.settle()
+    env.commitOnePhase(loneList(env.instance(), token, 1), { to: env.instance() })
+    await env.advance()
+    env.commitOnePhase(loneList(env.instance(), token, 2), { to: env.instance() })
+    await env.advance()
     expect(env.decided).toEqual([committed()])
     expect(env.answers.at(-1)?.message).toMatchObject({ type: 'failure', code: 'conflict' })
   })
@@ -108,13 +108,13 @@ describe('a branch with a request for a one-phase commit', () => {
   test('that only read ends without a row, and repeats its reply', async () => {
     const env = await TestEnvironment.set()
     env.call({ operation: 'read' }, {})
-    await env.settle()
+    await env.advance()
     const [first] = env.answers
     if (first?.message.type !== 'result' || first.message.token === undefined) throw new Error('it was not opened')
     const list = loneList(env.instance(), first.message.token, 1)
     for (let times = 0; times < 2; times += 1) {
-      env.alone(list, { to: env.instance() })
-      await env.settle()
+      env.commitOnePhase(list, { to: env.instance() })
+      await env.advance()
     }
     expect(env.decided).toEqual([{ kind: 'read-only' }, { kind: 'read-only' }])
     expect(env.store.rows.size).toBe(0)
@@ -128,12 +128,12 @@ describe('the last call of a branch', () => {
     expect(env.answers).toMatchObject([{ message: { result: { takesLastCall: true } } }])
     const list = loneList(env.instance(), token, 2)
     const release = env.store.hold('commit')
-    for (const again of [false, true]) env.alone(list, { to: env.instance(), lastCall: writing('b'), again })
-    await env.settle()
+    for (const again of [false, true]) env.commitOnePhase(list, { to: env.instance(), lastCall: writing('b'), again })
+    await env.advance()
     release()
-    await env.settle()
-    env.alone(list, { to: env.instance(), lastCall: writing('b'), again: true })
-    await env.settle()
+    await env.advance()
+    env.commitOnePhase(list, { to: env.instance(), lastCall: writing('b'), again: true })
+    await env.advance()
     expect(env.decided).toEqual([committed(), committed()])
     expect(env.store.effects).toEqual(['a', 'b'])
   })
@@ -142,25 +142,25 @@ describe('the last call of a branch', () => {
     const env = await TestEnvironment.set()
     const list = loneList(env.instance(), await env.opened('a'), 2)
     for (const again of [false, true]) {
-      env.alone(list, { to: env.instance(), lastCall: gated('b'), again })
-      await env.settle()
+      env.commitOnePhase(list, { to: env.instance(), lastCall: gated('b'), again })
+      await env.advance()
     }
     env.gates.open('b')
-    await env.settle()
+    await env.advance()
     expect(env.decided).toEqual([committed()])
     expect(env.store.effects).toEqual(['a', 'b'])
   })
 
-  test('is the last one: while it runs, the branch takes no other', async () => {
+  test('closes the branch to further calls while it runs', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
-    env.alone(loneList(env.instance(), token, 2), { to: env.instance(), lastCall: gated('b') })
-    await env.settle()
+    env.commitOnePhase(loneList(env.instance(), token, 2), { to: env.instance(), lastCall: gated('b') })
+    await env.advance()
     env.call({ operation: 'write', n: 3, token }, { value: 'c' }, env.instance())
-    await env.settle()
+    await env.advance()
     expect(env.results.at(-1)).toMatchObject({ kind: 'refused', reason: { code: 'unknown-branch' } })
     env.gates.open('b')
-    await env.settle()
+    await env.advance()
     expect(env.decided).toEqual([committed()])
     expect(env.store.effects).toEqual(['a', 'b'])
   })
@@ -168,8 +168,8 @@ describe('the last call of a branch', () => {
   test('that fails aborts the transaction, with its reason', async () => {
     const env = await TestEnvironment.set()
     const list = loneList(env.instance(), await env.opened('a'), 2)
-    env.alone(list, { to: env.instance(), lastCall: refusing })
-    await env.settle()
+    env.commitOnePhase(list, { to: env.instance(), lastCall: refusing })
+    await env.advance()
     expect(env.decided).toEqual([aborted('not-today')])
     expect(env.store.rows.get(id)).toEqual({ state: 'aborted' })
     expect(env.store.effects).toEqual([])
@@ -182,16 +182,16 @@ describe('the last call of a branch', () => {
   ])('that %s commits nothing', async (_, calls, lastCall) => {
     const env = await TestEnvironment.set()
     const list = loneList(env.instance(), await env.opened('a'), calls)
-    env.alone(list, { to: env.instance(), ...(lastCall && { lastCall }) })
-    await env.settle()
+    env.commitOnePhase(list, { to: env.instance(), ...(lastCall && { lastCall }) })
+    await env.advance()
     expect(env.decided).toEqual([aborted('unknown-branch')])
     expect(env.store.effects).toEqual([])
   })
 
   test('does not run at an instance without the branch', async () => {
     const env = await TestEnvironment.set()
-    env.alone(loneList(instanceOf(9), tokenOf(9), 2), { lastCall: writing('b') })
-    await env.settle()
+    env.commitOnePhase(loneList(instanceOf(9), tokenOf(9), 2), { lastCall: writing('b') })
+    await env.advance()
     expect(env.decided).toEqual([aborted('unknown-branch')])
     expect(env.store.effects).toEqual([])
   })
@@ -201,12 +201,12 @@ describe('a one-shot in one phase', () => {
   test('runs, commits, and replies with its values, also to a later request without its operations', async () => {
     const env = await TestEnvironment.set()
     const operations = [writing('a'), writing('b')]
-    env.alone(loneOneShotList(operations), { operations })
-    await env.settle()
-    env.alone(loneOneShotList(operations), { again: true })
-    await env.settle()
-    const told = committed({ wrote: 'a' }, { wrote: 'b' })
-    expect(env.decided).toEqual([told, told])
+    env.commitOnePhase(loneOneShotList(operations), { operations })
+    await env.advance()
+    env.commitOnePhase(loneOneShotList(operations), { again: true })
+    await env.advance()
+    const reply = committed({ wrote: 'a' }, { wrote: 'b' })
+    expect(env.decided).toEqual([reply, reply])
     expect(env.store.effects).toEqual(['a', 'b'])
   })
 
@@ -214,8 +214,8 @@ describe('a one-shot in one phase', () => {
     const env = await TestEnvironment.set({}, 2)
     const operations = [writing('a')]
     for (const n of [1, 2, 1]) {
-      env.alone(loneOneShotList(operations), { operations, to: env.instance(n) })
-      await env.settle()
+      env.commitOnePhase(loneOneShotList(operations), { operations, to: env.instance(n) })
+      await env.advance()
     }
     expect(env.decided).toEqual([committed({ wrote: 'a' }), committed({ wrote: 'a' }), committed({ wrote: 'a' })])
     expect(env.store.effects).toEqual(['a'])
@@ -224,8 +224,8 @@ describe('a one-shot in one phase', () => {
   test('that is refused leaves a tombstone before its reply, and no copy of it commits', async () => {
     const env = await TestEnvironment.set()
     const operations = [writing('a'), refusing]
-    env.alone(loneOneShotList(operations), { operations })
-    await env.settle()
+    env.commitOnePhase(loneOneShotList(operations), { operations })
+    await env.advance()
     expect(env.decided).toEqual([aborted('not-today')])
     expect(env.store.rows.get(id)).toEqual({ state: 'aborted' })
     expect(env.store.effects).toEqual([])
@@ -234,21 +234,21 @@ describe('a one-shot in one phase', () => {
   test('whose copy at another instance was refused finds the tombstone, and is aborted, too', async () => {
     const env = await TestEnvironment.set({}, 2)
     const operations = [gated('gate')]
-    env.alone(loneOneShotList(operations), { operations, to: env.instance(1) })
-    await env.settle()
-    env.alone(loneOneShotList(operations), { to: env.instance(2), again: true })
-    await env.settle()
+    env.commitOnePhase(loneOneShotList(operations), { operations, to: env.instance(1) })
+    await env.advance()
+    env.commitOnePhase(loneOneShotList(operations), { to: env.instance(2), again: true })
+    await env.advance()
     expect(env.decided).toEqual([aborted('unknown-branch')])
     env.gates.open('gate')
-    await env.settle()
+    await env.advance()
     expect(env.decided).toEqual([aborted('unknown-branch'), aborted('unknown-branch')])
     expect(env.store.effects).toEqual([])
   })
 
   test('that only read keeps a row, since it may write when it runs again', async () => {
     const env = await TestEnvironment.set()
-    env.alone(loneOneShotList([reading]), { operations: [reading] })
-    await env.settle()
+    env.commitOnePhase(loneOneShotList([reading]), { operations: [reading] })
+    await env.advance()
     expect(env.decided).toEqual([committed('nothing')])
     expect(env.store.rows.get(id)).toMatchObject({ state: 'committed', mode: 'lone' })
   })
@@ -256,55 +256,55 @@ describe('a one-shot in one phase', () => {
   test('of operations that are declared read-only keeps none, and may run again for its values', async () => {
     const env = await TestEnvironment.set()
     for (let times = 0; times < 2; times += 1) {
-      env.alone(loneOneShotList([declared]), { operations: [declared] })
-      await env.settle()
+      env.commitOnePhase(loneOneShotList([declared]), { operations: [declared] })
+      await env.advance()
     }
-    const told = { kind: 'read-only', results: [payloadOf('nothing')] }
-    expect(env.decided).toEqual([told, told])
+    const reply = { kind: 'read-only', results: [payloadOf('nothing')] }
+    expect(env.decided).toEqual([reply, reply])
     expect(env.store.rows.size).toBe(0)
   })
 
-  test('of which one is not keeps a row', async () => {
+  test('with one operation that is not read-only keeps a row', async () => {
     const env = await TestEnvironment.set()
-    env.alone(loneOneShotList([declared, reading]), { operations: [declared, reading] })
-    await env.settle()
+    env.commitOnePhase(loneOneShotList([declared, reading]), { operations: [declared, reading] })
+    await env.advance()
     expect(env.store.rows.get(id)).toMatchObject({ state: 'committed', mode: 'lone' })
   })
 
   test('that writes though it is declared read-only is refused', async () => {
     const env = await TestEnvironment.set()
-    env.alone(loneOneShotList([lying]), { operations: [lying] })
-    await env.settle()
+    env.commitOnePhase(loneOneShotList([lying]), { operations: [lying] })
+    await env.advance()
     expect(env.decided).toEqual([aborted('operation-failed')])
     expect(env.store.effects).toEqual([])
   })
 
-  test('that waited in vain for a lock is retried when it is a copy: the first one may hold it', async () => {
+  test('that timed out on a lock is retried if it is a copy, because the first copy may hold the lock', async () => {
     const env = await TestEnvironment.set()
     env.store.script('commit', { kind: 'refused', reason: { code: 'x', message: '', retryable: true } })
     const operations: Operation[] = [{ name: 'fail', args: payloadOf({ message: 'lock' }) }]
-    env.alone(loneOneShotList(operations), { operations, again: true })
-    await env.settle()
+    env.commitOnePhase(loneOneShotList(operations), { operations, again: true })
+    await env.advance()
     expect(env.decided).toEqual([{ kind: 'busy' }])
     expect(env.store.rows.size).toBe(0)
-    env.alone(loneOneShotList(operations), { operations })
-    await env.settle()
+    env.commitOnePhase(loneOneShotList(operations), { operations })
+    await env.advance()
     expect(env.decided[1]).toEqual(aborted('lock-timeout'))
   })
 })
 
 describe('a commit whose result was lost', () => {
   test.each([
-    { buried: 'done', told: aborted('resource-refused') },
-    { buried: 'busy', told: { kind: 'busy' } },
-  ])('gets the reply that a tombstone gives: $buried', async ({ buried, told }) => {
+    { tombstone: 'done', reply: aborted('resource-refused') },
+    { tombstone: 'busy', reply: { kind: 'busy' } },
+  ])('gets a reply that depends on the result of the tombstone: $tombstone', async ({ tombstone, reply }) => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
     env.store.script('commit', { kind: 'busy' })
-    env.store.script('tombstone', buried)
-    env.alone(loneList(env.instance(), token, 1), { to: env.instance() })
-    await env.settle()
-    expect(env.decided).toEqual([told])
+    env.store.script('tombstone', tombstone)
+    env.commitOnePhase(loneList(env.instance(), token, 1), { to: env.instance() })
+    await env.advance()
+    expect(env.decided).toEqual([reply])
   })
 
   test('is committed when the tombstone finds its row, and its callbacks run', async () => {
@@ -313,19 +313,19 @@ describe('a commit whose result was lost', () => {
     const list = loneList(env.instance(), token, 1)
     env.store.script('commit', new Error('the connection broke'))
     env.store.rows.set(id, { state: 'committed', mode: 'lone', digest: digestOf(id, list), token })
-    env.alone(list, { to: env.instance() })
-    await env.settle()
+    env.commitOnePhase(list, { to: env.instance() })
+    await env.advance()
     expect(env.decided).toEqual([committed()])
     expect(env.gates.entered).toEqual(['mail'])
   })
 
-  test('stays in doubt while the resource cannot say', async () => {
+  test('stays in doubt while the resource cannot determine the result', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
     env.store.script('commit', { kind: 'busy' })
     env.store.script('tombstone', new Error('down'))
-    env.alone(loneList(env.instance(), token, 1), { to: env.instance() })
-    await env.settle()
+    env.commitOnePhase(loneList(env.instance(), token, 1), { to: env.instance() })
+    await env.advance()
     expect(env.decided).toEqual([{ kind: 'busy' }])
   })
 })
@@ -335,8 +335,8 @@ describe('one-phase and logged commits never mix', () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
     env.store.prepared.set(id, { id, digest: 'd'.repeat(26) as never, token, writes: ['a'], history: 'same' })
-    env.alone(loneList(env.instance(), token, 2), { to: env.instance() })
-    await env.settle()
+    env.commitOnePhase(loneList(env.instance(), token, 2), { to: env.instance() })
+    await env.advance()
     expect(env.decided).toEqual([{ kind: 'busy' }])
     expect(env.store.prepared.size).toBe(1)
   })
@@ -345,8 +345,8 @@ describe('one-phase and logged commits never mix', () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
     env.prepare(loneList(env.instance(), token, 1), { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(env.servings[0]?.counters.rejected).toBe(1)
-    expect(env.words).toEqual([])
+    expect(env.groupMessages).toEqual([])
   })
 })

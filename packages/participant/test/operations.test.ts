@@ -23,7 +23,7 @@ const resource = new MemoryStore().resource()
 const written: string[] = []
 const context = { write: (value) => void written.push(value) } as MemorySession & OperationContext
 
-describe('operations that are functions alone', () => {
+describe('operations that are plain functions', () => {
   const payments = defineParticipant({
     name: 'payments',
     resource,
@@ -99,7 +99,7 @@ test.each<[string, unknown, string]>([
     })(),
     'does not use the methods of a class',
   ],
-])('%s is no operation', (_, operations, message) => {
+])('%s is not accepted as an operation', (_, operations, message) => {
   expect(() => defineParticipant({ name: 'payments', resource, operations: operations as never })).toThrow(message)
 })
 
@@ -132,7 +132,7 @@ describe("the service's own errors", () => {
   })
 
   test.each([PaymentDeclined, [RangeError, PaymentDeclined]])(
-    'have codes of their own where classes have none',
+    'use the code of each error if their classes are given without codes',
     async (own) => {
       const fail = (error: Error) => {
         throw error
@@ -160,7 +160,7 @@ describe("the service's own errors", () => {
     [Error, 'would turn every failure into a refusal'],
     [{ declined: 'PaymentDeclined' }, 'declined is a string'],
     [{ ['x'.repeat(65)]: PaymentDeclined }, 'codes of 1 to 64 characters'],
-  ])('that are none are refused', (given, message) => {
+  ])('that are not valid error classes are refused', (given, message) => {
     const define = () => defineParticipant({ name: 'payments', resource, operations: {}, refusals: given as never })
     expect(define).toThrow(message)
   })

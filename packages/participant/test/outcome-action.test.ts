@@ -48,7 +48,7 @@ const later: OutcomeAction = { kind: 'later' }
 const quarantine: OutcomeAction = { kind: 'quarantine', why: 'another history' }
 
 /** Rule R8, row by row. A row that is being written is looked up again. */
-const table: readonly (readonly [keyof typeof rows, { [told in GroupAnswer['kind']]: OutcomeAction }])[] = [
+const table: readonly (readonly [keyof typeof rows, { [answer in GroupAnswer['kind']]: OutcomeAction }])[] = [
   [
     'prepared',
     {
@@ -153,8 +153,8 @@ const table: readonly (readonly [keyof typeof rows, { [told in GroupAnswer['kind
 ]
 
 describe.each(table)('a row that is %s', (row, endings) => {
-  test.each([committed, aborted, discard, expired, released])('and a group that answers $kind', (told) => {
-    expect(actionFor(rows[row], told)).toEqual(endings[told.kind])
+  test.each([committed, aborted, discard, expired, released])('and a group that answers $kind', (answer) => {
+    expect(actionFor(rows[row], answer)).toEqual(endings[answer.kind])
   })
 })
 
@@ -170,16 +170,16 @@ test('committed without a token never matches a branch', () => {
   expect(actionFor(prepared, { kind: 'committed', digest, token: undefined })).toEqual(hazard('other-branch-prepared'))
 })
 
-test.each(['discard', 'released'] as const)('what is told %s of one opening ends no other', (kind) => {
-  const told: GroupAnswer = { kind, digest, token }
-  expect(actionFor(prepared, told)).toMatchObject({ kind: 'finish', branch: { token } })
-  expect(actionFor(rows['prepared, other token'], told)).toEqual(ignore)
+test.each(['discard', 'released'] as const)('the answer %s for one opening ends no other opening', (kind) => {
+  const answer: GroupAnswer = { kind, digest, token }
+  expect(actionFor(prepared, answer)).toMatchObject({ kind: 'finish', branch: { token } })
+  expect(actionFor(rows['prepared, other token'], answer)).toEqual(ignore)
 })
 
 test('R13: an expired branch is kept while its group may have deleted the record of its commit', () => {
-  const told: GroupAnswer = { kind: 'expired', digest, mayHaveCommitted: true }
-  expect(actionFor(prepared, told)).toEqual({ kind: 'quarantine', why: 'forgotten commits' })
-  expect(actionFor({ state: 'nothing' }, told)).toEqual(ignore)
+  const answer: GroupAnswer = { kind: 'expired', digest, mayHaveCommitted: true }
+  expect(actionFor(prepared, answer)).toEqual({ kind: 'quarantine', why: 'forgotten commits' })
+  expect(actionFor({ state: 'nothing' }, answer)).toEqual(ignore)
 })
 
 /** The words of docs/internals/wire.md for rows, and for the action. */
@@ -210,7 +210,8 @@ test.each(Object.entries(documented.rows))(
   (name, found) => {
     const page = readFileSync(new URL('../../../docs/internals/wire.md', import.meta.url), 'utf8')
     const cells = page.split(`\n| ${name} | `)[1]?.split(' |')
-    const said = cells?.slice(0, 2).map((cell) => Reflect.get(documented.endings, cell.trim()))
-    for (const row of found) expect(said).toEqual([committed, aborted].map((told) => actionFor(row, told).kind))
+    const documentedActions = cells?.slice(0, 2).map((cell) => Reflect.get(documented.endings, cell.trim()))
+    for (const row of found)
+      expect(documentedActions).toEqual([committed, aborted].map((answer) => actionFor(row, answer).kind))
   },
 )

@@ -45,10 +45,10 @@ describe('an outcome', () => {
     const { env, list, token } = await prepared()
     const release = env.store.hold('finish')
     env.outcome('committed', list, token, { trace: later })
-    await env.settle()
+    await env.advance()
     expect(recorded.spans.map(({ name }) => name)).not.toContain('payments/outcome')
     release()
-    await env.settle()
+    await env.advance()
     expect(recorded.tree.slice(-2)).toEqual(['SERVER payments/outcome', '  INTERNAL store finish'])
     const span = recorded.named('payments/outcome')
     expect(parentOf(span)).toBe(spanOf(later))
@@ -60,19 +60,19 @@ describe('an outcome', () => {
     })
   })
 
-  test('aborted, without a row here, looks and writes a tombstone within the span', async () => {
+  test('aborted, without a row here, reads the journal and writes a tombstone within the span', async () => {
     const env = await set()
     env.outcome('aborted', calledList(instanceOf(5), tokenOf(5), 1), undefined, { trace: later })
-    await env.settle()
+    await env.advance()
     expect(recorded.tree).toEqual(['SERVER payments/outcome', '  INTERNAL store look', '  INTERNAL store tombstone'])
   })
 
-  test('that cannot be applied ends, and later attempts have their own spans, linked to the sender', async () => {
+  test('that cannot be applied yet ends its span, and later attempts have separate spans that link to the sender', async () => {
     const { env, list, token } = await prepared({ retryMs: 10 })
     recorded.reset()
     env.store.script('finish', 'busy', new TypeError('away'))
     env.outcome('committed', list, token, { trace: later })
-    await env.settle(200)
+    await env.advance(200)
     expect(recorded.tree).toEqual([
       'SERVER payments/outcome !busy',
       '  INTERNAL store finish',
@@ -96,16 +96,16 @@ describe('an outcome', () => {
     const release = env.store.hold('finish')
     env.outcome('committed', list, token, { trace: later })
     env.outcome('committed', list, token, { trace: senderOf(9) })
-    await env.settle()
+    await env.advance()
     release()
-    await env.settle()
+    await env.advance()
     expect(eventsOf(recorded.named('payments/outcome'))).toEqual(['repeated'])
   })
 
   test('that cannot be applied is an error', async () => {
     const env = await set()
     env.outcome('committed', calledList(instanceOf(5), tokenOf(5), 1), tokenOf(5), { trace: later })
-    await env.settle()
+    await env.advance()
     expect(recorded.tree[0]).toBe('SERVER payments/outcome !effects-lost')
     expect(recorded.named('payments/outcome').attributes).toMatchObject({
       'verdict.ending': 'hazard',
@@ -114,12 +114,12 @@ describe('an outcome', () => {
   })
 
   test.each(['committed', 'discard'] as const)(
-    'told by the answer to an inquiry (%s) is a trace of its own, linked to that of the branch',
+    'from the answer to an inquiry (%s) starts a new trace, linked to that of the branch',
     async (how) => {
       const { env, list, token } = await prepared()
       recorded.reset()
       answer(env, list, how, token, later)
-      await env.settle()
+      await env.advance()
       const span = recorded.named('payments/outcome')
       expect([parentOf(span), linksOf(span)]).toEqual([undefined, [spanOf(client)]])
       expect(span.attributes['verdict.ending']).toBe(how === 'discard' ? 'discarded' : how)
@@ -130,7 +130,7 @@ describe('an outcome', () => {
   test('for a branch without a known trace, as after a restart, is linked to that of the answer', async () => {
     const { env, list, token } = await prepared({}, {})
     answer(env, list, 'committed', token, later)
-    await env.settle()
+    await env.advance()
     expect(linksOf(recorded.named('payments/outcome'))).toEqual([spanOf(later)])
   })
 })
@@ -144,9 +144,9 @@ describe('an inquiry', () => {
     sweepMs: 60_000,
   }
 
-  test('is a trace of its own, linked to those of the branches', async () => {
+  test('starts a new trace, linked to those of the branches', async () => {
     const { env } = await prepared(settings)
-    await env.settle(1_100)
+    await env.advance(1_100)
     const span = recorded.named('coordinator/inquiry')
     expect([parentOf(span), linksOf(span)]).toEqual([undefined, [spanOf(client)]])
     expect(span.attributes).toEqual({
@@ -160,7 +160,7 @@ describe('an inquiry', () => {
     expect(recorded.tree.at(-1)).toBe('CLIENT coordinator/inquiry')
   })
 
-  test('about many is linked to the first 32 that have a trace', async () => {
+  test('about many branches is linked to the first 32 that have a trace', async () => {
     const env = await set(settings, 0)
     for (let n = 1; n <= 40; n += 1) {
       const [list, token] = [calledList(instanceOf(9), tokenOf(9), 1), tokenOf(9)]
@@ -168,7 +168,7 @@ describe('an inquiry', () => {
       env.store.prepared.set(idOf(n), n <= 4 ? row : { ...row, trace: senderOf(n) })
     }
     await env.start('payments-1')
-    await env.settle(1_100)
+    await env.advance(1_100)
     const span = recorded.named('coordinator/inquiry')
     expect(span.attributes['verdict.inquired']).toBe(40)
     expect(linksOf(span)).toEqual(Array.from({ length: 32 }, (_, n) => spanOf(senderOf(n + 5))))

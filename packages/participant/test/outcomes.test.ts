@@ -16,23 +16,23 @@ async function prepared(instances = 1, settings = {}): Promise<Prepared> {
     env.answers.flatMap(({ message }) => (message.type === 'result' ? [message.instance] : []))[0] ?? instanceOf(1)
   const list = calledList(at, token, 1)
   env.prepare(list, { to: at })
-  await env.settle()
+  await env.advance()
   return { env, list, token }
 }
 
 const list = calledList(instanceOf(5), tokenOf(5), 1)
 
-describe('committed', () => {
+describe('the outcome committed', () => {
   test('makes the effects final, and is acknowledged once that is durable', async () => {
     const { env, list, token } = await prepared()
     const release = env.store.hold('finish')
     env.outcome('committed', list, token)
-    await env.settle()
-    expect(env.said('ack')).toEqual([])
+    await env.advance()
+    expect(env.sent('ack')).toEqual([])
     release()
-    await env.settle()
+    await env.advance()
     expect(env.store.effects).toEqual(['a'])
-    expect(env.said('ack')).toEqual([
+    expect(env.sent('ack')).toEqual([
       { type: 'ack', id, digest: digestOf(id, list), instance: env.instance(), applied: 'committed' },
     ])
     expect(env.store.log).not.toContain('look')
@@ -42,10 +42,10 @@ describe('committed', () => {
     const { env, list, token } = await prepared()
     for (let n = 0; n < 2; n += 1) {
       env.outcome('committed', list, token)
-      await env.settle()
+      await env.advance()
     }
     expect(env.store.effects).toEqual(['a'])
-    expect(env.said('ack')).toHaveLength(2)
+    expect(env.sent('ack')).toHaveLength(2)
   })
 
   test('sent to another instance is applied there', async () => {
@@ -53,9 +53,9 @@ describe('committed', () => {
     const [named] = list
     const other = named?.kind === 'called' && named.instance === env.instance(1) ? env.instance(2) : env.instance(1)
     env.outcome('committed', list, token, { to: other })
-    await env.settle()
+    await env.advance()
     expect(env.store.effects).toEqual(['a'])
-    expect(env.said('ack')).toMatchObject([{ instance: other }])
+    expect(env.sent('ack')).toMatchObject([{ instance: other }])
   })
 
   test('carries the values of a one-shot', async () => {
@@ -63,22 +63,22 @@ describe('committed', () => {
     const oneShot = oneShotList(operations)
     const env = await TestEnvironment.set()
     env.prepare(oneShot, { operations })
-    await env.settle()
+    await env.advance()
     const token = env.store.prepared.get(id)?.token
     for (let n = 0; n < 2; n += 1) {
       env.outcome('committed', oneShot, token)
-      await env.settle()
+      await env.advance()
     }
     const results = [payloadOf({ wrote: 'a' })]
-    expect(env.said('ack')).toMatchObject([{ results }, { results }])
+    expect(env.sent('ack')).toMatchObject([{ results }, { results }])
   })
 
   test('without a row is a hazard: no tombstone, no acknowledgement', async () => {
     const env = await TestEnvironment.set()
     env.outcome('committed', list, tokenOf(5))
-    await env.settle()
-    expect(env.said('hazard')).toMatchObject([{ id, digest: digestOf(id, list), kind: 'effects-lost' }])
-    expect(env.said('ack')).toEqual([])
+    await env.advance()
+    expect(env.sent('hazard')).toMatchObject([{ id, digest: digestOf(id, list), kind: 'effects-lost' }])
+    expect(env.sent('ack')).toEqual([])
     expect(env.store.rows.size).toBe(0)
   })
 
@@ -86,20 +86,20 @@ describe('committed', () => {
     const env = await TestEnvironment.set()
     await env.opened()
     env.outcome('committed', list, tokenOf(5))
-    await env.settle()
-    expect(env.said('hazard')).toMatchObject([{ kind: 'effects-lost' }])
+    await env.advance()
+    expect(env.sent('hazard')).toMatchObject([{ kind: 'effects-lost' }])
     expect(env.store.open.size).toBe(1)
   })
 
   test.each([
     ['another token', list, () => tokenOf(9)],
     ['another digest', calledList(instanceOf(9), tokenOf(9), 1), (token: Token) => token],
-  ])('under %s is a hazard, and the prepared branch is kept', async (_, told, tokenFor) => {
+  ])('under %s is a hazard, and the prepared branch is kept', async (_, outcomeList, tokenFor) => {
     const { env, list: own, token } = await prepared()
-    env.outcome('committed', told === list ? own : told, tokenFor(token))
-    await env.settle()
-    expect(env.said('hazard')).toMatchObject([{ kind: 'other-branch-prepared' }])
-    expect(env.said('ack')).toEqual([])
+    env.outcome('committed', outcomeList === list ? own : outcomeList, tokenFor(token))
+    await env.advance()
+    expect(env.sent('hazard')).toMatchObject([{ kind: 'other-branch-prepared' }])
+    expect(env.sent('ack')).toEqual([])
     expect(env.store.prepared.size).toBe(1)
   })
 
@@ -108,47 +108,47 @@ describe('committed', () => {
     const oneShot = oneShotList(operations)
     const env = await TestEnvironment.set()
     env.prepare(oneShot, { operations })
-    await env.settle()
+    await env.advance()
     env.store.prepared.delete(id)
     const results = [payloadOf('of the other run')]
     const digest = digestOf(id, oneShot)
     env.store.rows.set(id, { state: 'committed', mode: 'logged', digest, token: tokenOf(7), results })
     env.outcome('committed', oneShot, tokenOf(7))
-    await env.settle()
-    expect(env.said('hazard')).toEqual([])
-    expect(env.said('ack')).toMatchObject([{ applied: 'committed', results }])
+    await env.advance()
+    expect(env.sent('hazard')).toEqual([])
+    expect(env.sent('ack')).toMatchObject([{ applied: 'committed', results }])
   })
 
   test('for an aborted branch is a hazard', async () => {
     const env = await TestEnvironment.set()
     env.store.rows.set(id, { state: 'aborted' })
     env.outcome('committed', list, tokenOf(5))
-    await env.settle()
-    expect(env.said('hazard')).toMatchObject([{ kind: 'committed-met-aborted' }])
-    expect(env.said('ack')).toEqual([])
+    await env.advance()
+    expect(env.sent('hazard')).toMatchObject([{ kind: 'committed-met-aborted' }])
+    expect(env.sent('ack')).toEqual([])
   })
 })
 
-describe('aborted', () => {
+describe('the outcome aborted', () => {
   test('rolls the effects back, and is acknowledged once that is durable', async () => {
     const { env, list, token } = await prepared()
     env.outcome('aborted', list, token)
-    await env.settle()
+    await env.advance()
     expect(env.store.effects).toEqual([])
     expect(env.store.rows.get(id)).toEqual({ state: 'aborted' })
-    expect(env.said('ack')).toMatchObject([{ applied: 'aborted' }])
+    expect(env.sent('ack')).toMatchObject([{ applied: 'aborted' }])
   })
 
   test('without a row leaves a tombstone, and is acknowledged after it', async () => {
     const env = await TestEnvironment.set()
     const release = env.store.hold('tombstone')
     env.outcome('aborted', list, undefined)
-    await env.settle()
-    expect(env.said('ack')).toEqual([])
+    await env.advance()
+    expect(env.sent('ack')).toEqual([])
     release()
-    await env.settle()
+    await env.advance()
     expect(env.store.rows.get(id)).toEqual({ state: 'aborted' })
-    expect(env.said('ack')).toMatchObject([{ applied: 'aborted' }])
+    expect(env.sent('ack')).toMatchObject([{ applied: 'aborted' }])
   })
 
   test('rolls an open branch back before the tombstone is there', async () => {
@@ -156,20 +156,20 @@ describe('aborted', () => {
     const token = await env.opened()
     env.store.hold('tombstone')
     env.outcome('aborted', calledList(env.instance(), token, 1), token)
-    await env.settle()
+    await env.advance()
     expect(env.store.open.size).toBe(0)
-    expect(env.said('ack')).toEqual([])
+    expect(env.sent('ack')).toEqual([])
   })
 
   test('rolls an open branch back, and nothing of the id is opened again', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened()
     env.outcome('aborted', calledList(env.instance(), token, 1), token)
-    await env.settle()
+    await env.advance()
     expect(env.store.open.size).toBe(0)
-    expect(env.said('ack')).toMatchObject([{ applied: 'aborted' }])
+    expect(env.sent('ack')).toMatchObject([{ applied: 'aborted' }])
     env.call({ operation: 'write' }, { value: 'late' })
-    await env.settle()
+    await env.advance()
     expect(env.results.at(-1)).toEqual({ kind: 'busy' })
   })
 
@@ -179,32 +179,32 @@ describe('aborted', () => {
     const own = calledList(env.instance(), token, 1)
     const release = env.store.hold('prepare')
     env.prepare(own, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     env.outcome('aborted', own, token)
-    await env.settle()
-    expect(env.said('ack')).toEqual([])
+    await env.advance()
+    expect(env.sent('ack')).toEqual([])
     expect(env.store.rows.size).toBe(0)
     release()
-    await env.settle(1_000)
+    await env.advance(1_000)
     expect(env.store.rows.get(id)).toEqual({ state: 'aborted' })
-    expect(env.said('ack')).toHaveLength(1)
+    expect(env.sent('ack')).toHaveLength(1)
   })
 
   test('for a committed branch is a hazard, and is not acknowledged', async () => {
     const env = await TestEnvironment.set()
     env.store.rows.set(id, { state: 'committed', mode: 'logged', digest: digestOf(id, list), token: tokenOf(5) })
     env.outcome('aborted', list, undefined)
-    await env.settle()
-    expect(env.said('hazard')).toMatchObject([{ kind: 'aborted-met-committed' }])
-    expect(env.said('ack')).toEqual([])
+    await env.advance()
+    expect(env.sent('hazard')).toMatchObject([{ kind: 'aborted-met-committed' }])
+    expect(env.sent('ack')).toEqual([])
   })
 
   test('of another list does not touch the prepared branch', async () => {
     const { env } = await prepared()
     env.outcome('aborted', list, undefined)
-    await env.settle()
+    await env.advance()
     expect(env.store.prepared.size).toBe(1)
-    expect(env.said('ack')).toEqual([])
+    expect(env.sent('ack')).toEqual([])
     expect(env.count('ignored')).toBe(1)
   })
 })
@@ -214,14 +214,14 @@ describe('an outcome that cannot be applied now', () => {
     const { env, list, token } = await prepared(1, { retryMs: 50, maxRetryMs: 1_000 })
     env.store.script('finish', ...Array.from({ length: 30 }, (_, n) => (n % 2 === 0 ? 'busy' : new Error('away'))))
     env.outcome('committed', list, token)
-    await env.settle(20_000)
-    expect(env.said('ack')).toEqual([])
+    await env.advance(20_000)
+    expect(env.sent('ack')).toEqual([])
     const tried = env.store.log.filter((method) => method === 'finish').length
     expect(tried).toBeGreaterThan(10)
     expect(tried).toBeLessThan(30)
-    await env.settle(20_000)
+    await env.advance(20_000)
     expect(env.store.effects).toEqual(['a'])
-    expect(env.said('ack')).toHaveLength(1)
+    expect(env.sent('ack')).toHaveLength(1)
     expect(env.count('retrying')).toBe(15)
   })
 
@@ -232,12 +232,12 @@ describe('an outcome that cannot be applied now', () => {
     env.outcome('committed', list, token)
     const answers = [{ id, digest: digestOf(id, list), answer: 'discard' as const }]
     env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, env.instance())
-    await env.settle()
+    await env.advance()
     release()
-    await env.settle(1_000)
+    await env.advance(1_000)
     expect(env.store.log.filter((method) => method === 'finish')).toHaveLength(1)
     expect(env.store.effects).toEqual(['a'])
-    expect(env.said('ack')).toHaveLength(1)
+    expect(env.sent('ack')).toHaveLength(1)
   })
 
   test('replaces an answer without an outcome', async () => {
@@ -245,19 +245,19 @@ describe('an outcome that cannot be applied now', () => {
     env.store.script('finish', 'busy')
     const answers = [{ id, digest: digestOf(id, list), answer: 'discard' as const }]
     env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, env.instance())
-    await env.settle(0)
+    await env.advance(0)
     env.outcome('committed', list, token)
-    await env.settle(1_000)
+    await env.advance(1_000)
     expect(env.store.effects).toEqual(['a'])
   })
 
-  test('stays an outcome, whatever other answers arrive', async () => {
+  test('is not replaced by a later answer without an outcome', async () => {
     const { env, list, token } = await prepared()
     env.store.script('finish', 'busy')
     env.outcome('committed', list, token)
     const answers = [{ id, digest: digestOf(id, list), answer: 'expired' as const }]
     env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, env.instance())
-    await env.settle(1_000)
+    await env.advance(1_000)
     expect(env.store.effects).toEqual(['a'])
   })
 
@@ -266,14 +266,14 @@ describe('an outcome that cannot be applied now', () => {
     const release = env.store.hold('finish')
     env.outcome('committed', list, token)
     env.outcome('aborted', list, undefined, { id: idOf(2) })
-    await env.settle()
+    await env.advance()
     release()
-    await env.settle()
-    expect(env.said('ack').map((ack) => ack.id)).toEqual([id])
+    await env.advance()
+    expect(env.sent('ack').map((ack) => ack.id)).toEqual([id])
     expect(env.servings[0]?.counters.dropped).toBe(1)
     env.outcome('aborted', list, undefined, { id: idOf(2) })
-    await env.settle()
-    expect(env.said('ack')).toHaveLength(2)
+    await env.advance()
+    expect(env.sent('ack')).toHaveLength(2)
   })
 
   test('is looked up when another instance was quicker', async () => {
@@ -281,9 +281,9 @@ describe('an outcome that cannot be applied now', () => {
     env.store.prepared.delete(id)
     env.store.rows.set(id, { state: 'committed', mode: 'logged', digest: digestOf(id, list), token })
     env.outcome('committed', list, token)
-    await env.settle(1_000)
-    expect(env.said('ack')).toMatchObject([{ applied: 'committed' }])
-    expect(env.said('hazard')).toEqual([])
+    await env.advance(1_000)
+    expect(env.sent('ack')).toMatchObject([{ applied: 'committed' }])
+    expect(env.sent('hazard')).toEqual([])
   })
 
   test('that another instance has applied runs the callbacks of the branch', async () => {
@@ -291,11 +291,11 @@ describe('an outcome that cannot be applied now', () => {
     const token = await env.opened('mail', { operation: 'notify' })
     const called = calledList(env.instance(), token, 1)
     env.prepare(called, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     env.store.prepared.delete(id)
     env.store.rows.set(id, { state: 'committed', mode: 'logged', digest: digestOf(id, called), token })
     expect(env.gates.entered).toEqual([])
-    await env.settle(20_000)
+    await env.advance(20_000)
     expect(env.gates.entered).toEqual(['mail'])
   })
 
@@ -304,10 +304,10 @@ describe('an outcome that cannot be applied now', () => {
     env.store.script('look', { state: 'nothing' })
     env.store.prepared.set(id, { id, digest: digestOf(id, list), token: tokenOf(5), writes: ['a'], history: 'same' })
     env.outcome('aborted', list, undefined)
-    await env.settle(1_000)
+    await env.advance(1_000)
     expect(env.store.prepared.size).toBe(0)
     expect(env.store.rows.get(id)).toEqual({ state: 'aborted' })
-    expect(env.said('ack')).toHaveLength(1)
+    expect(env.sent('ack')).toHaveLength(1)
   })
 })
 
@@ -316,13 +316,13 @@ test.each(['committed', 'aborted'] as const)('a one-shot that was %s here does n
   const oneShot = oneShotList(operations)
   const env = await TestEnvironment.set()
   env.prepare(oneShot, { operations })
-  await env.settle()
+  await env.advance()
   env.outcome(outcome, oneShot, env.store.prepared.get(id)?.token)
-  await env.settle()
+  await env.advance()
   env.prepare(oneShot, { operations })
-  await env.settle()
+  await env.advance()
   expect(env.store.log.filter((method) => method === 'open')).toHaveLength(1)
-  expect(env.said('vote')).toHaveLength(2)
+  expect(env.sent('vote')).toHaveLength(2)
 })
 
 test('an outcome of another group, or of an earlier group of that name, is ignored', async () => {
@@ -332,7 +332,7 @@ test('an outcome of another group, or of an earlier group of that name, is ignor
     'any',
     otherGroup,
   )
-  await env.settle()
+  await env.advance()
   expect(env.store.prepared.size).toBe(1)
   expect(env.servings[0]?.counters.rejected).toBe(1)
 })

@@ -9,10 +9,10 @@ import { MemoryStore } from './memory-store.ts'
 const one = 'aaaa' as Standing['instance']
 const other = 'bbbb' as Standing['instance']
 
-/** Instances of one participant on virtual time. Each uses the store of its place, or one without an identity. */
+/** Instances of one participant on virtual time. Each uses the store that `place` names, or one without an identity. */
 class Fleet {
   readonly #simulation = new Simulation({ seed: 1 })
-  readonly told: (string | undefined)[] = []
+  readonly errors: (string | undefined)[] = []
   readonly failed: string[] = []
   readonly #serving = new Map<string, Serving>()
 
@@ -28,7 +28,7 @@ class Fleet {
       await participant
         .serve({ world, onEvent: (event) => event.kind === 'failed' && this.failed.push(name) })
         .then((serving) => this.#serving.set(name, serving))
-        .catch(({ code, message }) => this.told.push(`${name}: ${code}: ${message}`))
+        .catch(({ code, message }) => this.errors.push(`${name}: ${code}: ${message}`))
     })
     process.start()
   }
@@ -58,17 +58,17 @@ describe('R9: all instances of a participant use one store', () => {
     fleet.start('third', 'west')
     await fleet.pass()
     expect(fleet.serving.toSorted()).toEqual(['first', 'second'])
-    expect(fleet.told).toEqual([
+    expect(fleet.errors).toEqual([
       expect.stringMatching(/^third: other-store: .*the store at east, but this instance uses the store at west/),
     ])
   })
 
-  test('of two that start at once one stays', async () => {
+  test('of two instances on different stores that start at once, one keeps running', async () => {
     const fleet = new Fleet()
     fleet.start('first', 'east')
     fleet.start('second', 'west')
     await fleet.pass()
-    expect(fleet.told.length + fleet.failed.length).toBe(1)
+    expect(fleet.errors.length + fleet.failed.length).toBe(1)
   })
 
   test("an instance that could not end the others' branches is refused, and the error names both roles; one without a role is not compared", async () => {
@@ -80,7 +80,7 @@ describe('R9: all instances of a participant use one store', () => {
     fleet.start('fourth', 'east') // of an earlier release
     await fleet.pass()
     expect(fleet.serving.toSorted()).toEqual(['first', 'fourth', 'second'])
-    expect(fleet.told).toEqual([
+    expect(fleet.errors).toEqual([
       expect.stringMatching(/^third: other-role: .*already runs as the role old .* runs as the role new.*ALTER ROLE/),
     ])
   })
@@ -95,7 +95,7 @@ describe('R9: all instances of a participant use one store', () => {
     fleet.start('next', 'west')
     await fleet.pass()
     expect(fleet.serving).toEqual(['old', 'next'])
-    expect(fleet.told).toEqual([])
+    expect(fleet.errors).toEqual([])
   })
 
   test.each([
@@ -112,7 +112,7 @@ describe('R9: all instances of a participant use one store', () => {
   })
 })
 
-test('R9: the id of an instance tells whether it used another store; one of 0.1.0, or of a store without an identity, does not', () => {
+test('R9: the id of an instance shows whether it used another store, unless it is from 0.1.0 or its store has no identity', () => {
   const [east, west] = ['east', 'west'].map((lineage) => ({ place: 'any', lineage, text: 'any' }))
   const random = Uint8Array.from({ length: 12 }, (_, index) => index * 19)
   const ofEast = makeInstanceId(random, east)

@@ -5,7 +5,7 @@ import { defineParticipant, type ParticipantEvent } from '../src/index.ts'
 import { MemoryStore } from './memory-store.ts'
 import { me } from './names.ts'
 
-/** The server's configuration of a user who may subscribe to these subjects, and publish to any. */
+/** The server's configuration of a user that may subscribe to these subjects, and publish to any. */
 function allowing(...subjects: readonly string[]): string {
   const allowed = JSON.stringify(subjects)
   return `authorization { users: [{ user: shop, password: secret, permissions: { publish: ">", subscribe: { allow: ${allowed} } } }] }`

@@ -117,7 +117,7 @@ function counting(): IdGenerator {
 }
 
 /** Leaves the simulation, so that work which a test has started can read a clock. */
-export function settled(): Promise<void> {
+export function leaveSimulation(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }
 

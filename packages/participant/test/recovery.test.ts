@@ -25,92 +25,92 @@ function send(recovery: Recovery, event: RecoveryEvent, nowMs: number): readonly
   return advanceRecovery(recovery, event, nowMs, limits).flatMap(({ branches }) => branches.map((branch) => branch.id))
 }
 
-const woke: RecoveryEvent = { kind: 'woke', fraction: 0 }
+const timer: RecoveryEvent = { kind: 'timer', fraction: 0 }
 
 describe('a branch that has just been prepared', () => {
   test('is left to its leader until the minimum age, then inquired about', () => {
     const recovery = newRecovery()
-    send(recovery, { kind: 'held', doubt: doubtOf(id) }, 0)
+    send(recovery, { kind: 'prepared', doubt: doubtOf(id) }, 0)
     expect(recoveryWakeAtMs(recovery)).toBe(5_000)
-    expect(send(recovery, woke, 4_999)).toEqual([])
-    expect(send(recovery, woke, 5_000)).toEqual([id])
+    expect(send(recovery, timer, 4_999)).toEqual([])
+    expect(send(recovery, timer, 5_000)).toEqual([id])
   })
 
   test('is not inquired about earlier because a leader announces itself', () => {
     const recovery = newRecovery()
-    send(recovery, { kind: 'held', doubt: doubtOf(id) }, 0)
+    send(recovery, { kind: 'prepared', doubt: doubtOf(id) }, 0)
     send(recovery, { kind: 'announced', group, term: 2, fraction: 0 }, 100)
-    expect(send(recovery, woke, 4_999)).toEqual([])
+    expect(send(recovery, timer, 4_999)).toEqual([])
   })
 
   test('is not inquired about once it has ended', () => {
     const recovery = newRecovery()
-    send(recovery, { kind: 'held', doubt: doubtOf(id) }, 0)
+    send(recovery, { kind: 'prepared', doubt: doubtOf(id) }, 0)
     send(recovery, { kind: 'ended', id }, 10)
-    expect(send(recovery, woke, 60_000)).toEqual([])
+    expect(send(recovery, timer, 60_000)).toEqual([])
   })
 })
 
 test('without an answer inquiries are repeated, with pauses that double up to a maximum', () => {
   const recovery = newRecovery()
-  send(recovery, { kind: 'held', doubt: doubtOf(id) }, 0)
-  const askedAtMs: number[] = []
+  send(recovery, { kind: 'prepared', doubt: doubtOf(id) }, 0)
+  const inquiredAtMs: number[] = []
   for (let nowMs = 0; nowMs <= 60_000; nowMs += 500) {
-    if (send(recovery, { kind: 'woke', fraction: 0.999 }, nowMs).length > 0) askedAtMs.push(nowMs)
+    if (send(recovery, { kind: 'timer', fraction: 0.999 }, nowMs).length > 0) inquiredAtMs.push(nowMs)
   }
-  expect(askedAtMs.slice(0, 5)).toEqual([5_000, 6_000, 8_000, 12_000, 20_000])
-  const pauses = askedAtMs.slice(1).map((atMs, position) => atMs - (askedAtMs[position] ?? 0))
+  expect(inquiredAtMs.slice(0, 5)).toEqual([5_000, 6_000, 8_000, 12_000, 20_000])
+  const pauses = inquiredAtMs.slice(1).map((atMs, position) => atMs - (inquiredAtMs[position] ?? 0))
   expect(Math.max(...pauses)).toBe(15_000)
 })
 
 test('after a reconnection all are inquired about, the young ones too, each as if for the first time', () => {
   const recovery = newRecovery()
-  send(recovery, { kind: 'held', doubt: doubtOf(idOf(1)) }, 0)
-  for (const atMs of [5_000, 7_000, 11_000]) send(recovery, { kind: 'woke', fraction: 0.999 }, atMs)
-  send(recovery, { kind: 'held', doubt: doubtOf(idOf(2)) }, 11_900)
-  send(recovery, { kind: 'regained', fraction: 0.5 }, 12_000)
+  send(recovery, { kind: 'prepared', doubt: doubtOf(idOf(1)) }, 0)
+  for (const atMs of [5_000, 7_000, 11_000]) send(recovery, { kind: 'timer', fraction: 0.999 }, atMs)
+  send(recovery, { kind: 'prepared', doubt: doubtOf(idOf(2)) }, 11_900)
+  send(recovery, { kind: 'reconnected', fraction: 0.5 }, 12_000)
   expect(recoveryWakeAtMs(recovery)).toBe(12_025)
-  expect(send(recovery, { kind: 'woke', fraction: 0.999 }, 12_025)).toEqual([idOf(1), idOf(2)])
+  expect(send(recovery, { kind: 'timer', fraction: 0.999 }, 12_025)).toEqual([idOf(1), idOf(2)])
   expect(recoveryWakeAtMs(recovery)).toBeCloseTo(13_025, -1)
 })
 
 test('an announcement of its own group brings the inquiry forward, to a random part of the spread', () => {
   const recovery = newRecovery()
-  send(recovery, { kind: 'held', doubt: doubtOf(id) }, 0)
-  for (const atMs of [5_000, 7_000, 11_000, 20_000]) send(recovery, { kind: 'woke', fraction: 0.999 }, atMs)
+  send(recovery, { kind: 'prepared', doubt: doubtOf(id) }, 0)
+  for (const atMs of [5_000, 7_000, 11_000, 20_000]) send(recovery, { kind: 'timer', fraction: 0.999 }, atMs)
   send(recovery, { kind: 'announced', group: otherGroup, term: 9, fraction: 0 }, 21_000)
-  expect(send(recovery, woke, 21_000)).toEqual([])
+  expect(send(recovery, timer, 21_000)).toEqual([])
   send(recovery, { kind: 'announced', group, term: 2, fraction: 0.5 }, 21_000)
   expect(recoveryWakeAtMs(recovery)).toBe(21_500)
-  expect(send(recovery, woke, 21_499)).toEqual([])
-  expect(send(recovery, woke, 21_500)).toEqual([id])
+  expect(send(recovery, timer, 21_499)).toEqual([])
+  expect(send(recovery, timer, 21_500)).toEqual([id])
 })
 
 test('a leader that announces itself again gets inquiries at their usual time', () => {
   const recovery = newRecovery()
-  send(recovery, { kind: 'held', doubt: doubtOf(id) }, 0)
+  send(recovery, { kind: 'prepared', doubt: doubtOf(id) }, 0)
   send(recovery, { kind: 'announced', group, term: 2, fraction: 0 }, 6_000)
-  expect(send(recovery, woke, 6_000)).toEqual([id])
+  expect(send(recovery, timer, 6_000)).toEqual([id])
   send(recovery, { kind: 'announced', group, term: 2, fraction: 0 }, 6_100)
-  expect(send(recovery, woke, 6_400)).toEqual([])
+  expect(send(recovery, timer, 6_400)).toEqual([])
   send(recovery, { kind: 'announced', group, term: 3, fraction: 0 }, 6_450)
-  expect(send(recovery, woke, 6_450)).toEqual([id])
+  expect(send(recovery, timer, 6_450)).toEqual([id])
 })
 
 test('tens of thousands of branches in doubt are inquired about in waves of one message, none of them left out', () => {
   const recovery = newRecovery()
   const count = 60_000
-  for (let n = 0; n < count; n += 1) send(recovery, { kind: 'held', doubt: doubtOf(idNumber(n)) }, n / 30)
+  for (let n = 0; n < count; n += 1) send(recovery, { kind: 'prepared', doubt: doubtOf(idNumber(n)) }, n / 30)
   send(recovery, { kind: 'announced', group, term: 2, fraction: 0.5 }, 10_000)
-  let [asked, most] = [0, 0]
+  let [inquiryCount, most] = [0, 0]
   let waves = 0
   for (let atMs = 10_500; atMs < 20_500; atMs += 10) {
-    const branches = send(recovery, woke, atMs)
-    asked += branches.length
+    const branches = send(recovery, timer, atMs)
+    inquiryCount += branches.length
     most = Math.max(most, branches.length)
     if (branches.length > 0) waves += 1
   }
-  expect([waves, asked, most]).toEqual([200, 200 * maxIdsPerMessage, maxIdsPerMessage])
+  expect([waves, inquiryCount, most]).toEqual([200, 200 * maxIdsPerMessage, maxIdsPerMessage])
 })
 
 describe('a branch that the resource lists', () => {
@@ -118,8 +118,8 @@ describe('a branch that the resource lists', () => {
     const recovery = newRecovery()
     send(recovery, { kind: 'found', doubt: doubtOf(idOf(1)), old: true, fraction: 0.25 }, 0)
     send(recovery, { kind: 'found', doubt: doubtOf(idOf(2)), old: false, fraction: 0.25 }, 0)
-    expect(send(recovery, woke, 250)).toEqual([idOf(1)])
-    expect(send(recovery, { kind: 'woke', fraction: 0 }, 5_250)).toContain(idOf(2))
+    expect(send(recovery, timer, 250)).toEqual([idOf(1)])
+    expect(send(recovery, { kind: 'timer', fraction: 0 }, 5_250)).toContain(idOf(2))
   })
 
   test('does not replace what is known, and adds a missing list', () => {
@@ -128,15 +128,15 @@ describe('a branch that the resource lists', () => {
     send(recovery, { kind: 'found', doubt: doubtOf(id), old: true, fraction: 0 }, 0)
     send(recovery, { kind: 'found', doubt: { ...doubtOf(id), list }, old: false, fraction: 0.9 }, 10)
     send(recovery, { kind: 'found', doubt: doubtOf(id), old: true, fraction: 0.9 }, 20)
-    expect(advanceRecovery(recovery, woke, 30, limits)).toEqual([{ group, branches: [{ ...doubtOf(id), list }] }])
+    expect(advanceRecovery(recovery, timer, 30, limits)).toEqual([{ group, branches: [{ ...doubtOf(id), list }] }])
   })
 
   test('replaces a remembered one with another token', () => {
     const recovery = newRecovery()
-    send(recovery, { kind: 'held', doubt: doubtOf(id) }, 0)
+    send(recovery, { kind: 'prepared', doubt: doubtOf(id) }, 0)
     const shown = { ...doubtOf(id), token: tokenOf(2) }
     send(recovery, { kind: 'found', doubt: shown, old: true, fraction: 0 }, 10)
-    expect(advanceRecovery(recovery, woke, 10, limits)).toEqual([{ group, branches: [shown] }])
+    expect(advanceRecovery(recovery, timer, 10, limits)).toEqual([{ group, branches: [shown] }])
   })
 
   test('is watched up to a limit; branches that this instance prepared always are', () => {
@@ -147,7 +147,7 @@ describe('a branch that the resource lists', () => {
     )
     for (const one of many) send(recovery, { kind: 'found', doubt: doubtOf(one), old: true, fraction: 0 }, 0)
     expect(recovery.watched.size).toBe(limits.maxDoubts)
-    send(recovery, { kind: 'held', doubt: doubtOf(idOf(9)) }, 0)
+    send(recovery, { kind: 'prepared', doubt: doubtOf(idOf(9)) }, 0)
     expect(recovery.watched.size).toBe(limits.maxDoubts + 1)
   })
 })
@@ -168,11 +168,11 @@ test('a wave carries at most 256 ids, and few of them when their lists are long;
   const sizes = (list?: typeof long): number[] => {
     const recovery = newRecovery()
     for (const one of many) {
-      send(recovery, { kind: 'held', doubt: { ...doubtOf(one), ...(list && { list }) } }, 0)
+      send(recovery, { kind: 'prepared', doubt: { ...doubtOf(one), ...(list && { list }) } }, 0)
     }
     const sizes: number[] = []
     for (let atMs = recoveryWakeAtMs(recovery); atMs !== undefined && atMs < 9_000; atMs = recoveryWakeAtMs(recovery)) {
-      sizes.push(...advanceRecovery(recovery, woke, atMs, patient).map(({ branches }) => branches.length))
+      sizes.push(...advanceRecovery(recovery, timer, atMs, patient).map(({ branches }) => branches.length))
     }
     return sizes
   }
@@ -187,5 +187,5 @@ function idNumber(n: number): TransactionId {
 
 function threeLetters(n: number): string {
   const letters = 'abcdefghijklmnopqrstuvwxyz'
-  return [n / 676, n / 26, n].map((place) => letters[Math.floor(place) % 26]).join('')
+  return [n / 676, n / 26, n].map((index) => letters[Math.floor(index) % 26]).join('')
 }

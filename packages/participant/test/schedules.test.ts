@@ -46,27 +46,27 @@ describe('a schedule', () => {
     expect(move).toEqual({ to: { text: daily.text, lastMs: three + 1 } })
   })
 
-  test('is not done again at a start that goes by another group than before', () => {
+  test('does not repeat a time if an instance starts with another group than before', () => {
     const noon = at('2026-01-02T12:00Z')
     const move = planMove(daily, row, { nowMs: noon, storeMs: noon, compared: 'none', doneMs: three })
     expect(move).toEqual({ to: { ...row, lastMs: three } })
     expect(plan(daily, move?.to, noon + 1, false)).toBeUndefined()
   })
 
-  test('goes on from where it was if its instance changes the group that it goes by', () => {
+  test('continues from its last time if its instance switches to another group', () => {
     const look = { nowMs: three, storeMs: three, compared: 'of-another-group', doneMs: row.lastMs } as const
     const move = planMove(daily, undefined, look)
     expect(move).toEqual({ to: row })
     expect(plan(daily, move?.to, three + 1, false)?.dueMs).toBe(three)
   })
 
-  test('does not go back, whatever a clock says', () => {
+  test('never moves backwards, even if a clock does', () => {
     expect(plan(daily, { ...row, lastMs: three }, row.lastMs + 1, false)).toBeUndefined()
     const other = { text: '0 4 * * * UTC', lastMs: three }
     expect(plan(daily, other, row.lastMs + 1, true)).toEqual({ to: { text: daily.text, lastMs: three } })
   })
 
-  test('makes up for the newest time that was missed, or for none', () => {
+  test('runs the newest missed time, or none, according to its option', () => {
     const late = three + 3 * 24 * 60 * 60_000 + 6 * 60_000
     expect(plan(daily, row, late, true)?.dueMs).toBe(at('2026-01-05T03:00Z'))
     expect(plan({ ...daily, missed: 'none' }, row, late, true)).toBeUndefined()
@@ -74,15 +74,15 @@ describe('a schedule', () => {
   })
 })
 
-describe('a new text', () => {
+describe('a changed cron expression', () => {
   const changed: Schedule = { text: '0 2 * * * UTC', missed: 'newest' }
 
-  test('counts from the start of the instance that brings it', () => {
+  test('applies from the start of the instance that has it', () => {
     const noon = at('2026-01-01T12:00Z')
     expect(plan(changed, row, noon, true)).toEqual({ to: { text: changed.text, lastMs: noon } })
   })
 
-  test('loses no time of the old one', () => {
+  test('loses no due time of the old expression', () => {
     const move = plan(changed, row, three + 1_000, true)
     expect(move).toEqual({ to: { text: changed.text, lastMs: three + 1_000 }, dueMs: three })
   })
@@ -93,7 +93,7 @@ describe('a new text', () => {
     expect(plan(daily, brought, three - 1, false)).toEqual({ to: { ...brought, text: daily.text } })
   })
 
-  test('that was withdrawn neither calls again nor silences a time, though no instance was restarted then', () => {
+  test('that was withdrawn neither repeats nor skips a time, even if no instance was restarted', () => {
     const withdrawn = { text: '0 4 * * * UTC', lastMs: at('2026-01-01T12:00Z') }
     const done = plan(daily, withdrawn, three, false)?.to
     expect(plan(daily, done, at('2026-01-02T12:00Z'), true)).toBeUndefined()
@@ -147,13 +147,13 @@ describe('in a time zone', () => {
     expect(times('30 2 * * * Europe/Berlin', '2026-03-28T12:00Z', 38)).toEqual(['03-29T01:00', '03-30T00:30'])
   })
 
-  test('what comes every hour comes in both', () => {
+  test('an hourly schedule runs in both occurrences of a repeated hour', () => {
     const hours = ['10-24T23:00', '10-25T00:00', '10-25T01:00', '10-25T02:00']
     expect(times('0 * * * * Europe/Berlin', '2026-10-24T22:30Z', 4)).toEqual(hours)
   })
 })
 
-test('an instance looks again at the next time, and every minute, since clocks may be set', () => {
+test('an instance checks again at the next scheduled time, and every minute, because clocks may be set', () => {
   expect(pauseMs([daily, { ...daily, text: '* * * * * UTC' }], three + 20_000)).toBe(40_000)
   expect(pauseMs([daily], three + 1)).toBe(60_000)
 })

@@ -33,7 +33,7 @@ async function run(operation: () => unknown, of = id): Promise<unknown> {
   }
 }
 
-test('awaited work leaves nothing', async () => {
+test('an awaited request does not refuse the branch', async () => {
   const work = new SessionWork(id)
   expect(await run(() => work.ask('a read', async () => 'value'))).toBe('value')
   expect(work.left).toBeUndefined()
@@ -50,7 +50,7 @@ test('an operation that returns while a request has no reply is refused, and so 
   expect(work.left).toMatchObject({ code: 'operation-failed', retryable: false })
 })
 
-test('an unseen failure refuses, a caught one does not', async () => {
+test('a failure that was not awaited refuses the branch, and a caught one does not', async () => {
   const fail = async (): Promise<never> => {
     throw new Error('no such row')
   }

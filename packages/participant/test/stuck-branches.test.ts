@@ -15,12 +15,12 @@ async function prepared(settings: Partial<ParticipantSettings> = {}): Promise<Pr
   const token = await env.opened()
   const list = calledList(env.instance(), token, 1)
   env.prepare(list, { to: env.instance() })
-  await env.settle()
+  await env.advance()
   return { env, list, token }
 }
 
 const kinds = (env: TestEnvironment): string[] =>
-  env.said('trouble').flatMap(({ branches }) => branches.map(({ kind }) => kind))
+  env.sent('trouble').flatMap(({ branches }) => branches.map(({ kind }) => kind))
 const alarms = (env: TestEnvironment): unknown[] =>
   env.events.flatMap((event) => (event.kind === 'trouble' ? [event.trouble] : []))
 
@@ -31,16 +31,16 @@ describe('R16: an outcome that the resource refuses to apply', () => {
     const { env, list, token } = await prepared({ inquireAfterMs: 3_600_000, sweepMs: 3_600_000 })
     env.store.script('finish', ...Array.from({ length: 20 }, () => error))
     env.outcome('committed', list, token)
-    await env.settle(25_000)
+    await env.advance(25_000)
     expect(kinds(env)).toEqual([])
-    await env.settle(60_000)
+    await env.advance(60_000)
     expect(new Set(kinds(env))).toEqual(new Set(['failing']))
-    expect(env.said('trouble')[0]?.branches).toMatchObject([{ id, note: expect.stringContaining(error.message) }])
+    expect(env.sent('trouble')[0]?.branches).toMatchObject([{ id, note: expect.stringContaining(error.message) }])
     expect(alarms(env)).toEqual(['failing'])
     const before = env.store.log.filter((method) => method === 'finish').length
-    await env.settle(300_000)
+    await env.advance(300_000)
     expect(env.store.log.filter((method) => method === 'finish').length - before).toBe(5)
-    expect(env.said('ack')).toEqual([])
+    expect(env.sent('ack')).toEqual([])
   })
 
   test('is reported with the cause that the resource knows, also of a result `busy`, and with the latest', async () => {
@@ -50,22 +50,22 @@ describe('R16: an outcome that the resource refuses to apply', () => {
     env.store.busyError = full
     env.store.script('finish', ...Array.from({ length: 20 }, () => 'busy'))
     env.outcome('committed', list, token)
-    await env.settle(60_000)
-    const latest = () => env.said('trouble').at(-1)?.branches
+    await env.advance(60_000)
+    const latest = () => env.sent('trouble').at(-1)?.branches
     const note = 'The resource could not apply committed: No space left on device.'
     expect(latest()).toMatchObject([{ id, kind: 'failing', code: 'disk-full', note }])
     expect(env.count('retrying')).toBe(0)
     env.store.busyError = undefined
-    await env.settle(120_000)
+    await env.advance(120_000)
     expect(latest()).toMatchObject([{ id, note: expect.stringContaining('busy, or cannot be reached') }])
     expect(latest()?.[0]).not.toHaveProperty('code')
     env.store.script('finish', ...Array.from({ length: 20 }, () => error))
-    await env.settle(1_200_000)
+    await env.advance(1_200_000)
     expect(latest()).toMatchObject([{ id, code: 'no-right', note: expect.stringContaining(error.message) }])
     expect(alarms(env)).toEqual(['failing'])
   })
 
-  test('stops no other, and is reported no more once it is applied', async () => {
+  test('blocks no other outcome, and is no longer reported once it is applied', async () => {
     const { env, list, token } = await prepared({
       stuckAfterMs: 100,
       maxStuckRetryMs: 1_000,
@@ -74,17 +74,17 @@ describe('R16: an outcome that the resource refuses to apply', () => {
     const other = await env.opened('b', { id: idOf(2) })
     const otherList = calledList(env.instance(), other, 1)
     env.prepare(otherList, { to: env.instance(), id: idOf(2) })
-    await env.settle()
+    await env.advance()
     env.store.script('finish', ...Array.from({ length: 6 }, () => error))
     env.outcome('committed', list, token)
-    await env.settle(500)
+    await env.advance(500)
     expect(kinds(env)).toEqual(['failing'])
     env.outcome('committed', otherList, other, { id: idOf(2) })
-    await env.settle(10_000)
+    await env.advance(10_000)
     expect(env.store.effects.toSorted()).toEqual(['a', 'b'])
-    const told = kinds(env).length
-    await env.settle(60_000)
-    expect(kinds(env)).toHaveLength(told)
+    const reportCount = kinds(env).length
+    await env.advance(60_000)
+    expect(kinds(env)).toHaveLength(reportCount)
   })
 })
 
@@ -95,42 +95,42 @@ describe('R13: a branch in quarantine', () => {
     const row = env.store.prepared.get(id)
     if (row === undefined) throw new Error('nothing is prepared')
     row.history = 'changed'
-    const answer = (told: 'discard' | 'released'): void =>
+    const answer = (kind: 'discard' | 'released'): void =>
       env.control(
-        { type: 'inquiryAnswer', answers: [{ id, digest, answer: told }], horizon: 0 as never },
+        { type: 'inquiryAnswer', answers: [{ id, digest, answer: kind }], horizon: 0 as never },
         env.instance(),
       )
     answer('discard')
-    await env.settle(40_000)
+    await env.advance(40_000)
     expect(new Set(kinds(env))).toEqual(new Set(['quarantined']))
     expect(kinds(env).length).toBeGreaterThan(1)
     expect(env.store.prepared.size).toBe(1)
     answer('released')
-    await env.settle()
+    await env.advance()
     expect([env.store.prepared.size, env.store.effects]).toEqual([0, []])
-    const told = kinds(env).length
-    await env.settle(60_000)
-    expect(kinds(env)).toHaveLength(told)
+    const reportCount = kinds(env).length
+    await env.advance(60_000)
+    expect(kinds(env)).toHaveLength(reportCount)
   })
 })
 
 describe('R16: a branch in doubt beyond the age limit', () => {
   test('is reported once, and nothing is decided', async () => {
     const { env, list, token } = await prepared()
-    await env.settle(50_000)
+    await env.advance(50_000)
     expect(alarms(env)).toEqual([])
-    await env.settle(600_000)
+    await env.advance(600_000)
     expect(alarms(env)).toEqual(['overdue'])
     expect(env.store.prepared.size).toBe(1)
     env.outcome('aborted', list, token)
-    await env.settle()
-    expect(env.said('ack')).toHaveLength(1)
+    await env.advance()
+    expect(env.sent('ack')).toHaveLength(1)
   })
 
   test('is found among the branches that earlier runs left, without a record', async () => {
     const { env } = await prepared()
     await env.start('payments-2')
-    await env.settle(120_000)
+    await env.advance(120_000)
     expect(alarms(env)).toEqual(['overdue', 'overdue'])
   })
 })
@@ -151,20 +151,20 @@ describe('R16: a message whose handling throws', () => {
   test('stops no other transaction, and is reported', async () => {
     const env = await poisoned()
     env.call({ id: idOf(1), operation: 'write' }, { value: 'a' })
-    await env.settle()
+    await env.advance()
     expect(kinds(env)).toEqual(['poisoned'])
     await env.opened('b', { id: idOf(2) })
-    await env.settle(200_000)
+    await env.advance(200_000)
     expect(new Set(kinds(env))).toEqual(new Set(['poisoned']))
-    const told = kinds(env).length
-    await env.settle(60_000)
-    expect(kinds(env)).toHaveLength(told)
+    const reportCount = kinds(env).length
+    await env.advance(60_000)
+    expect(kinds(env)).toHaveLength(reportCount)
   })
 
   test('blocks no other branch: one that was not prepared is rolled back', async () => {
     const env = await poisoned()
     env.call({ id: idOf(1), operation: 'write' }, { value: 'a' })
-    await env.settle(100)
+    await env.advance(100)
     expect(env.store.open.size).toBe(0)
     expect(env.store.log).toContain('rollback')
   })
@@ -172,20 +172,20 @@ describe('R16: a message whose handling throws', () => {
   test('does not keep a branch from ending once that is open', async () => {
     const env = await TestEnvironment.set()
     env.events.push = ({ kind }) => {
-      if (kind !== 'opened') throw new Error(`a fault, told of ${kind}`)
+      if (kind !== 'opened') throw new Error(`a fault on the event ${kind}`)
       return 0
     }
     env.call({ id: idOf(2), operation: 'fail' }, { message: 'no stock' })
-    await env.settle()
+    await env.advance()
     expect(env.results).toMatchObject([{ kind: 'refused', reason: { message: expect.stringContaining('no stock') } }])
     expect(env.store.open.size).toBe(0)
     const token = await env.opened()
     const list = calledList(env.instance(), token, 1)
     env.prepare(list, { to: env.instance() })
-    await env.settle()
-    expect(env.said('vote')).toMatchObject([{ vote: { kind: 'prepared' } }])
+    await env.advance()
+    expect(env.sent('vote')).toMatchObject([{ vote: { kind: 'prepared' } }])
     env.outcome('committed', list, token)
-    await env.settle()
-    expect(env.said('ack')).toMatchObject([{ applied: 'committed' }])
+    await env.advance()
+    expect(env.sent('ack')).toMatchObject([{ applied: 'committed' }])
   })
 })

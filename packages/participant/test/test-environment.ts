@@ -34,7 +34,7 @@ import {
 } from '../src/index.ts'
 import { MemoryStore } from './memory-store.ts'
 import { group, id, idOf, me, nonceOf, owner, payloadOf } from './names.ts'
-import { type Recorded, settled } from './recorded.ts'
+import { leaveSimulation, type Recorded } from './recorded.ts'
 import { fields } from './schema.ts'
 
 export const of = subjects(namespace())
@@ -143,7 +143,7 @@ export class TestEnvironment {
   /** The replies that the client got, in order. */
   readonly answers: { readonly request: number; readonly message: Message }[] = []
   /** The messages that the group got, in order. */
-  readonly words: ParticipantMessage[] = []
+  readonly groupMessages: ParticipantMessage[] = []
   readonly servings: Serving[] = []
   readonly #settings: Partial<ParticipantSettings>
   readonly #outside: World
@@ -165,7 +165,7 @@ export class TestEnvironment {
       },
     )
     this.#outside.bus.subscribe(of.vote(group, '*'), ({ payload }) => {
-      this.words.push(decodePacket(payload).message as ParticipantMessage)
+      this.groupMessages.push(decodePacket(payload).message as ParticipantMessage)
     })
   }
 
@@ -205,8 +205,8 @@ export class TestEnvironment {
   }
 
   /** Lets messages and timers run for a while. */
-  async settle(ms = 20): Promise<void> {
-    if (this.#recorded !== undefined) await settled()
+  async advance(ms = 20): Promise<void> {
+    if (this.#recorded !== undefined) await leaveSimulation()
     await this.simulation.run({ untilMs: this.simulation.nowMs + ms })
   }
 
@@ -226,7 +226,7 @@ export class TestEnvironment {
   async opened(value = 'a', call: Partial<Call> = {}): Promise<Token> {
     const before = this.answers.length
     this.call({ operation: 'write', ...call }, { value })
-    await this.settle()
+    await this.advance()
     const answer = this.answers[before]?.message
     if (answer?.type !== 'result' || answer.token === undefined)
       throw new Error(`no branch was opened: ${JSON.stringify(answer)}`)
@@ -246,12 +246,12 @@ export class TestEnvironment {
   }
 
   /** Asks an instance to end a branch that has only read. */
-  finish(token: Token, calls = 1, to: InstanceId = this.instance()): void {
+  endReadOnly(token: Token, calls = 1, to: InstanceId = this.instance()): void {
     this.send(of.call(me, to, owner), { type: 'finish', id, token, calls }, inbox)
   }
 
   /** The replies to that, in order. */
-  get finished(): object[] {
+  get endReadOnlyAnswers(): object[] {
     return this.answers.flatMap(({ message }) => (message.type === 'finished' ? [message.answer] : []))
   }
 
@@ -282,18 +282,18 @@ export class TestEnvironment {
       isolation?: 'serializable'
     } = {},
   ): void {
-    const { to = 'any', operations, id: asked = id, trace: from, isolation } = options
-    const digest = digestOf(asked, list)
+    const { to = 'any', operations, id: transactionId = id, trace: from, isolation } = options
+    const digest = digestOf(transactionId, list)
     const known = { ...(operations && { operations }), ...(from && { trace: from }), ...(isolation && { isolation }) }
     this.control(
-      { type: 'prepare', id: asked, list, digest, leftMs: 5_000, term: 1, horizon: 0 as never, ...known },
+      { type: 'prepare', id: transactionId, list, digest, leftMs: 5_000, term: 1, horizon: 0 as never, ...known },
       to,
-      groupOf(asked),
+      groupOf(transactionId),
     )
   }
 
   /** Requests a one-phase commit. */
-  alone(
+  commitOnePhase(
     list: BranchList,
     options: {
       to?: InstanceId | 'any' | 'all'
@@ -303,15 +303,15 @@ export class TestEnvironment {
       id?: TransactionId
     } = {},
   ): void {
-    const { to = 'any', operations, lastCall, again = false, id: asked = id } = options
-    const sender = parseId(asked).owner
+    const { to = 'any', operations, lastCall, again = false, id: transactionId = id } = options
+    const sender = parseId(transactionId).owner
     const several = to === 'all' ? of.takenCall(me, sender) : of.firstCall(me, sender)
     const subject = to === 'any' || to === 'all' ? several : of.call(me, to, sender)
-    const digest = digestOf(asked, list)
+    const digest = digestOf(transactionId, list)
     this.send(
       subject,
       {
-        ...{ type: 'alone', id: asked, list, digest, leftMs: 5_000, again },
+        ...{ type: 'alone', id: transactionId, list, digest, leftMs: 5_000, again },
         ...(operations && { operations }),
         ...(lastCall && { lastCall }),
       },
@@ -334,16 +334,23 @@ export class TestEnvironment {
     token: Token | undefined,
     options: { to?: InstanceId | 'any'; id?: TransactionId; trace?: TraceContext } = {},
   ): void {
-    const { to = 'any', id: told = id, trace: from } = options
+    const { to = 'any', id: transactionId = id, trace: from } = options
     const named = { ...(token && { token }), ...(from && { trace: from }) }
     this.control(
-      { type: 'outcome', id: told, digest: digestOf(told, list), outcome, horizon: 0 as never, ...named },
+      {
+        type: 'outcome',
+        id: transactionId,
+        digest: digestOf(transactionId, list),
+        outcome,
+        horizon: 0 as never,
+        ...named,
+      },
       to,
-      groupOf(told),
+      groupOf(transactionId),
     )
   }
 
-  /** The results of calls that the client got, without what the instance says of itself. */
+  /** The results of calls that the client got, without the field `takesLastCall`. */
   get results(): CallResult['result'][] {
     return this.answers.flatMap(({ message }) => {
       if (message.type !== 'result') return []
@@ -353,8 +360,10 @@ export class TestEnvironment {
   }
 
   /** Votes, acknowledgements, hazards or inquiries that the group got. */
-  said<K extends ParticipantMessage['type']>(type: K): Extract<ParticipantMessage, { type: K }>[] {
-    return this.words.filter((word): word is Extract<ParticipantMessage, { type: K }> => word.type === type)
+  sent<K extends ParticipantMessage['type']>(type: K): Extract<ParticipantMessage, { type: K }>[] {
+    return this.groupMessages.filter(
+      (message): message is Extract<ParticipantMessage, { type: K }> => message.type === type,
+    )
   }
 
   count(kind: ParticipantEvent['kind']): number {

@@ -47,6 +47,6 @@ export async function preparedStage(
   const token = await env.opened('a', opening)
   const list = calledList(env.instance(), token, 1)
   env.prepare(list, { to: env.instance(), trace: leader })
-  await env.settle()
+  await env.advance()
   return { env, list, token }
 }

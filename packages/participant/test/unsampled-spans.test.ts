@@ -8,7 +8,7 @@ import { linksOf, parentOf, senderOf, spanOf, traceId } from './traces.ts'
 
 /** A sampler that remembers the spans it was asked about. */
 class Watched implements Sampler {
-  readonly asked: string[] = []
+  readonly spanNames: string[] = []
   readonly #sampler: Sampler
 
   constructor(sampler: Sampler) {
@@ -16,7 +16,7 @@ class Watched implements Sampler {
   }
 
   shouldSample(...[parent, trace, name, ...rest]: Parameters<Sampler['shouldSample']>) {
-    this.asked.push(name)
+    this.spanNames.push(name)
     return this.#sampler.shouldSample(parent, trace, name, ...rest)
   }
 
@@ -52,15 +52,15 @@ async function prepared(
   const token = await env.opened('a', { trace: traces.call })
   const list = calledList(env.instance(), token, 1)
   env.prepare(list, { to: env.instance(), trace: traces.prepare })
-  await env.settle()
+  await env.advance()
   return { list, token }
 }
 
 async function committed(env: TestEnvironment, traces: Traces): Promise<void> {
   const { list, token } = await prepared(env, traces)
   env.outcome('committed', list, token, { trace: traces.outcome })
-  await env.settle()
-  expect(env.said('ack')).toHaveLength(1)
+  await env.advance()
+  expect(env.sent('ack')).toHaveLength(1)
 }
 
 describe('a transaction whose caller does not sample it', () => {
@@ -68,7 +68,7 @@ describe('a transaction whose caller does not sample it', () => {
     const sampler = followsCaller()
     const env = await stageWith(sampler)
     await committed(env, unsampled)
-    expect(sampler.asked).toEqual(['payments/write'])
+    expect(sampler.spanNames).toEqual(['payments/write'])
     expect(env.store.traceIds).toEqual({ open: traceId, prepare: traceId, finish: traceId })
     expect(recorded?.spans).toEqual([])
   })
@@ -99,11 +99,11 @@ describe('a transaction whose caller does not sample it', () => {
     const env = await stageWith(sampler)
     const { list, token } = await prepared(env, unsampled)
     await env.start('payments-2')
-    sampler.asked.length = 0
+    sampler.spanNames.length = 0
     env.prepare(list, { to: env.instance(2), trace: leader })
     env.outcome('committed', list, token, { to: env.instance(2), trace: later })
-    await env.settle()
-    expect(sampler.asked).toEqual(['payments/prepare', 'payments/outcome'])
+    await env.advance()
+    expect(sampler.spanNames).toEqual(['payments/prepare', 'payments/outcome'])
   })
 
   test('gets a root span for each later attempt to apply its outcome', async () => {
@@ -111,7 +111,7 @@ describe('a transaction whose caller does not sample it', () => {
     const { list, token } = await prepared(env, unsampled)
     env.store.script('finish', new Error('The disk is slow.'))
     env.outcome('committed', list, token, { trace: later })
-    await env.settle(1_000)
+    await env.advance(1_000)
     const attempt = recorded?.named('payments/outcome')
     expect(attempt?.attributes['verdict.attempt']).toBe(2)
     expect(attempt && linksOf(attempt)).toEqual([spanOf(later)])
@@ -122,7 +122,7 @@ describe('a transaction whose caller does not sample it', () => {
     const { list, token } = await prepared(env, unsampled)
     const answers = [{ id, digest: digestOf(id, list), answer: 'committed' as const, token }]
     env.control({ type: 'inquiryAnswer', answers, horizon: 0 as never }, env.instance())
-    await env.settle()
+    await env.advance()
     expect(recorded && linksOf(recorded.named('payments/outcome'))).toEqual([spanOf(caller)])
   })
 })
@@ -144,8 +144,8 @@ test.each([
   const sampler = followsCaller()
   const env = await stageWith(sampler)
   env.call({ operation: 'read', id: idOf(9), trace: first }, {})
-  await env.settle()
+  await env.advance()
   expect(recorded?.spans.map(({ name }) => name)).toContain('payments/read')
   await committed(env, unsampled)
-  expect(sampler.asked.filter((name) => name.startsWith('payments/'))).toEqual(['payments/read', 'payments/write'])
+  expect(sampler.spanNames.filter((name) => name.startsWith('payments/'))).toEqual(['payments/read', 'payments/write'])
 })

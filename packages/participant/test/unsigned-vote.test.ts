@@ -15,7 +15,7 @@ const otherDigest = digestNumber(2)
 const token = tokenOf(1)
 const results = [payloadOf(1)]
 
-describe('the vote by the row', () => {
+describe('the vote from a journal row', () => {
   test.each<{ row: Row; vote: UnsignedVote }>([
     { row: { state: 'prepared', digest, token, history: 'same' }, vote: { kind: 'prepared', token } },
     {
@@ -27,7 +27,7 @@ describe('the vote by the row', () => {
       vote: { kind: 'prepared', token, results },
     },
     { row: { state: 'underway' }, vote: busyUnderway },
-  ])('$row.state, asked under its own list: $vote.kind', ({ row, vote }) => {
+  ])('$row.state under the same list gives $vote.kind', ({ row, vote }) => {
     expect(voteFor(row, digest, busyNothing)).toEqual(vote)
   })
 

@@ -6,7 +6,7 @@ import process, { exit } from 'node:process'
 import { defineParticipant } from '../src/index.ts'
 import { MemoryStore } from './memory-store.ts'
 
-// A service that answers its requests once its parent tells it to. Other code in it may listen for the signal, too.
+// A service that answers its requests when its parent sends a message. Other code in it may listen for the signal, too.
 const [, , others = 'no other listener', protocol = 'HTTP/1'] = process.argv
 
 /** Identifies the request that is being answered. The server was started in the context of the first. */

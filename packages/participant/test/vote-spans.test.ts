@@ -33,10 +33,10 @@ describe('a prepare', () => {
     const token = await env.opened('a')
     const release = env.store.hold('prepare')
     env.prepare(calledList(env.instance(), token, 1), { to: env.instance(), trace: leader })
-    await env.settle()
+    await env.advance()
     expect(recorded.spans.map(({ name }) => name)).not.toContain('payments/prepare')
     release()
-    await env.settle()
+    await env.advance()
     expect(recorded.named('payments/prepare').attributes['verdict.vote']).toBe('prepared')
   })
 
@@ -48,7 +48,7 @@ describe('a prepare', () => {
     ]
     env.gates.open('g')
     env.prepare(oneShotList(operations), { operations, trace: leader })
-    await env.settle()
+    await env.advance()
     expect(recorded.tree).toEqual([
       'SERVER payments/prepare',
       '  INTERNAL open',
@@ -65,7 +65,7 @@ describe('a prepare', () => {
     const env = await set()
     const operations: readonly Operation[] = [{ name: 'fail', args: encodePayload({ message: 'oops' }, 'the input') }]
     env.prepare(oneShotList(operations), { operations, trace: leader })
-    await env.settle()
+    await env.advance()
     expect(recorded.tree).toEqual([
       'SERVER payments/prepare !operation-failed',
       '  INTERNAL open',
@@ -83,7 +83,7 @@ describe('a prepare', () => {
     await env.filled()
     recorded.reset()
     env.prepare(oneShotList([writing('b')]), { operations: [writing('b')], id: idOf(100) })
-    await env.settle(600)
+    await env.advance(600)
     expect(recorded.tree).toEqual([
       'SERVER payments/prepare !overloaded',
       '  INTERNAL open !overloaded',
@@ -91,7 +91,7 @@ describe('a prepare', () => {
     ])
   })
 
-  test('that the resource refuses says why', async () => {
+  test('that the resource refuses records the reason', async () => {
     const env = await set()
     const token = await env.opened('a')
     env.store.script('prepare', {
@@ -99,7 +99,7 @@ describe('a prepare', () => {
       reason: { code: 'resource-refused', message: 'a constraint', retryable: false },
     })
     env.prepare(calledList(env.instance(), token, 1), { to: env.instance(), trace: leader })
-    await env.settle()
+    await env.advance()
     expect(recorded.tree.slice(-2)).toEqual(['SERVER payments/prepare !resource-refused', '  INTERNAL store prepare'])
     expect(recorded.named('payments/prepare').attributes['verdict.reason.message']).toBe('a constraint')
   })
@@ -109,17 +109,17 @@ describe('a prepare', () => {
     const token = await env.opened('a')
     env.store.script('prepare', new Error('away'))
     env.prepare(calledList(env.instance(), token, 1), { to: env.instance() })
-    await env.settle()
+    await env.advance()
     const span = recorded.named('payments/prepare')
     expect(span.attributes).toMatchObject({ 'verdict.vote': 'busy', 'error.type': 'busy' })
     expect(eventsOf(span)).toEqual(['exception'])
   })
 
-  test('without a known branch looks, within the span', async () => {
+  test('without a known branch reads the journal within the span', async () => {
     const env = await set()
     env.prepare(calledList(env.instance(), tokenOf(1), 1), { to: env.instance() })
     env.prepare(calledList(instanceOf(9), tokenOf(1), 1))
-    await env.settle()
+    await env.advance()
     expect(recorded.tree).toEqual([
       'SERVER payments/prepare !unknown-branch',
       '  INTERNAL store look',
@@ -131,11 +131,11 @@ describe('a prepare', () => {
   test('that is repeated is a short span with the same vote', async () => {
     const { env, list } = await prepared()
     env.prepare(list, { to: env.instance(), trace: later })
-    await env.settle()
+    await env.advance()
     const repeated = recorded.named('payments/prepare', 1)
     expect(parentOf(repeated)).toBe(spanOf(later))
     expect(repeated.attributes['verdict.vote']).toBe('prepared')
-    expect(env.said('vote')).toHaveLength(2)
+    expect(env.sent('vote')).toHaveLength(2)
   })
 
   test('that is repeated before the vote is answered by that vote', async () => {
@@ -143,27 +143,27 @@ describe('a prepare', () => {
     const list = calledList(env.instance(), await env.opened('a'), 1)
     const release = env.store.hold('prepare')
     for (const trace of [leader, later]) env.prepare(list, { to: env.instance(), trace })
-    await env.settle()
+    await env.advance()
     expect(recorded.named('payments/prepare').attributes).not.toHaveProperty('verdict.vote')
     release()
-    await env.settle()
+    await env.advance()
     const first = recorded.named('payments/prepare', 1)
     expect(parentOf(first)).toBe(spanOf(leader))
     expect(first.attributes['verdict.vote']).toBe('prepared')
     expect(eventsOf(first)).toEqual(['repeated'])
-    expect(env.said('vote')).toHaveLength(1)
+    expect(env.sent('vote')).toHaveLength(1)
   })
 
-  test('that arrives while a vote is revoked gets its own', async () => {
+  test('that arrives while a vote is revoked gets a separate vote', async () => {
     const { env, list } = await prepared()
     const release = env.store.hold('look')
     env.store.prepared.delete(id)
-    await env.settle(10_000)
+    await env.advance(10_000)
     env.prepare(list, { to: env.instance(), trace: later })
-    await env.settle()
+    await env.advance()
     release()
-    await env.settle()
-    const [, takenBack, answer] = env.said('vote').map(({ vote }) => vote)
+    await env.advance()
+    const [, takenBack, answer] = env.sent('vote').map(({ vote }) => vote)
     expect([takenBack, answer]).toMatchObject([{ reason: lostBranch }, { reason: unknownBranch }])
     expect(recorded.named('payments/prepare', 1).attributes['verdict.reason.message']).toBe(unknownBranch.message)
   })

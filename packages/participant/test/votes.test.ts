@@ -8,7 +8,7 @@ const refusedAs = (code: string) =>
 const busy = (found: 'nothing' | 'underway') => expect.objectContaining({ kind: 'busy', found })
 
 /** Votes so far, in order. */
-const votes = (env: TestEnvironment) => env.said('vote').map(({ vote }) => vote)
+const votes = (env: TestEnvironment) => env.sent('vote').map(({ vote }) => vote)
 
 /** The instance that holds the branch opened last. */
 function holder(env: TestEnvironment): InstanceId {
@@ -25,7 +25,7 @@ async function prepared(env: TestEnvironment): Promise<{ at: InstanceId; token: 
   const token = await env.opened()
   const at = holder(env)
   env.prepare(calledList(at, token, 1), { to: at })
-  await env.settle()
+  await env.advance()
   return { at, token }
 }
 
@@ -36,12 +36,12 @@ describe('a called branch', () => {
     const list = calledList(env.instance(), token, 1)
     const release = env.store.hold('prepare')
     env.prepare(list, { to: env.instance() })
-    await env.settle()
-    expect(env.words).toEqual([])
+    await env.advance()
+    expect(env.groupMessages).toEqual([])
     release()
-    await env.settle()
+    await env.advance()
     const vote = { kind: 'prepared', instance: env.instance(), token, durability: 'full' }
-    expect(env.words).toEqual([{ type: 'vote', id, digest: digestOf(id, list), vote }])
+    expect(env.groupMessages).toEqual([{ type: 'vote', id, digest: digestOf(id, list), vote }])
     expect(env.store.prepared.get(id)).toMatchObject({ digest: digestOf(id, list), token })
   })
 
@@ -57,9 +57,9 @@ describe('a called branch', () => {
     const env = await TestEnvironment.set()
     const token = await env.opened()
     env.call({ operation: 'write', n: 2, token }, { value: 'b' }, env.instance())
-    await env.settle()
+    await env.advance()
     env.prepare(calledList(env.instance(), token, calls), { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([refusedAs('unknown-branch')])
     expect(env.store.prepared.size + env.store.open.size).toBe(0)
   })
@@ -68,12 +68,12 @@ describe('a called branch', () => {
     const env = await TestEnvironment.set()
     const token = await env.opened()
     env.call({ operation: 'gated', n: 2, token }, { gate: 'g' }, env.instance())
-    await env.settle()
+    await env.advance()
     env.prepare(calledList(env.instance(), token, 2), { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([refusedAs('unknown-branch')])
     env.gates.open('g')
-    await env.settle()
+    await env.advance()
     expect(env.store.prepared.size).toBe(0)
   })
 
@@ -81,32 +81,32 @@ describe('a called branch', () => {
     const env = await TestEnvironment.set()
     const { at, token } = await prepared(env)
     env.prepare(calledList(at, token, 2), { to: at })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([expect.objectContaining({ kind: 'prepared' }), refusedAs('conflict')])
     expect(env.store.prepared.size).toBe(1)
   })
 
-  test('asked again, votes again', async () => {
+  test('repeats its vote for a repeated request', async () => {
     const env = await TestEnvironment.set()
     const { at, token } = await prepared(env)
     env.prepare(calledList(at, token, 1), { to: at })
-    await env.settle()
+    await env.advance()
     expect(votes(env)[1]).toEqual(votes(env)[0])
     expect(env.store.log.filter((method) => method === 'prepare')).toHaveLength(1)
   })
 
-  test.each(['a failover', 'a row in its place'] as const)(
-    'that %s has taken the place of is not voted for again, and is forgotten',
+  test.each(['a failover', 'a replaced row'] as const)(
+    'that was lost to %s is not voted for again, and is forgotten',
     async (what) => {
       const env = await TestEnvironment.set()
       const { at, token } = await prepared(env)
       env.store.prepared.delete(id)
       if (what !== 'a failover') env.store.rows.set(id, { state: 'aborted' })
       env.prepare(calledList(at, token, 1), { to: at })
-      await env.settle()
+      await env.advance()
       expect(votes(env)).toEqual([expect.objectContaining({ kind: 'prepared' }), refusedAs('unknown-branch')])
-      await env.settle(10_000)
-      expect(env.said('inquiry')).toEqual([])
+      await env.advance(10_000)
+      expect(env.sent('inquiry')).toEqual([])
     },
   )
 
@@ -116,7 +116,7 @@ describe('a called branch', () => {
     env.store.script('look', new Error('the database is away'))
     for (let n = 0; n < 2; n += 1) {
       env.prepare(calledList(at, token, 1), { to: at })
-      await env.settle()
+      await env.advance()
     }
     const yes = expect.objectContaining({ kind: 'prepared' })
     expect(votes(env)).toEqual([yes, busy('underway'), yes])
@@ -125,13 +125,13 @@ describe('a called branch', () => {
   test('that only read ends with its vote, which is repeated', async () => {
     const env = await TestEnvironment.set()
     env.call({ operation: 'read' }, {})
-    await env.settle()
+    await env.advance()
     const [answer] = env.answers
     if (answer?.message.type !== 'result' || answer.message.token === undefined) throw new Error('not opened')
     const { token } = answer.message
     for (let n = 0; n < 2; n += 1) {
       env.prepare(calledList(env.instance(), token, 1), { to: env.instance() })
-      await env.settle()
+      await env.advance()
     }
     const vote = { kind: 'read-only', instance: env.instance(), token }
     expect(votes(env)).toEqual([vote, vote])
@@ -141,7 +141,7 @@ describe('a called branch', () => {
   test('that does not exist is refused by the instance that the list names', async () => {
     const env = await TestEnvironment.set()
     env.prepare(calledList(env.instance(), tokenOf(1), 1), { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([refusedAs('unknown-branch')])
   })
 })
@@ -152,7 +152,7 @@ describe('an instance that the list does not name', () => {
     const token = await env.opened()
     const at = holder(env)
     env.prepare(calledList(at, token, 1), { to: otherThan(env, at) })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([busy('nothing')])
     expect(env.store.open.size).toBe(1)
   })
@@ -162,7 +162,7 @@ describe('an instance that the list does not name', () => {
     const { at, token } = await prepared(env)
     const instance = otherThan(env, at)
     env.prepare(calledList(at, token, 1), { to: instance })
-    await env.settle()
+    await env.advance()
     expect(votes(env)[1]).toEqual({ kind: 'prepared', instance, token, durability: 'full' })
   })
 
@@ -170,7 +170,7 @@ describe('an instance that the list does not name', () => {
     const env = await TestEnvironment.set({}, 2)
     const { at, token } = await prepared(env)
     env.prepare(calledList(at, token, 2), { to: otherThan(env, at) })
-    await env.settle()
+    await env.advance()
     expect(votes(env)[1]).toEqual(refusedAs('conflict'))
   })
 
@@ -186,7 +186,7 @@ describe('an instance that the list does not name', () => {
     const env = await TestEnvironment.set()
     env.store.script('look', row)
     env.prepare(calledList(instanceOf(5), tokenOf(5), 1))
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([vote])
   })
 
@@ -194,18 +194,18 @@ describe('an instance that the list does not name', () => {
     const env = await TestEnvironment.set({ maxLooks: 2 })
     const release = env.store.hold('look')
     for (let n = 1; n <= 3; n += 1) env.prepare(calledList(instanceOf(5), tokenOf(5), 1), { id: idOf(n) })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([busy('underway')])
     expect(env.servings[0]?.counters.dropped).toBe(1)
     release()
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toHaveLength(3)
   })
 })
 
 describe('when it is unknown whether preparing succeeded', () => {
   test.each([{ kind: 'busy' }, new Error('connection lost')])(
-    'after %j it says busy, and never refuses',
+    'after %j the branch votes busy, and never refuses',
     async (answer) => {
       const env = await TestEnvironment.set()
       const token = await env.opened()
@@ -213,7 +213,7 @@ describe('when it is unknown whether preparing succeeded', () => {
       env.store.script('prepare', answer)
       for (let n = 0; n < 2; n += 1) {
         env.prepare(list, { to: env.instance() })
-        await env.settle()
+        await env.advance()
       }
       expect(votes(env)).toEqual([busy('underway'), busy('underway')])
       expect(env.store.log).not.toContain('rollback')
@@ -226,10 +226,10 @@ describe('when it is unknown whether preparing succeeded', () => {
     const list = calledList(env.instance(), token, 1)
     env.store.script('prepare', { kind: 'busy' })
     env.prepare(list, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     env.store.prepared.set(id, { id, digest: digestOf(id, list), token, writes: ['a'], history: 'same' })
     env.prepare(list, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(votes(env)[1]).toMatchObject({ kind: 'prepared', token })
   })
 
@@ -240,7 +240,7 @@ describe('when it is unknown whether preparing succeeded', () => {
     env.store.script('prepare', { kind: 'exists' })
     env.store.prepared.set(id, { id, digest: digestOf(id, list), token: tokenOf(7), writes: ['z'], history: 'same' })
     env.prepare(list, { to: env.instance() })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toMatchObject([{ kind: 'prepared', token: tokenOf(7) }])
   })
 })
@@ -253,7 +253,7 @@ describe('a one-shot', () => {
   test('runs, prepares and votes with its values', async () => {
     const env = await TestEnvironment.set()
     env.prepare(list, { operations })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toMatchObject([{ kind: 'prepared', results }])
     expect(env.store.prepared.get(id)).toMatchObject({ results, writes: ['a', 'b'] })
   })
@@ -261,7 +261,7 @@ describe('a one-shot', () => {
   test('that is declared read-only is prepared when it is to be serializable', async () => {
     const env = await TestEnvironment.set()
     env.prepare(oneShotList([declared]), { operations: [declared], isolation: 'serializable' })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toMatchObject([{ kind: 'prepared' }])
   })
 
@@ -270,11 +270,11 @@ describe('a one-shot', () => {
     const release = env.store.hold('open')
     env.prepare(list, { operations })
     env.prepare(list, { operations })
-    await env.settle()
+    await env.advance()
     release()
-    await env.settle()
+    await env.advance()
     env.prepare(list, { operations })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toMatchObject([{ results }, { results }])
     expect(env.store.log.filter((method) => method === 'open')).toHaveLength(1)
   })
@@ -282,31 +282,31 @@ describe('a one-shot', () => {
   test('whose prepared branch is lost runs again, and votes with the values of that run', async () => {
     const env = await TestEnvironment.set()
     env.prepare(list, { operations })
-    await env.settle()
+    await env.advance()
     const lost = env.store.prepared.get(id)?.token
     env.store.prepared.delete(id)
     for (let n = 0; n < 2; n += 1) {
       env.prepare(list, { operations })
-      await env.settle()
+      await env.advance()
     }
     const { token } = env.store.prepared.get(id) ?? {}
     expect(token).not.toBe(lost)
     expect(votes(env)).toMatchObject([{ token: lost }, busy('nothing'), { kind: 'prepared', token, results }])
   })
 
-  test('without its operations, votes by the row', async () => {
+  test('without its operations votes from the journal', async () => {
     const env = await TestEnvironment.set()
     env.prepare(list)
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([busy('nothing')])
   })
 
   test('run a second time by another instance finds the row, and the first one counts', async () => {
     const env = await TestEnvironment.set({}, 2)
     env.prepare(list, { operations, to: env.instance(1) })
-    await env.settle()
+    await env.advance()
     env.prepare(list, { operations, to: env.instance(2) })
-    await env.settle()
+    await env.advance()
     const token = env.store.prepared.get(id)?.token
     expect(votes(env)).toMatchObject([{ token }, { token, instance: env.instance(2) }])
   })
@@ -316,11 +316,11 @@ describe('a one-shot', () => {
     const failingList = oneShotList(failing)
     const env = await TestEnvironment.set()
     env.prepare(failingList, { operations: failing })
-    await env.settle()
+    await env.advance()
     const digest = digestOf(idOf(2), failingList)
     env.store.prepared.set(idOf(2), { id: idOf(2), digest, token: tokenOf(7), writes: ['a'], history: 'same' })
     env.prepare(failingList, { operations: failing, id: idOf(2) })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toEqual([
       refusedAs('lock-timeout'),
       expect.objectContaining({ kind: 'prepared', token: tokenOf(7) }),
@@ -336,20 +336,20 @@ describe('a one-shot', () => {
     const env = await TestEnvironment.set()
     for (let n = 0; n < 2; n += 1) {
       env.prepare(oneShotList(failing), { operations: failing })
-      await env.settle()
+      await env.advance()
     }
     expect(votes(env)).toEqual([refusedAs(code), refusedAs(code)])
     expect(env.store.log.filter((method) => method === 'open')).toHaveLength(runs)
     env.prepare(list, { operations })
-    await env.settle()
+    await env.advance()
     expect(votes(env)[2]).toMatchObject({ kind: 'prepared' })
   })
 
-  test('beyond the capacity waits in vain and is refused as retryable, unless it is prepared here already', async () => {
+  test('beyond the capacity times out and is refused as retryable, unless it is already prepared here', async () => {
     const env = await TestEnvironment.set({ lockTimeoutMs: 500 })
     await env.filled()
     env.prepare(list, { operations, id: idOf(100) })
-    await env.settle(520)
+    await env.advance(520)
     const shown = {
       id: idOf(101),
       digest: digestOf(idOf(101), list),
@@ -359,7 +359,7 @@ describe('a one-shot', () => {
     } as const
     env.store.prepared.set(idOf(101), shown)
     env.prepare(list, { operations, id: idOf(101) })
-    await env.settle(520)
+    await env.advance(520)
     expect(votes(env)).toMatchObject([
       { kind: 'refused', reason: { code: 'overloaded', retryable: true } },
       { kind: 'prepared' },
@@ -371,7 +371,7 @@ describe('a one-shot', () => {
     const operations = [{ name: 'gated', args: payloadOf({ gate: 'never' }) }]
     const env = await TestEnvironment.set()
     env.prepare(oneShotList(operations), { operations })
-    await env.settle(5_100)
+    await env.advance(5_100)
     expect(votes(env)).toEqual([refusedAs('budget-spent')])
     expect(env.store.open.size).toBe(0)
   })
@@ -381,7 +381,7 @@ describe('a one-shot', () => {
     const env = await TestEnvironment.set()
     const all = [writing('a'), ...operations]
     env.prepare(oneShotList(all), { operations: all })
-    await env.settle()
+    await env.advance()
     expect(votes(env)).toMatchObject([{ kind: 'prepared' }])
     expect(votes(env)[0]).not.toHaveProperty('results')
     expect(env.store.prepared.get(id)).not.toHaveProperty('results')

@@ -49,7 +49,7 @@ export function runningOperation(): OperationRun | undefined {
 
 const mark = sharedSymbol('resource')
 
-/** The same object for a resource and for wrappers of it, such as the crash kit's. */
+/** Returns the same object for a resource and for its wrappers, such as the crash kit's. */
 export function identityOf(resource: object): object {
   Reflect.defineProperty(resource, mark, { value: resource }) // has an effect only the first time
   return Reflect.get(resource, mark) ?? resource

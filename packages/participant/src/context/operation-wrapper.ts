@@ -10,7 +10,7 @@ export interface OperationCall {
   readonly input: unknown
 }
 
-/** Runs inside the branch in place of an operation. It calls `run` and returns its result. */
+/** Runs inside the branch instead of an operation. It calls `run` and returns its result. */
 export type OperationWrapper = (call: OperationCall, run: () => unknown) => unknown
 
 const wrappers = sharedValue('operation wrappers', () => new WeakMap<object, OperationWrapper>())

@@ -1,6 +1,9 @@
 import { type Reason, reasonCodes, startStackAtCaller, type TransactionId } from '@verdict/protocol'
-import { firstOf, isRunning, NoSessionError, type Piece, UnawaitedWorkError } from './operation-run.ts'
-import { askingOperation, type SurroundingWork, workOfAnother } from './surrounding-work.ts'
+import { isRunning, NoSessionError, type SessionRequest, UnawaitedWorkError, unawaitedError } from './operation-run.ts'
+import { requestingOperation, type SurroundingWork, workOfAnother } from './surrounding-work.ts'
+
+// Every query of an operation passes through `SessionWork.ask`. A query that starts after the operation has returned is rejected without being run, and a query
+// that is still pending then makes the branch roll back. `operation-run.ts` has the state of the operation, and the errors.
 
 /**
  * For custom resources: tracks the requests that operations make to the session of one branch. Pass each statement
@@ -9,7 +12,7 @@ import { askingOperation, type SurroundingWork, workOfAnother } from './surround
  */
 export class SessionWork {
   readonly #id: TransactionId | undefined
-  readonly #left = new Set<Piece>()
+  readonly #pendingRequests = new Set<SessionRequest>()
   #hasServed = false
 
   /** @param id the transaction id that was passed to `open` */
@@ -22,7 +25,7 @@ export class SessionWork {
    * failure.
    */
   get left(): Reason | undefined {
-    const error = firstOf(this.#left)
+    const error = unawaitedError(this.#pendingRequests)
     return error && { code: reasonCodes.operationFailed, message: error.message, retryable: false }
   }
 
@@ -33,28 +36,28 @@ export class SessionWork {
    * @param what names the request in error messages. It must not contain user data.
    */
   ask<T>(what: string, work: () => Promise<T>): Promise<T> {
-    const stranger = this.#id && workOfAnother(this.#id)
-    if (stranger) return strayed(stranger, what)
-    const piece: Piece = { what, hasFailed: false }
-    this.#left.add(piece)
-    // A queue of the service may run this for another transaction than that of the operation which filled it.
-    const asking = askingOperation()
-    const run = asking?.id === this.#id ? asking : undefined
-    // The branch of a failed operation stays open if it is that of the transaction's function. It is rolled back in the end, with all that is done in it now.
+    const otherWork = this.#id && workOfAnother(this.#id)
+    if (otherWork) return rejectForeignRequest(otherWork, what)
+    const request: SessionRequest = { what, hasFailed: false }
+    this.#pendingRequests.add(request)
+    // A queue of the service may run this request in the context of another transaction.
+    const requester = requestingOperation()
+    const run = requester?.id === this.#id ? requester : undefined
+    // The branch of a failed operation stays open if it belongs to the transaction callback. It is rolled back in the end, so a request made now would be lost.
     if (run?.hasReturned || (run?.hasEnded && isRunning(run.id))) {
-      return unheard(run.intercept(what, () => run.late(what)))
+      return markHandled(run.intercept(what, () => run.rejectLateRequest(what)))
     }
     if (run !== undefined) this.#hasServed = true
     else if (this.#hasServed && this.#id !== undefined && !isRunning(this.#id)) {
-      piece.hasFailed = true // the transaction is unknown, so the branch is refused
+      request.hasFailed = true // the transaction is unknown, so the branch is refused
       const message = `${what} was not run, because no operation of its transaction was running. Use a session only inside the operation that received it. In other code, use a regular database connection.`
-      return unheard(Promise.reject(new NoSessionError(message)))
+      return markHandled(Promise.reject(new NoSessionError(message)))
     }
-    run?.left.add(piece)
+    run?.pendingRequests.add(request)
     const done = (): void => {
       if (run?.hasReturned) return // a later result does not change that the request was left behind
-      this.#left.delete(piece)
-      run?.left.delete(piece)
+      this.#pendingRequests.delete(request)
+      run?.pendingRequests.delete(request)
     }
     const answered = run === undefined ? work() : run.intercept(what, work)
     const seen = async (): Promise<T> => {
@@ -65,39 +68,39 @@ export class SessionWork {
         return value
       } catch (error) {
         run?.surviveLateRejections()
-        if (!run?.hasReturned) piece.hasFailed = true
+        if (!run?.hasReturned) request.hasFailed = true
         startStackAtCaller(error)
         if (answer.isSeen) done()
         void Promise.prototype.then.call(answer, undefined, () => undefined) // otherwise an unseen failure would end the process
         throw error
       }
     }
-    const answer = new Answer<T>((resolve, reject) => void seen().then(resolve, reject)) // JavaScript engines find the waiting code by these functions, for stack traces
+    const answer = new ObservedPromise<T>((resolve, reject) => void seen().then(resolve, reject)) // JavaScript engines find the waiting code by these functions, for stack traces
     answer.onSeen = () => {
-      if (piece.hasFailed) done()
+      if (request.hasFailed) done()
     }
     return answer
   }
 }
 
 /** Rejects a request to the session of another transaction. Otherwise it would be committed or rolled back with that one. */
-function strayed(work: SurroundingWork, what: string): Promise<never> {
-  const given = work.operation
+function rejectForeignRequest(work: SurroundingWork, what: string): Promise<never> {
+  const expected = work.operation
     ? 'the session that this call of the operation received'
     : "the service's own database object"
-  const message = `${work.what} requested ${what} through a session which belongs to another transaction, so the request was not run. Use ${given}, and do not store a session in a shared variable. If a queue runs callbacks of several operations, wrap each in AsyncResource.bind(callback).`
+  const message = `${work.what} requested ${what} through a session which belongs to another transaction, so the request was not run. Use ${expected}, and do not store a session in a shared variable. If a queue runs callbacks of several operations, wrap each in AsyncResource.bind(callback).`
   work.refuse(message)
-  return unheard(Promise.reject(new NoSessionError(message)))
+  return markHandled(Promise.reject(new NoSessionError(message)))
 }
 
-/** Gives the same promise. The process goes on if it rejects and no code waits for it. */
-function unheard<T>(answer: Promise<T>): Promise<T> {
+/** Returns the same promise, marked as handled, so that an unawaited rejection does not end the process. */
+function markHandled<T>(answer: Promise<T>): Promise<T> {
   answer.catch(() => undefined)
   return answer
 }
 
 /** A promise that knows whether code waits for it. */
-class Answer<T> extends Promise<T> {
+class ObservedPromise<T> extends Promise<T> {
   isSeen = false
   onSeen: (() => void) | undefined
 

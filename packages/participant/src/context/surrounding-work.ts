@@ -4,12 +4,12 @@ import { OperationRun } from './operation-run.ts'
 import { surviveRejectionsOf } from './unhandled-rejections.ts'
 
 interface Work {
-  /** Names it for people. */
+  /** The name of the work in error messages. */
   readonly what: string
   readonly id: TransactionId
   /** The resource that an operation works on. */
   readonly resource: object | undefined
-  /** Makes it fail, whatever its code does with the error that it gets. The process goes on even if nothing awaits that. */
+  /** Makes the work fail, even if its code catches the error. An unhandled rejection of that error does not end the process. */
   refuse(message: string): void
 }
 
@@ -18,17 +18,17 @@ export interface OperationWork extends Work {
   readonly transaction?: never
 }
 
-export interface FunctionWork extends Work {
+export interface CallbackWork extends Work {
   readonly operation?: never
   readonly transaction: TransactionScope
 }
 
-/** The part of a transaction to which the running code belongs: an operation, or the function of the transaction. */
-export type SurroundingWork = OperationWork | FunctionWork
+/** The part of a transaction to which the running code belongs: an operation, or the transaction callback. */
+export type SurroundingWork = OperationWork | CallbackWork
 
 /**
- * The operation, or the function of a transaction, whose code is running, or has left the running code behind. Undefined outside of transactions, and after
- * the end of a branch that has only read.
+ * Returns the operation or transaction callback that is running, or that has started the running code. Returns undefined outside a transaction, and after the
+ * end of a branch that has only read.
  */
 export function surroundingWork(): SurroundingWork | undefined {
   const { kind, phase, operation, transaction } = currentContext()
@@ -40,7 +40,7 @@ export function surroundingWork(): SurroundingWork | undefined {
       operation,
       resource: operation.target?.resource,
       refuse(message) {
-        operation.stray(message)
+        operation.failForWrongSession(message)
         surviveRejectionsOf(operation)
       },
     }
@@ -59,8 +59,8 @@ export function surroundingWork(): SurroundingWork | undefined {
 }
 
 /**
- * The surrounding work, if it belongs to another transaction than `id`. Undefined where the code may be that of a shared queue, which runs the work of
- * others in this context: after an operation has returned, and in functions of a process whose databases do not take part by themselves.
+ * Returns the surrounding work if it belongs to a transaction other than `id`. Returns undefined where a shared queue may be running other work in this
+ * context: after an operation has returned, and in transaction callbacks of a process without an ambient database.
  */
 export function workOfAnother(id: TransactionId): SurroundingWork | undefined {
   const work = surroundingWork()
@@ -70,14 +70,14 @@ export function workOfAnother(id: TransactionId): SurroundingWork | undefined {
 }
 
 /**
- * The operation in whose name the running code sends statements: its own, or the one that keeps the branch of the transaction callback open. It is
- * returned after the end of the transaction, too, so that a session that the code has kept rejects the statement.
+ * Returns the operation on whose behalf the running code sends statements: the running operation, or the one that keeps the branch of the transaction callback
+ * open. It is also returned after the transaction has ended, so that a session that the code still holds rejects the statement.
  */
-export function askingOperation(): OperationRun | undefined {
+export function requestingOperation(): OperationRun | undefined {
   const { operation, transaction } = currentContext()
   if (operation !== undefined) return operation instanceof OperationRun ? operation : undefined
   const own = transaction?.ownOperation
   if (!(own instanceof OperationRun)) return undefined
-  own.isOfFunction = true
+  own.isForCallback = true
   return own
 }

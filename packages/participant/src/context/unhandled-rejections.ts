@@ -1,6 +1,6 @@
 import { currentContext } from '@verdict/protocol/internal'
 
-/** Operations, and functions of transactions, that have ended, and whose late rejections are ignored. */
+/** Operations and transaction callbacks that have ended, and whose late rejections are ignored. */
 const ended = new WeakSet<object>()
 
 /** Marks the listener in each copy of this package that the process has loaded. */
@@ -25,9 +25,9 @@ const isKnown = (): boolean => {
 const listener = Object.assign(
   (reason: unknown): void => {
     const all = process.listeners('unhandledRejection') as { readonly [isOwn]?: () => boolean }[]
-    const own = all.flatMap((one) => one[isOwn] ?? [])
-    const isFirst = own[0] === isKnown
-    if (!isFirst || own.length < all.length || own.some((knows) => knows())) return
+    const verdictListeners = all.flatMap((one) => one[isOwn] ?? [])
+    const isFirst = verdictListeners[0] === isKnown
+    if (!isFirst || verdictListeners.length < all.length || verdictListeners.some((knows) => knows())) return
     for (const one of all) process.off('unhandledRejection', one as () => void)
     void Promise.reject(reason) // Node handles it as if there were no listener
   },

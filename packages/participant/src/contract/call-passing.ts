@@ -2,9 +2,9 @@ import type { Namespace, ParticipantName } from '@verdict/protocol'
 import type { CallPassing } from '@verdict/protocol/internal'
 import type { NatsAccess, World } from '@verdict/runtime'
 
-/** How an instance connects a client by which it passes calls on. */
+/** The options of the client with which the relay of an instance forwards jobs. */
 export interface CallPassingOptions extends NatsAccess {
-  /** That of the instance. Without it the client has a connection of its own to the same servers: NATS may refuse it what clients need. */
+  /** The `world` of the instance. Without it, the client opens a separate connection to the same servers, because NATS may deny it a client's permissions. */
   readonly world?: World
   readonly participant: ParticipantName
   /** The name of the group that decides the transactions. Undefined for the one that clients use by default. */
@@ -18,12 +18,12 @@ export type ConnectCallPassing = (options: CallPassingOptions) => Promise<CallPa
 
 let provided: ConnectCallPassing | undefined
 
-/** Lets the instances of this process pass calls on. The root package does so, since this one knows no client. */
+/** Lets the instances of this process forward jobs. The root package calls this, because this package cannot import the client. */
 export function provideCallPassing(connect: ConnectCallPassing): void {
   provided = connect
 }
 
-/** Undefined if nothing connects a client: then instances keep no calls for other participants. */
+/** Returns undefined if no client was provided. Instances then store no jobs for other participants. */
 export function callPassing(): ConnectCallPassing | undefined {
   return provided
 }

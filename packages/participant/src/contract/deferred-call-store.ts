@@ -76,7 +76,7 @@ export interface CallTry {
 export interface FoundCall extends Omit<ListedCall, 'state'> {
   readonly state: ListedCall['state'] | 'discarded'
   /**
-   * The last attempt. Pass it to `open` or `settle` to finish the call, which works unless another attempt starts
+   * The last attempt. Pass it to `open` or `settle` to end the call, which works unless another attempt starts
    * first.
    */
   readonly last: CallTry
@@ -94,7 +94,7 @@ export interface DueOptions {
 
 /** The options of `claim` of a `DeferredCallStore`. */
 export interface ClaimOptions extends DueOptions {
-  /** Whether the last attempt of the call started but never finished. */
+  /** Whether the last attempt of the call started but never completed. */
   readonly isInterrupted: boolean
   /** How long the call is hidden from other instances, in ms. */
   readonly leaseMs: number
@@ -150,7 +150,7 @@ export interface DeferredCallStore {
   take(session: object, options: TakeOptions): Promise<readonly PassedCall[]>
 
   /**
-   * Stores calls that another participant passes on, in a local transaction of its own, for a resource that cannot prepare (rule R31). The calls are
+   * Stores calls that another participant forwards, in a separate local transaction, for a resource that cannot prepare (rule R31). The calls are
    * durable when this resolves. The sender may repeat a call, so the store remembers each key, also after the call was made, and skips known keys.
    * Without this method the calls are written with the branch that receives them.
    * @returns the keys that were new
@@ -228,7 +228,7 @@ export interface BulkCallStore {
   discard(keys: readonly CallKey[], reason: Reason): Promise<readonly CallKey[]>
 }
 
-/** The local transaction in which a deferred call runs. It holds a lock on the row of the call until it finishes. */
+/** The local transaction in which a deferred call runs. It holds a lock on the row of the call until it ends. */
 export interface OpenCall {
   readonly operation: string
   /** The group in the row. It differs from the group in the key if an operator has moved the call to another group. */

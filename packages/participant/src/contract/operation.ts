@@ -37,7 +37,7 @@ export interface DeferredCallContext extends DeferringContext {
   /** The scheduled time of this call. The operation may actually run later. Undefined for a call by `tx.after`. */
   readonly dueAt?: Date
   /**
-   * In a compensation (`otherwise`), which call was refused, why, and who had deferred it. If clients must not start
+   * In a compensation (`otherwise`), which call was refused, why, and which service had deferred it. If clients must not start
    * the compensation themselves, check its `participant`, `operation` and `deferredBy`.
    */
   readonly refusal?: CallRefusal

@@ -10,27 +10,27 @@ export interface Run {
   readonly leftMs: number
   /** Aborted when the call's time limit passes, or the branch ends. */
   readonly signal: AbortSignal
-  readonly branch: BranchLife
-  /** What the operation gets in a deferred call, in place of what others get. */
-  readonly given?: DeferredContext
+  readonly branch: BranchHandle
+  /** Set if the operation runs as a job. Its fields are added to the operation's context. */
+  readonly job?: JobContext
   /** The group whose transaction has deferred the call, if it is a deferred one. */
   readonly group?: GroupId
 }
 
-/** What an operation gets only in a deferred call. */
-export interface DeferredContext {
+/** The part of an operation's context that exists only in a job. */
+export interface JobContext {
   /** The transaction that has deferred the call. */
   readonly id: TransactionId
   readonly key: CallKey
   readonly attempt: number
   readonly dueAt?: Date
-  /** Why the operation was refused that this one undoes. */
+  /** In a compensation, why the original call was refused. */
   readonly refusal?: CallRefusal
 }
 
-/** What operations see of their branch besides its session. */
-export interface BranchLife {
-  /** Whether code that its operations left behind may use the database by itself. */
+/** The parts of a branch, besides its session, that a running operation uses. */
+export interface BranchHandle {
+  /** Whether code that the branch's operations left running may use the service's regular connections. */
   readonly isOver: boolean
   /** Whether it has only read, and has ended without learning the outcome. */
   readonly isDetached?: boolean
@@ -38,13 +38,13 @@ export interface BranchLife {
   readonly ended: Promise<void>
   readonly callbacks: CommitCallbacks
   /** Ends the branch if it has only read, for a client of this process. */
-  readonly finish: LocalBranch['finish']
-  /** The deferred calls that are written with the branch, and made once it is committed. */
+  readonly requestEndReadOnly: LocalBranch['finish']
+  /** The jobs that are written with the branch, and run once it is committed. */
   readonly deferred: NewCall[]
 }
 
-/** An operation that ran, and whether its service refused for good: another run would be refused as well. */
-export interface Ran {
+/** The result of running an operation. `isRefusal`: the service refused permanently, so another run would be refused as well. */
+export interface OperationResult {
   readonly result: RunResult
   readonly isRefusal: boolean
   /** What a deferred call threw. The outbox reports it, because it knows when the call is retried. */

@@ -31,11 +31,13 @@ import {
   unknownBranch,
 } from './unsigned-vote.ts'
 
+// The state machine of one branch. `advanceBranch` takes an event and returns effects, which `instance/branches.ts` performs.
+
 export type CallOutcome = CallResult['result']
 
 export type OnePhaseAnswer = LoneDecided['answer']
 
-export type FinishAnswer = Finished['answer']
+export type EndReadOnlyAnswer = Finished['answer']
 
 /** One call of a branch, from its arrival until the branch ends. */
 export interface BranchCall {
@@ -47,14 +49,15 @@ export interface BranchCall {
   readonly endsAtMs: number
   /** Undefined until the call has run. `dropped`: the value was too large to keep. */
   result: CallOutcome | 'dropped' | undefined
-  askers: ReplyAddress[]
+  waiters: ReplyAddress[]
 }
 
 /**
- * The stages of a branch: `opening` → `open` → `preparing` → `prepared`, until an outcome ends it. A one-phase commit goes `opening` →
- * `open` → `committing`.
- * `opening`: it may still wait in the admission queue. `uncertain`: it is not known whether preparing succeeded.
- * `read-only`, `over` (ended without effect) and `gone` hold nothing in the resource any more. The first two can repeat their reply.
+ * The stages of a branch: `opening` → `open` → `preparing` → `prepared`, until an outcome ends it. A one-phase commit goes `opening` → `open` → `committing`.
+ * `opening`: the branch may still wait in the admission queue. `uncertain`: it is not known whether preparing succeeded.
+ * `read-only`, `rolled-back` and `released` are final, and the first two can repeat their reply. A one-phase commit with an unknown result also counts as
+ * `rolled-back`, so the reply to its client always depends on the journal. `released`: the instance has forgotten the branch, and only the journal knows its
+ * state.
  */
 export type Stage =
   | 'opening'
@@ -64,10 +67,10 @@ export type Stage =
   | 'committing'
   | 'uncertain'
   | 'read-only'
-  | 'over'
-  | 'gone'
+  | 'rolled-back'
+  | 'released'
 
-/** The list under which a branch was asked to prepare. */
+/** The branch list of a prepare or commit request. */
 export interface SealedList {
   readonly list: BranchList
   readonly digest: Digest
@@ -76,7 +79,7 @@ export interface SealedList {
 /** A client's request to commit a branch in one phase (rule R9). */
 export interface OnePhaseRequest {
   /** The client that gets the reply. A newer request replaces the one before. */
-  asker: ReplyAddress
+  replyTo: ReplyAddress
   /** Whether an earlier copy of the request may be running at another instance. */
   readonly again: boolean
 }
@@ -88,7 +91,7 @@ export interface OnePhaseRequest {
 export interface Branch {
   readonly id: TransactionId
   readonly token: Token
-  /** Drawn by the client that opened the branch. Undefined for a one-shot. */
+  /** Chosen at random by the client that opened the branch. Undefined for a one-shot. */
   readonly nonce: Nonce | undefined
   readonly trace: TraceContext | undefined
   /** Whether each operation of a one-shot is declared read-only. */
@@ -105,17 +108,17 @@ export interface Branch {
   started: number
   running: boolean
   /**
-   * Set once the client wants the branch to end if it has only read. The address of the client while the resource is asked, then `written` if the branch
-   * is still open. No call runs any more.
+   * Set once the client has requested that the branch end if it has only read. No call runs after that. It is the client's address while the resource checks,
+   * and then `written` if the branch is still open.
    */
-  finishing: ReplyAddress | 'written' | undefined
-  keptBytes: number
+  endReadOnly: ReplyAddress | 'written' | undefined
+  cachedBytes: number
   sealed: SealedList | undefined
-  /** The vote that was sent. It is kept to be repeated. */
+  /** The vote that was sent. It is stored so that it can be repeated. */
   vote: UnsignedVote | undefined
-  /** Why the branch is `over`. */
+  /** Why the branch is `rolled-back`. */
   reason: Reason | undefined
-  /** The end of the branch's time limit. For an `uncertain` branch: the time of the next look in the store. */
+  /** The end of the branch's time limit. For an `uncertain` branch: the time of the next read of its row. */
   endsAtMs: number
   /** When its last call had run. No message of its client arrived since. */
   idleSinceMs: number
@@ -137,68 +140,78 @@ export interface ArrivedCall {
   readonly leftMs: number
   /** Time since the first attempt of its transaction began. */
   readonly ageMs?: number | undefined
-  readonly asker: ReplyAddress
+  readonly replyTo: ReplyAddress
 }
 
 export type BranchEvent =
   | { readonly kind: 'first-called'; readonly nonce: Nonce; readonly call: ArrivedCall }
   /** The client got no reply to the first call, and asks all instances which of them runs it. */
-  | { readonly kind: 'asked-for'; readonly call: ArrivedCall }
+  | { readonly kind: 'locate-requested'; readonly call: ArrivedCall }
   | { readonly kind: 'called'; readonly token: Token; readonly call: ArrivedCall }
   | { readonly kind: 'opened' }
   | { readonly kind: 'not-opened'; readonly reason: Reason }
   /** The branch was not opened: the resource has a row of another run of the id. */
-  | { readonly kind: 'met-row' }
+  | { readonly kind: 'journal-row-found' }
   | {
       readonly kind: 'ran'
       readonly n: number
       readonly result: Exclude<CallOutcome, { kind: 'busy' | 'underway' | 'free' }>
     }
   /** The client wants the branch to end if it has only read, before another branch commits (rule R9). */
-  | { readonly kind: 'finish-asked'; readonly token: Token; readonly calls: number; readonly asker: ReplyAddress }
-  | { readonly kind: 'finish-ended'; readonly result: ReadOnlyResult }
+  | {
+      readonly kind: 'end-read-only-requested'
+      readonly token: Token
+      readonly calls: number
+      readonly replyTo: ReplyAddress
+    }
+  | { readonly kind: 'end-read-only-completed'; readonly result: ReadOnlyResult }
   /**
-   * A leader requests the vote. `listed`: this participant's entry in the list. `named`: whether the entry names this instance. `ofAll`:
+   * A leader requests the vote. `listed`: this participant's entry in the list. `named`: whether the entry names this instance. `isBroadcast`:
    * whether the leader asks all instances which of them runs a one-shot.
    */
   | {
-      readonly kind: 'prepare-asked'
+      readonly kind: 'prepare-requested'
       readonly sealed: SealedList
       readonly listed: ListedBranch
       readonly named: boolean
-      readonly ofAll?: boolean
+      readonly isBroadcast?: boolean
     }
   | { readonly kind: 'prepare-ended'; readonly result: PrepareResult }
   /** The client requests a one-phase commit (rule R9). `lastCall`: the last call of the branch, if it comes with the request. */
   | {
-      readonly kind: 'alone-asked'
+      readonly kind: 'one-phase-requested'
       readonly sealed: SealedList
       readonly listed: ListedBranch
       readonly named: boolean
       readonly request: OnePhaseRequest
       readonly lastCall?: Pick<ArrivedCall, 'operation' | 'leftMs'> | undefined
-      readonly ofAll?: boolean
+      readonly isBroadcast?: boolean
     }
   | { readonly kind: 'commit-ended'; readonly result: CommitResult }
-  | { readonly kind: 'released'; readonly token: Token }
+  | { readonly kind: 'release-requested'; readonly token: Token }
   /** The transaction was aborted: an open branch is rolled back (rule R8). */
   | { readonly kind: 'dropped'; readonly reason: Reason }
   /** The instance stops, and cannot wait for the branch. */
-  | { readonly kind: 'left'; readonly reason: Reason }
+  | { readonly kind: 'instance-stopping'; readonly reason: Reason }
   /** The resource has no prepared branch of this id. */
   | { readonly kind: 'ended' }
   /** The row that the resource has for an uncertain branch. */
-  | { readonly kind: 'looked'; readonly row: Row }
-  | { readonly kind: 'woke' }
+  | { readonly kind: 'row-read'; readonly row: Row }
+  | { readonly kind: 'timer' }
 
 export type BranchEffect =
   /** Open the branch once the admission queue has a slot. Its time limit ends at `endsAtMs`. */
   | { readonly kind: 'open'; readonly endsAtMs: number }
   | { readonly kind: 'run'; readonly n: number; readonly operation: Operation; readonly leftMs: number }
   /** End the branch if it has only read. */
-  | { readonly kind: 'finish' }
+  | { readonly kind: 'end-read-only' }
   /** Reply to a request to end the branch if it has only read. */
-  | { readonly kind: 'finished'; readonly asker: ReplyAddress; readonly token: Token; readonly answer: FinishAnswer }
+  | {
+      readonly kind: 'reply-end-read-only'
+      readonly replyTo: ReplyAddress
+      readonly token: Token
+      readonly answer: EndReadOnlyAnswer
+    }
   /** Write the row under this list, with the results of a one-shot, and flush. */
   | { readonly kind: 'prepare'; readonly sealed: SealedList; readonly results: readonly Payload[] | undefined }
   /** Commit in one phase: effects and row in one local transaction. `rowAlways`: write a row even if the branch wrote nothing. */
@@ -210,17 +223,27 @@ export type BranchEffect =
     }
   | { readonly kind: 'rollback' }
   /** Reply to a request for a one-phase commit. */
-  | { readonly kind: 'tell'; readonly asker: ReplyAddress; readonly digest: Digest; readonly answer: OnePhaseAnswer }
-  /** Write a tombstone, then reply `aborted`. If a row exists already, reply with what it says. */
-  | { readonly kind: 'settle'; readonly asker: ReplyAddress; readonly digest: Digest; readonly reason: Reason }
-  | { readonly kind: 'answer'; readonly asker: ReplyAddress; readonly n: number; readonly result: CallOutcome }
+  | {
+      readonly kind: 'reply-one-phase'
+      readonly replyTo: ReplyAddress
+      readonly digest: Digest
+      readonly answer: OnePhaseAnswer
+    }
+  /** Write a tombstone, then reply `aborted`. If a row already exists, reply with its outcome. */
+  | {
+      readonly kind: 'abort-with-tombstone'
+      readonly replyTo: ReplyAddress
+      readonly digest: Digest
+      readonly reason: Reason
+    }
+  | { readonly kind: 'answer'; readonly replyTo: ReplyAddress; readonly n: number; readonly result: CallOutcome }
   | { readonly kind: 'vote'; readonly digest: Digest; readonly vote: UnsignedVote }
-  /** Vote by the row that the resource has. Without a row the vote is `otherwise`. */
-  | { readonly kind: 'consult'; readonly sealed: SealedList; readonly otherwise: UnsignedVote }
-  /** Look in the resource whether preparing succeeded. */
-  | { readonly kind: 'look' }
-  /** The branch is prepared from now on. */
-  | { readonly kind: 'held'; readonly sealed: SealedList }
+  /** Vote according to the journal row. Without a row the vote is `otherwise`. */
+  | { readonly kind: 'vote-from-journal'; readonly sealed: SealedList; readonly otherwise: UnsignedVote }
+  /** Read the journal row, to learn whether preparing succeeded. */
+  | { readonly kind: 'read-row' }
+  /** The branch is now prepared, so it is in doubt until its outcome arrives. */
+  | { readonly kind: 'track-in-doubt'; readonly sealed: SealedList }
 
 /** Makes the branch that a first call opens. */
 export function newBranch(
@@ -280,8 +303,8 @@ function blank(
     calls: [],
     started: 0,
     running: false,
-    finishing: undefined,
-    keptBytes: 0,
+    endReadOnly: undefined,
+    cachedBytes: 0,
     sealed: undefined,
     vote: undefined,
     reason: undefined,
@@ -299,7 +322,7 @@ export function advanceBranch(branch: Branch, event: BranchEvent, nowMs: number,
     case 'first-called':
       if (event.nonce !== branch.nonce) return [answer(event.call, { kind: 'busy' })]
       return repeatedCall(branch, event.call)
-    case 'asked-for':
+    case 'locate-requested':
       if (defersToOthers(branch)) return []
       return branch.calls[0]?.result === undefined && mayBeDropped(branch)
         ? [answer(event.call, { kind: 'underway' })]
@@ -312,40 +335,41 @@ export function advanceBranch(branch: Branch, event: BranchEvent, nowMs: number,
       return proceed(branch, nowMs)
     case 'not-opened':
       return branch.stage === 'opening' ? fail(branch, event.reason, false) : []
-    case 'met-row':
+    case 'journal-row-found':
       return branch.stage === 'opening' ? foundExistingRow(branch) : []
     case 'ran':
       return ran(branch, event, nowMs, limits)
-    case 'finish-asked':
-      return finishRequested(branch, event)
-    case 'finish-ended':
-      return finishEnded(branch, event.result, nowMs)
-    case 'prepare-asked':
+    case 'end-read-only-requested':
+      return endReadOnlyRequested(branch, event)
+    case 'end-read-only-completed':
+      return endReadOnlyCompleted(branch, event.result, nowMs)
+    case 'prepare-requested':
       return prepareRequested(branch, event, nowMs)
     case 'prepare-ended':
       return prepareEnded(branch, event.result, nowMs, limits)
-    case 'alone-asked':
+    case 'one-phase-requested':
       return onePhaseRequested(branch, event, nowMs)
     case 'commit-ended':
       return commitEnded(branch, event.result)
-    case 'released':
+    case 'release-requested':
       return event.token === branch.token && mayBeDropped(branch) ? fail(branch, released) : []
     case 'dropped':
       return mayBeDropped(branch) ? fail(branch, event.reason) : []
-    case 'left':
-      return mayBeDropped(branch) ? leave(branch, event.reason) : []
+    case 'instance-stopping':
+      return mayBeDropped(branch) ? abandon(branch, event.reason) : []
     case 'ended':
-      if (!mayBeDropped(branch) && branch.stage !== 'preparing' && branch.stage !== 'committing') branch.stage = 'gone'
+      if (!mayBeDropped(branch) && branch.stage !== 'preparing' && branch.stage !== 'committing')
+        branch.stage = 'released'
       return []
-    case 'looked':
-      return branch.stage === 'uncertain' ? looked(branch, event.row, nowMs, limits) : []
-    case 'woke':
-      return woke(branch, nowMs, limits)
+    case 'row-read':
+      return branch.stage === 'uncertain' ? rowRead(branch, event.row, nowMs, limits) : []
+    case 'timer':
+      return timerFired(branch, nowMs, limits)
   }
 }
 
 /**
- * When to send the branch the event `woke`. Undefined if only another event can end it.
+ * When to send the branch the event `timer`. Undefined if only another event can end it.
  * A branch that was not asked to prepare ends with its time limit, or after `idleMs` without a call (rule R7).
  */
 export function branchWakeAtMs(branch: Branch, { idleMs }: BranchLimits): number | undefined {
@@ -359,8 +383,8 @@ export function branchWakeAtMs(branch: Branch, { idleMs }: BranchLimits): number
     case 'prepared':
     case 'committing':
     case 'read-only':
-    case 'over':
-    case 'gone':
+    case 'rolled-back':
+    case 'released':
       return undefined
   }
 }
@@ -372,15 +396,15 @@ export function mayBeDropped({ stage }: Branch): boolean {
 
 /** Whether a first call with this nonce opens a new branch. That is allowed once the earlier run of the id is over (rule R17). */
 export function canOpenAgain(branch: Branch, nonce: Nonce): boolean {
-  return branch.stage === 'over' && branch.nonce !== nonce
+  return branch.stage === 'rolled-back' && branch.nonce !== nonce
 }
 
 /** Whether a one-shot with this digest runs again. The same one runs once only, unless it failed to get a lock (rule R5). */
 export function canRunAgain({ stage, sealed, reason }: Branch, digest: Digest): boolean {
-  return stage === 'over' && (sealed?.digest !== digest || reason?.code === reasonCodes.lockTimeout)
+  return stage === 'rolled-back' && (sealed?.digest !== digest || reason?.code === reasonCodes.lockTimeout)
 }
 
-/** The row, as far as the branch alone tells. Undefined if only the resource can tell. */
+/** The journal row that follows from the state in memory. Undefined if the row has to be read from the resource. */
 export function rowOf({ stage, sealed, token }: Branch): Row | undefined {
   if (stage === 'preparing' || stage === 'committing') return { state: 'underway' }
   if (stage !== 'prepared' || sealed === undefined) return undefined
@@ -388,37 +412,37 @@ export function rowOf({ stage, sealed, token }: Branch): Row | undefined {
 }
 
 /** Whether the branch is remembered as prepared, while the row shows that this opening is not. */
-export function isDenied({ stage, token }: Branch, row: Row): boolean {
+export function isContradictedBy({ stage, token }: Branch, row: Row): boolean {
   if (stage !== 'prepared' || row.state === 'underway') return false
   return row.state !== 'prepared' || row.token !== token
 }
 
-/** Whether the branch holds nothing in the resource any more. It is kept only to repeat its reply. */
-export function isFinished({ stage }: Branch): boolean {
-  return stage === 'over' || stage === 'read-only' || stage === 'gone'
+/** Whether the branch holds nothing in the resource any more. It is remembered only to repeat its reply. */
+export function hasEnded({ stage }: Branch): boolean {
+  return stage === 'rolled-back' || stage === 'read-only' || stage === 'released'
 }
 
 /** Converts a message into the call of a branch. */
-export function arrivedCall({ n, operation, args, leftMs, ageMs }: Call, asker: ReplyAddress): ArrivedCall {
-  return { n, operation: { name: operation, args }, leftMs, ageMs, asker }
+export function arrivedCall({ n, operation, args, leftMs, ageMs }: Call, replyTo: ReplyAddress): ArrivedCall {
+  return { n, operation: { name: operation, args }, leftMs, ageMs, replyTo }
 }
 
 function newCall(
   { operation, leftMs }: Pick<ArrivedCall, 'operation' | 'leftMs'>,
   nowMs: number,
-  askers: ReplyAddress[],
+  waiters: ReplyAddress[],
 ): BranchCall {
-  return { name: operation.name, operation, endsAtMs: nowMs + leftMs, result: undefined, askers }
+  return { name: operation.name, operation, endsAtMs: nowMs + leftMs, result: undefined, waiters }
 }
 
 /** Appends a call to the branch. */
 function accept(
   branch: Branch,
-  { operation, leftMs, asker }: ArrivedCall,
+  { operation, leftMs, replyTo }: ArrivedCall,
   nowMs: number,
   { graceMs }: BranchLimits,
 ): void {
-  branch.calls.push(newCall({ operation, leftMs }, nowMs, [asker]))
+  branch.calls.push(newCall({ operation, leftMs }, nowMs, [replyTo]))
   branch.endsAtMs = Math.max(branch.endsAtMs, nowMs + leftMs + graceMs)
 }
 
@@ -430,10 +454,10 @@ function called(
   limits: BranchLimits,
 ): BranchEffect[] {
   if (token !== branch.token) return [answer(call, { kind: 'refused', reason: unknownBranch })]
-  if (branch.stage === 'over') return [answer(call, { kind: 'refused', reason: branch.reason ?? unknownBranch })]
+  if (branch.stage === 'rolled-back') return [answer(call, { kind: 'refused', reason: branch.reason ?? unknownBranch })]
   if (call.n <= branch.calls.length) return repeatedCall(branch, call)
   // A missing call might still arrive, and would then run after the calls that follow it. So a gap is refused.
-  const isClosed = !mayBeDropped(branch) || branch.sealed !== undefined || branch.finishing !== undefined
+  const isClosed = !mayBeDropped(branch) || branch.sealed !== undefined || branch.endReadOnly !== undefined
   if (call.n !== branch.calls.length + 1 || isClosed) {
     return [answer(call, { kind: 'refused', reason: outOfOrder(branch, call.n) })]
   }
@@ -445,15 +469,15 @@ function called(
   return proceed(branch, nowMs)
 }
 
-/** Handles a call that was received before. It never runs again: the reply is the kept result, or is sent once the call has run. */
-function repeatedCall(branch: Branch, { n, asker }: ArrivedCall): BranchEffect[] {
-  if (branch.stage === 'over')
-    return [{ kind: 'answer', asker, n, result: { kind: 'refused', reason: branch.reason ?? unknownBranch } }]
+/** Handles a call that was received before. It never runs again: the reply is the cached result, or is sent once the call has run. */
+function repeatedCall(branch: Branch, { n, replyTo }: ArrivedCall): BranchEffect[] {
+  if (branch.stage === 'rolled-back')
+    return [{ kind: 'answer', replyTo, n, result: { kind: 'refused', reason: branch.reason ?? unknownBranch } }]
   const call = branch.calls[n - 1]
   if (call === undefined || call.result === 'dropped') return []
-  if (call.result !== undefined) return [{ kind: 'answer', asker, n, result: call.result }]
+  if (call.result !== undefined) return [{ kind: 'answer', replyTo, n, result: call.result }]
   // A client waits for one reply. Its newest request replaces the earlier ones.
-  call.askers = [asker]
+  call.waiters = [replyTo]
   return []
 }
 
@@ -471,29 +495,29 @@ function ran(
   // A failed call ends the branch: its partial effects must never be committed (rule R5).
   if (result.kind === 'refused') return fail(branch, result.reason)
   call.result = result
-  const answers = takeAskers(call).map((asker): BranchEffect => ({ kind: 'answer', asker, n, result }))
-  if (branch.nonce !== undefined) keep(branch, result.value.length, limits)
+  const answers = takeWaiters(call).map((replyTo): BranchEffect => ({ kind: 'answer', replyTo, n, result }))
+  if (branch.nonce !== undefined) cacheResult(branch, result.value.length, limits)
   return [...answers, ...proceed(branch, nowMs)]
 }
 
 /** An earlier run of the id has left a row. The reply `busy` makes the client ask for the outcome (rule R17). */
 function foundExistingRow(branch: Branch): BranchEffect[] {
-  branch.stage = 'gone'
+  branch.stage = 'released'
   return answerAll(branch, { kind: 'busy' })
 }
 
-function keep(branch: Branch, bytes: number, { maxKeptBytes }: BranchLimits): void {
-  branch.keptBytes += bytes
+function cacheResult(branch: Branch, bytes: number, { maxKeptBytes }: BranchLimits): void {
+  branch.cachedBytes += bytes
   for (const call of branch.calls) {
-    if (branch.keptBytes <= maxKeptBytes) return
+    if (branch.cachedBytes <= maxKeptBytes) return
     if (typeof call.result !== 'object' || call.result.kind !== 'value') continue
-    branch.keptBytes -= call.result.value.length
+    branch.cachedBytes -= call.result.value.length
     call.result = 'dropped'
   }
 }
 
-function answer({ asker, n }: ArrivedCall, result: CallOutcome): BranchEffect {
-  return { kind: 'answer', asker, n, result }
+function answer({ replyTo, n }: ArrivedCall, result: CallOutcome): BranchEffect {
+  return { kind: 'answer', replyTo, n, result }
 }
 
 function outOfOrder({ calls }: Branch, n: number): Reason {
@@ -543,59 +567,59 @@ function proceed(branch: Branch, nowMs: number): BranchEffect[] {
 
 /**
  * Handles a client's request to end the branch if it has only read (rule R9). Only the opening that the client saw may reply `read-only`, and only with
- * exactly its calls. Any other one says nothing of the locks under which the client has read (rule R5).
+ * exactly its calls. Any other opening proves nothing about the locks under which the client has read (rule R5).
  */
-function finishRequested(
+function endReadOnlyRequested(
   branch: Branch,
-  { token, calls, asker }: Extract<BranchEvent, { kind: 'finish-asked' }>,
+  { token, calls, replyTo }: Extract<BranchEvent, { kind: 'end-read-only-requested' }>,
 ): BranchEffect[] {
-  const { stage, finishing, started } = branch
-  const reply = (answer: FinishAnswer): BranchEffect[] => [{ kind: 'finished', asker, token, answer }]
+  const { stage, endReadOnly, started } = branch
+  const reply = (answer: EndReadOnlyAnswer): BranchEffect[] => [{ kind: 'reply-end-read-only', replyTo, token, answer }]
   const isThisOpening = token === branch.token && calls === started
   if (isThisOpening && stage === 'read-only') return reply({ kind: 'read-only' })
-  if (!isThisOpening || stage !== 'open' || (branch.running && finishing === undefined))
+  if (!isThisOpening || stage !== 'open' || (branch.running && endReadOnly === undefined))
     return reply({ kind: 'refused', reason: branch.reason ?? unknownBranch })
-  if (finishing === 'written') return reply({ kind: 'written' })
+  if (endReadOnly === 'written') return reply({ kind: 'written' })
   // A client waits for one reply. Its newest request replaces the earlier ones.
-  branch.finishing = asker
-  if (finishing !== undefined) return []
+  branch.endReadOnly = replyTo
+  if (endReadOnly !== undefined) return []
   branch.running = true
-  return [{ kind: 'finish' }]
+  return [{ kind: 'end-read-only' }]
 }
 
 /** Handles what the resource has found: whether the branch had only read, and has ended. */
-function finishEnded(branch: Branch, result: ReadOnlyResult, nowMs: number): BranchEffect[] {
-  const { finishing: asker } = branch
-  if (branch.stage !== 'open' || typeof asker !== 'object') return []
+function endReadOnlyCompleted(branch: Branch, result: ReadOnlyResult, nowMs: number): BranchEffect[] {
+  const { endReadOnly: replyTo } = branch
+  if (branch.stage !== 'open' || typeof replyTo !== 'object') return []
   // The resource has ended the branch already.
   if (result.kind === 'refused') return fail(branch, result.reason, false)
   branch.running = false
   if (result.kind === 'written') {
-    branch.finishing = 'written'
+    branch.endReadOnly = 'written'
     branch.idleSinceMs = nowMs
   } else {
     branch.stage = 'read-only'
     branch.calls.length = 0
   }
-  return [{ kind: 'finished', asker, token: branch.token, answer: { kind: result.kind } }]
+  return [{ kind: 'reply-end-read-only', replyTo, token: branch.token, answer: { kind: result.kind } }]
 }
 
 /** Handles a leader's request for the vote under a list (rules R4, R5). */
 function prepareRequested(
   branch: Branch,
-  { sealed, listed, named, ofAll }: Extract<BranchEvent, { kind: 'prepare-asked' }>,
+  { sealed, listed, named, isBroadcast }: Extract<BranchEvent, { kind: 'prepare-requested' }>,
   nowMs: number,
 ): BranchEffect[] {
   const reply = (vote: UnsignedVote): BranchEffect[] => [{ kind: 'vote', digest: sealed.digest, vote }]
-  const onItsWay = (): BranchEffect[] => (ofAll ? reply(busyAtWork) : [])
-  if (ofAll && (defersToOthers(branch) || branch.sealed?.digest !== sealed.digest)) return []
+  const voteFollows = (): BranchEffect[] => (isBroadcast ? reply(busyAtWork) : [])
+  if (isBroadcast && (defersToOthers(branch) || branch.sealed?.digest !== sealed.digest)) return []
   const isThisOpening = isOpening(branch, listed, named)
   switch (branch.stage) {
     case 'opening':
     case 'open': {
       // The same one-shot is running, and its vote will follow. A request under another list gets `busy` until this branch has ended.
-      if (branch.sealed !== undefined) return isAskedFor(branch, sealed) ? onItsWay() : reply(busyUnderway)
-      if (!isThisOpening) return [voteFromStore(sealed, listed, named)]
+      if (branch.sealed !== undefined) return willVoteOn(branch, sealed) ? voteFollows() : reply(busyUnderway)
+      if (!isThisOpening) return [voteFromJournal(sealed, listed, named)]
       // The list must count exactly the calls that were run. With one more or less it is not the transaction that the client committed
       // (rule R5).
       if (branch.running || listed.calls !== branch.started || listed.calls !== branch.calls.length) {
@@ -605,25 +629,25 @@ function prepareRequested(
       return proceed(branch, nowMs)
     }
     case 'preparing':
-      return isAskedFor(branch, sealed) ? onItsWay() : reply(busyUnderway)
+      return willVoteOn(branch, sealed) ? voteFollows() : reply(busyUnderway)
     case 'committing':
       return reply(busyUnderway)
     case 'uncertain':
       // Never `refused`: a branch that the resource does not show yet may be prepared a moment later (rule R14).
-      return [{ kind: 'consult', sealed, otherwise: busyUnderway }]
+      return [{ kind: 'vote-from-journal', sealed, otherwise: busyUnderway }]
     case 'read-only':
-    case 'over':
+    case 'rolled-back':
       if (branch.vote !== undefined && branch.sealed?.digest === sealed.digest) {
         // Another copy of the one-shot may be prepared by now. Its vote counts.
-        const mayBeElsewhere = branch.stage === 'over' && branch.nonce === undefined
-        return mayBeElsewhere ? [{ kind: 'consult', sealed, otherwise: branch.vote }] : reply(branch.vote)
+        const mayBeElsewhere = branch.stage === 'rolled-back' && branch.nonce === undefined
+        return mayBeElsewhere ? [{ kind: 'vote-from-journal', sealed, otherwise: branch.vote }] : reply(branch.vote)
       }
       if (isThisOpening) return reply(refusedVote(branch.reason ?? unknownBranch))
-      return [voteFromStore(sealed, listed, named)]
+      return [voteFromJournal(sealed, listed, named)]
     case 'prepared':
     // A failover or an operator may have removed the branch since. So the vote is repeated only if the row is still there (rule R13).
-    case 'gone':
-      return [voteFromStore(sealed, listed, named)]
+    case 'released':
+      return [voteFromJournal(sealed, listed, named)]
   }
 }
 
@@ -636,21 +660,20 @@ function defersToOthers({ stage, reason }: Branch): boolean {
 }
 
 /** Whether the vote under this list will follow without another request. */
-function isAskedFor({ sealed, onePhase }: Branch, { digest }: SealedList): boolean {
+function willVoteOn({ sealed, onePhase }: Branch, { digest }: SealedList): boolean {
   return onePhase === undefined && sealed?.digest === digest
 }
 
 /**
- * The effect that votes by the row in the store. Without a row only the instance that the list names may refuse: any other one votes `busy`
- * (rule R5).
+ * The effect that votes according to the journal row. Without a row, only the instance that the list names may refuse, and any other votes `busy` (rule R5).
  */
-export function voteFromStore(
+export function voteFromJournal(
   sealed: SealedList,
   listed: ListedBranch,
   named: boolean,
-): Extract<BranchEffect, { kind: 'consult' }> {
+): Extract<BranchEffect, { kind: 'vote-from-journal' }> {
   const refuses = listed.kind === 'called' && named
-  return { kind: 'consult', sealed, otherwise: refuses ? refusedVote(unknownBranch) : busyNothing }
+  return { kind: 'vote-from-journal', sealed, otherwise: refuses ? refusedVote(unknownBranch) : busyNothing }
 }
 
 /** Whether the list's entry names this opening at this instance (rule R5). */
@@ -663,7 +686,7 @@ function prepareEnded(branch: Branch, result: PrepareResult, nowMs: number, limi
   const { sealed } = branch
   if (branch.stage !== 'preparing' || sealed === undefined) return []
   const results = oneShotResults(branch)
-  const known = { token: branch.token, ...(results === undefined ? {} : { results }) }
+  const details = { token: branch.token, ...(results === undefined ? {} : { results }) }
   const cast = (stage: Stage, vote: UnsignedVote): BranchEffect[] => {
     branch.stage = stage
     branch.vote = vote
@@ -672,11 +695,11 @@ function prepareEnded(branch: Branch, result: PrepareResult, nowMs: number, limi
   switch (result.kind) {
     case 'prepared': {
       const locksOnly = result.locksOnly ? { locksOnly: true } : {}
-      return [{ kind: 'held', sealed }, ...cast('prepared', { kind: 'prepared', ...known, ...locksOnly })]
+      return [{ kind: 'track-in-doubt', sealed }, ...cast('prepared', { kind: 'prepared', ...details, ...locksOnly })]
     }
     case 'read-only': {
       const declared = branch.readOnly ? { declared: true } : {}
-      const votes = cast('read-only', { kind: 'read-only', ...known, ...declared })
+      const votes = cast('read-only', { kind: 'read-only', ...details, ...declared })
       branch.calls.length = 0
       // A repeated vote may omit the results. Thousands of finished branches with results would take too much memory.
       branch.vote = { kind: 'read-only', token: branch.token, ...declared }
@@ -685,15 +708,19 @@ function prepareEnded(branch: Branch, result: PrepareResult, nowMs: number, limi
     case 'refused':
     case 'expired':
       branch.reason = result.kind === 'refused' ? result.reason : expired
-      if (branch.nonce !== undefined) return cast('over', refusedVote(branch.reason))
-      branch.stage = 'over'
+      if (branch.nonce !== undefined) return cast('rolled-back', refusedVote(branch.reason))
+      branch.stage = 'rolled-back'
       branch.vote = refusedVote(branch.reason)
-      return [{ kind: 'consult', sealed, otherwise: branch.vote }]
+      return [{ kind: 'vote-from-journal', sealed, otherwise: branch.vote }]
     case 'exists':
       // A one-shot may run again if the other row disappears. A called branch cannot.
-      branch.stage = branch.nonce === undefined ? 'gone' : 'over'
+      branch.stage = branch.nonce === undefined ? 'released' : 'rolled-back'
       return [
-        { kind: 'consult', sealed, otherwise: branch.nonce === undefined ? busyNothing : refusedVote(unknownBranch) },
+        {
+          kind: 'vote-from-journal',
+          sealed,
+          otherwise: branch.nonce === undefined ? busyNothing : refusedVote(unknownBranch),
+        },
       ]
     case 'busy':
       branch.endsAtMs = nowMs + limits.inquireAfterMs
@@ -703,18 +730,18 @@ function prepareEnded(branch: Branch, result: PrepareResult, nowMs: number, limi
 }
 
 /** Handles the row of an uncertain branch, which shows whether preparing succeeded. */
-function looked(branch: Branch, row: Row, nowMs: number, { inquireAfterMs }: BranchLimits): BranchEffect[] {
+function rowRead(branch: Branch, row: Row, nowMs: number, { inquireAfterMs }: BranchLimits): BranchEffect[] {
   switch (row.state) {
     case 'prepared': {
       const { sealed } = branch
       if (sealed === undefined || row.digest !== sealed.digest || row.token !== branch.token) {
-        branch.stage = 'gone'
+        branch.stage = 'released'
         return []
       }
       const results = oneShotResults(branch)
       branch.stage = 'prepared'
       branch.vote = { kind: 'prepared', token: branch.token, ...(results === undefined ? {} : { results }) }
-      return [{ kind: 'held', sealed }]
+      return [{ kind: 'track-in-doubt', sealed }]
     }
     case 'underway':
       branch.endsAtMs = nowMs + inquireAfterMs
@@ -722,7 +749,7 @@ function looked(branch: Branch, row: Row, nowMs: number, { inquireAfterMs }: Bra
     case 'nothing':
     case 'committed':
     case 'aborted':
-      branch.stage = 'gone'
+      branch.stage = 'released'
       return []
   }
 }
@@ -744,21 +771,21 @@ export function oneShotResults({ nonce, calls }: Branch): readonly Payload[] | u
  */
 function onePhaseRequested(
   branch: Branch,
-  { sealed, listed, named, request, lastCall, ofAll }: Extract<BranchEvent, { kind: 'alone-asked' }>,
+  { sealed, listed, named, request, lastCall, isBroadcast }: Extract<BranchEvent, { kind: 'one-phase-requested' }>,
   nowMs: number,
 ): BranchEffect[] {
   const isSame = branch.onePhase !== undefined && branch.sealed?.digest === sealed.digest
   // A request to all instances ends no branch.
-  if (ofAll && (!isSame || defersToOthers(branch))) return []
-  if (ofAll && (mayBeDropped(branch) || branch.stage === 'committing')) {
-    return [{ kind: 'tell', asker: request.asker, digest: sealed.digest, answer: { kind: 'underway' } }]
+  if (isBroadcast && (!isSame || defersToOthers(branch))) return []
+  if (isBroadcast && (mayBeDropped(branch) || branch.stage === 'committing')) {
+    return [{ kind: 'reply-one-phase', replyTo: request.replyTo, digest: sealed.digest, answer: { kind: 'underway' } }]
   }
   switch (branch.stage) {
     case 'opening':
     case 'open': {
       if (branch.sealed !== undefined) return isSame ? join(branch, request) : [busy(sealed, request)]
       // The list names another opening, or none. The open branch is rolled back once the tombstone is durable.
-      if (!isOpening(branch, listed, named)) return [settle(sealed, request, unknownBranch)]
+      if (!isOpening(branch, listed, named)) return [abortWithTombstone(sealed, request, unknownBranch)]
       branch.sealed = sealed
       branch.onePhase = { ...request }
       const earlier = lastCall === undefined ? listed.calls : listed.calls - 1
@@ -773,46 +800,46 @@ function onePhaseRequested(
       return [busy(sealed, request)]
     case 'read-only':
       return isSame
-        ? [{ kind: 'tell', asker: request.asker, digest: sealed.digest, answer: { kind: 'read-only' } }]
-        : [settle(sealed, request, unknownBranch)]
-    case 'over':
-      return [settle(sealed, request, branch.reason ?? unknownBranch)]
+        ? [{ kind: 'reply-one-phase', replyTo: request.replyTo, digest: sealed.digest, answer: { kind: 'read-only' } }]
+        : [abortWithTombstone(sealed, request, unknownBranch)]
+    case 'rolled-back':
+      return [abortWithTombstone(sealed, request, branch.reason ?? unknownBranch)]
     case 'prepared':
     case 'uncertain':
-    case 'gone':
-      return [settle(sealed, request, unknownBranch)]
+    case 'released':
+      return [abortWithTombstone(sealed, request, unknownBranch)]
   }
 }
 
-/** Handles the result of a one-phase commit. If it is unknown, the resource settles it before a reply is sent. */
+/** Handles the result of a one-phase commit. If the result is unknown, writing a tombstone resolves the doubt before a reply is sent. */
 function commitEnded(branch: Branch, result: CommitResult): BranchEffect[] {
   const { sealed, onePhase } = branch
   if (branch.stage !== 'committing' || sealed === undefined || onePhase === undefined) return []
   const { digest } = sealed
   const results = oneShotResults(branch)
-  const known = results === undefined ? {} : { results }
+  const details = results === undefined ? {} : { results }
   switch (result.kind) {
     case 'committed':
-      branch.stage = 'gone'
-      return [{ kind: 'tell', asker: onePhase.asker, digest, answer: { kind: 'committed', ...known } }]
+      branch.stage = 'released'
+      return [{ kind: 'reply-one-phase', replyTo: onePhase.replyTo, digest, answer: { kind: 'committed', ...details } }]
     case 'read-only':
       // Operations that are declared read-only may run again if a client repeats its request for their values.
-      branch.stage = branch.nonce === undefined ? 'gone' : 'read-only'
+      branch.stage = branch.nonce === undefined ? 'released' : 'read-only'
       branch.calls.length = 0
-      return [{ kind: 'tell', asker: onePhase.asker, digest, answer: { kind: 'read-only', ...known } }]
+      return [{ kind: 'reply-one-phase', replyTo: onePhase.replyTo, digest, answer: { kind: 'read-only', ...details } }]
     case 'refused':
-      branch.stage = 'over'
+      branch.stage = 'rolled-back'
       branch.reason = result.reason
-      return [settle(sealed, onePhase, result.reason)]
+      return [abortWithTombstone(sealed, onePhase, result.reason)]
     case 'expired':
-      branch.stage = 'over'
+      branch.stage = 'rolled-back'
       branch.reason = expired
-      return [{ kind: 'tell', asker: onePhase.asker, digest, answer: { kind: 'expired' } }]
+      return [{ kind: 'reply-one-phase', replyTo: onePhase.replyTo, digest, answer: { kind: 'expired' } }]
     case 'exists':
     case 'busy':
-      branch.stage = 'over'
+      branch.stage = 'rolled-back'
       branch.reason = result.kind === 'exists' ? unknownBranch : uncertain
-      return [settle(sealed, onePhase, branch.reason)]
+      return [abortWithTombstone(sealed, onePhase, branch.reason)]
   }
 }
 
@@ -831,17 +858,17 @@ export function answerFor(row: Row, digest: Digest, reason: Reason): OnePhaseAns
   }
 }
 
-function join(branch: Branch, { asker }: OnePhaseRequest): BranchEffect[] {
-  if (branch.onePhase !== undefined) branch.onePhase.asker = asker
+function join(branch: Branch, { replyTo }: OnePhaseRequest): BranchEffect[] {
+  if (branch.onePhase !== undefined) branch.onePhase.replyTo = replyTo
   return []
 }
 
-function busy({ digest }: SealedList, { asker }: OnePhaseRequest): BranchEffect {
-  return { kind: 'tell', asker, digest, answer: { kind: 'busy' } }
+function busy({ digest }: SealedList, { replyTo }: OnePhaseRequest): BranchEffect {
+  return { kind: 'reply-one-phase', replyTo, digest, answer: { kind: 'busy' } }
 }
 
-function settle({ digest }: SealedList, { asker }: OnePhaseRequest, reason: Reason): BranchEffect {
-  return { kind: 'settle', asker, digest, reason }
+function abortWithTombstone({ digest }: SealedList, { replyTo }: OnePhaseRequest, reason: Reason): BranchEffect {
+  return { kind: 'abort-with-tombstone', replyTo, digest, reason }
 }
 
 const uncertain: Reason = {
@@ -854,15 +881,15 @@ const uncertain: Reason = {
 function fail(branch: Branch, reason: Reason, mustRollBack: boolean = branch.stage === 'open'): BranchEffect[] {
   const effects: BranchEffect[] = mustRollBack ? [{ kind: 'rollback' }] : []
   effects.push(...answerAll(branch, { kind: 'refused', reason }))
-  if (typeof branch.finishing === 'object')
+  if (typeof branch.endReadOnly === 'object')
     effects.push({
-      kind: 'finished',
-      asker: branch.finishing,
+      kind: 'reply-end-read-only',
+      replyTo: branch.endReadOnly,
       token: branch.token,
       answer: { kind: 'refused', reason },
     })
   branch.running = false
-  branch.stage = 'over'
+  branch.stage = 'rolled-back'
   branch.reason = reason
   if (branch.sealed !== undefined && branch.onePhase !== undefined) {
     effects.push(endOnePhase(branch, branch.onePhase, branch.sealed.digest, reason))
@@ -871,7 +898,7 @@ function fail(branch: Branch, reason: Reason, mustRollBack: boolean = branch.sta
   // Another copy of the one-shot may be prepared already, and hold the lock that this one failed on. Its vote counts.
   if (branch.sealed !== undefined) {
     branch.vote = refusedVote(reason)
-    effects.push({ kind: 'consult', sealed: branch.sealed, otherwise: branch.vote })
+    effects.push({ kind: 'vote-from-journal', sealed: branch.sealed, otherwise: branch.vote })
   }
   return effects
 }
@@ -880,11 +907,11 @@ function fail(branch: Branch, reason: Reason, mustRollBack: boolean = branch.sta
  * Gives up a branch because the instance stops. A one-shot gets `busy`, since its sender has all of it and retries at another instance. A
  * called branch is lost.
  */
-function leave(branch: Branch, reason: Reason): BranchEffect[] {
+function abandon(branch: Branch, reason: Reason): BranchEffect[] {
   const { sealed, onePhase, stage } = branch
   if (sealed === undefined || branch.nonce !== undefined) return fail(branch, reason)
   branch.running = false
-  branch.stage = 'gone'
+  branch.stage = 'released'
   branch.calls.length = 0
   return [
     ...(stage === 'open' ? [{ kind: 'rollback' } as const] : []),
@@ -893,35 +920,41 @@ function leave(branch: Branch, reason: Reason): BranchEffect[] {
 }
 
 /** Ends a failed one-phase commit: a tombstone is written before the reply, so that the id can never commit here (rule R9). */
-function endOnePhase(branch: Branch, { asker, again }: OnePhaseRequest, digest: Digest, reason: Reason): BranchEffect {
+function endOnePhase(
+  branch: Branch,
+  { replyTo, again }: OnePhaseRequest,
+  digest: Digest,
+  reason: Reason,
+): BranchEffect {
   // A copy may have timed out on the lock of another copy that still runs. The reply `busy` makes the client retry.
   const mayBeCopy = branch.nonce === undefined && (again || waitedForItself(branch.id, reason))
-  if (!mayBeCopy || reason.code !== reasonCodes.lockTimeout) return { kind: 'settle', asker, digest, reason }
-  branch.stage = 'gone'
-  return { kind: 'tell', asker, digest, answer: { kind: 'busy' } }
+  if (!mayBeCopy || reason.code !== reasonCodes.lockTimeout)
+    return { kind: 'abort-with-tombstone', replyTo, digest, reason }
+  branch.stage = 'released'
+  return { kind: 'reply-one-phase', replyTo, digest, answer: { kind: 'busy' } }
 }
 
 /** Replies to all calls that wait in a branch which runs none any more. */
 function answerAll({ calls }: Branch, result: CallOutcome): BranchEffect[] {
   const answers = calls.flatMap((call, position) =>
-    takeAskers(call).map((asker): BranchEffect => ({ kind: 'answer', asker, n: position + 1, result })),
+    takeWaiters(call).map((replyTo): BranchEffect => ({ kind: 'answer', replyTo, n: position + 1, result })),
   )
   calls.length = 0
   return answers
 }
 
-function takeAskers(call: BranchCall): readonly ReplyAddress[] {
-  const { askers } = call
-  call.askers = []
-  return askers
+function takeWaiters(call: BranchCall): readonly ReplyAddress[] {
+  const { waiters } = call
+  call.waiters = []
+  return waiters
 }
 
-function woke(branch: Branch, nowMs: number, limits: BranchLimits): BranchEffect[] {
+function timerFired(branch: Branch, nowMs: number, limits: BranchLimits): BranchEffect[] {
   const wakeAtMs = branchWakeAtMs(branch, limits)
   if (wakeAtMs === undefined || nowMs < wakeAtMs) return []
-  if (branch.stage !== 'uncertain') return fail(branch, nowMs >= branch.endsAtMs ? spent(branch) : idle(limits))
+  if (branch.stage !== 'uncertain') return fail(branch, nowMs >= branch.endsAtMs ? budgetSpent(branch) : idle(limits))
   branch.endsAtMs = nowMs + limits.inquireAfterMs
-  return [{ kind: 'look' }]
+  return [{ kind: 'read-row' }]
 }
 
 const released: Reason = {
@@ -930,8 +963,8 @@ const released: Reason = {
   retryable: true,
 }
 
-function spent({ stage, running, finishing, started, calls }: Branch): Reason {
-  const name = running && finishing === undefined ? calls[started - 1]?.name : undefined
+function budgetSpent({ stage, running, endReadOnly, started, calls }: Branch): Reason {
+  const name = running && endReadOnly === undefined ? calls[started - 1]?.name : undefined
   const meanwhile =
     name !== undefined
       ? `while ${name} ran`

@@ -40,30 +40,30 @@ export interface Addressee {
 
 /** A message that its sender may send, and that is valid on its subject. */
 export type Inbound =
-  | { readonly kind: 'call'; readonly message: Call; readonly asker: ReplyAddress }
-  /** A first call without a reply. Its client asks all instances which of them runs it. */
-  | { readonly kind: 'taken-call'; readonly message: Call; readonly asker: ReplyAddress }
-  /** A one-shot without a reply. Its client or its group asks all instances which of them runs it. */
+  | { readonly kind: 'call'; readonly message: Call; readonly replyTo: ReplyAddress }
+  /** A first call got no reply, so its client asks all instances which of them runs it. */
+  | { readonly kind: 'locate-call'; readonly message: Call; readonly replyTo: ReplyAddress }
+  /** A one-shot got no reply, so its client or its group asks all instances which of them runs it. */
   | {
-      readonly kind: 'taken-alone'
+      readonly kind: 'locate-one-phase'
       readonly message: Alone
       readonly listed: ListedBranch
-      readonly asker: ReplyAddress
+      readonly replyTo: ReplyAddress
     }
   | {
-      readonly kind: 'taken-prepare'
+      readonly kind: 'locate-prepare'
       readonly group: GroupId
       readonly message: Prepare
       readonly listed: ListedBranch
     }
   | { readonly kind: 'release'; readonly message: Release }
-  | { readonly kind: 'finish'; readonly message: Finish; readonly asker: ReplyAddress }
+  | { readonly kind: 'end-read-only'; readonly message: Finish; readonly replyTo: ReplyAddress }
   | {
-      readonly kind: 'alone'
+      readonly kind: 'one-phase'
       readonly message: Alone
       readonly listed: ListedBranch
       readonly named: boolean
-      readonly asker: ReplyAddress
+      readonly replyTo: ReplyAddress
     }
   | {
       readonly kind: 'prepare'
@@ -81,50 +81,57 @@ export type Inbound =
   | { readonly kind: 'end-call'; readonly from: GroupId; readonly message: EndCall }
   | Rejected
 
-/** A message that cannot be decoded, or that its sender may not send. `asker` gets an error if a reply is due. */
+/** A message that cannot be decoded, or that its sender may not send. `replyTo` gets an error if a reply is due. */
 export interface Rejected {
   readonly kind: 'rejected'
   readonly code: string
   readonly why: string
-  readonly asker?: ReplyAddress
+  readonly replyTo?: ReplyAddress
 }
 
 /** Reads a client's message: a first call to any instance, a request to all, or a message to this one (rule R15). */
-export function readClient(to: Addressee, arrived: BusMessage, place: 'any' | 'all' | 'own'): Inbound {
+export function readClient(to: Addressee, arrived: BusMessage, audience: 'any' | 'all' | 'instance'): Inbound {
   const owner = readOwner(arrived.subject)
   if (owner === undefined) return rejected('malformed-message', 'its subject does not end with the name of an owner')
   const packet = read(arrived)
-  if ('kind' in packet) return withAsker(packet, askerOf(to, arrived, owner, packet.request))
+  if ('kind' in packet) return withReplyTo(packet, replyAddressOf(to, arrived, owner, packet.request))
   const { message, request } = packet
-  const asker = askerOf(to, arrived, owner, request)
-  const refuse = (why: string): Inbound => withAsker(rejected('malformed-message', why), asker)
+  const replyTo = replyAddressOf(to, arrived, owner, request)
+  const refuse = (why: string): Inbound => withReplyTo(rejected('malformed-message', why), replyTo)
   if (message.type !== 'call' && message.type !== 'release' && message.type !== 'finish' && message.type !== 'alone')
     return refuse(`clients may not send ${message.type} on this subject`)
   if (parseId(message.id).owner !== owner) return refuse('the transaction belongs to another owner')
   if (message.type === 'release')
-    return place === 'all' ? refuse('release must not be sent to all instances') : { kind: 'release', message }
+    return audience === 'all' ? refuse('release must not be sent to all instances') : { kind: 'release', message }
   if (message.type === 'finish') {
-    if (place !== 'own') return refuse('finish must be sent to the instance that holds the branch')
-    return asker === undefined ? noInbox : { kind: 'finish', message, asker }
+    if (audience !== 'instance') return refuse('finish must be sent to the instance that holds the branch')
+    return replyTo === undefined ? noInbox : { kind: 'end-read-only', message, replyTo }
   }
-  if (message.type === 'alone') return readAlone(to, message, asker, place)
-  if (message.n > 1 && place !== 'own')
+  if (message.type === 'alone') return readOnePhase(to, message, replyTo, audience)
+  if (message.n > 1 && audience !== 'instance')
     return refuse('a later call must be sent to the instance that answered the first call')
-  return asker === undefined ? noInbox : { kind: place === 'all' ? 'taken-call' : 'call', message, asker }
+  return replyTo === undefined ? noInbox : { kind: audience === 'all' ? 'locate-call' : 'call', message, replyTo }
 }
 
 /** Reads a request for a one-phase commit, whose sender was checked before. The list must contain this participant. */
-function readAlone(
+function readOnePhase(
   { participant, instance }: Addressee,
   message: Alone,
-  asker: ReplyAddress | undefined,
-  place: 'any' | 'all' | 'own',
+  replyTo: ReplyAddress | undefined,
+  audience: 'any' | 'all' | 'instance',
 ): Inbound {
-  if (asker === undefined) return noInbox
+  if (replyTo === undefined) return noInbox
   const listed = branchOf(message.list, participant)
-  if (listed === undefined) return withAsker(notListed(participant), asker)
-  if (place === 'all') return listed.kind === 'oneShot' ? { kind: 'taken-alone', message, listed, asker } : notForAll
-  return { kind: 'alone', message, listed, asker, named: listed.kind === 'called' && listed.instance === instance }
+  if (listed === undefined) return withReplyTo(notListed(participant), replyTo)
+  if (audience === 'all')
+    return listed.kind === 'oneShot' ? { kind: 'locate-one-phase', message, listed, replyTo } : notForAll
+  return {
+    kind: 'one-phase',
+    message,
+    listed,
+    replyTo,
+    named: listed.kind === 'called' && listed.instance === instance,
+  }
 }
 
 // The list names the instance that has the branch.
@@ -137,7 +144,7 @@ export function readGroupToAll(to: Addressee, arrived: BusMessage): Inbound {
   if (inbound.kind !== 'prepare')
     return rejected('malformed-message', `${inbound.kind} must not be sent to all instances`)
   const { group, message, listed } = inbound
-  return listed.kind === 'oneShot' ? { kind: 'taken-prepare', group, message, listed } : notForAll
+  return listed.kind === 'oneShot' ? { kind: 'locate-prepare', group, message, listed } : notForAll
 }
 
 /** Reads a group's message about its own transactions. One about another group's is rejected (rule R15). */
@@ -155,9 +162,9 @@ export function readGroup(to: Addressee, arrived: BusMessage): Inbound {
     case 'hazardNoted':
       return groupOf(message.id) === group ? { kind: 'hazard-noted', group, message } : foreign
     case 'inquiryAnswer':
-      return speaksForItself(group, message) ? { kind: 'inquiry-answer', group, message } : foreign
+      return hasOnlyOwnTransactions(group, message) ? { kind: 'inquiry-answer', group, message } : foreign
     case 'sweepAnswer':
-      return speaksForItself(group, message) ? { kind: 'sweep-answer', group, message } : foreign
+      return hasOnlyOwnTransactions(group, message) ? { kind: 'sweep-answer', group, message } : foreign
     case 'announce':
       if (message.search !== undefined && groupOf(message.search) !== group) return foreign
       return { kind: 'announce', group, message }
@@ -172,7 +179,7 @@ const notAddressed = rejected('malformed-message', 'it is for another participan
 
 const foreign = rejected('malformed-message', 'the transaction belongs to another group')
 
-function speaksForItself(group: GroupId, { answers }: InquiryAnswer | SweepAnswer): boolean {
+function hasOnlyOwnTransactions(group: GroupId, { answers }: InquiryAnswer | SweepAnswer): boolean {
   return answers.every(({ id }: { readonly id: TransactionId }) => groupOf(id) === group)
 }
 
@@ -197,18 +204,18 @@ function read({ payload }: BusMessage): Packet | (Rejected & { readonly request?
   }
 }
 
-function askerOf(
+function replyAddressOf(
   { namespace }: Addressee,
-  { replyTo }: BusMessage,
+  { replyTo: inbox }: BusMessage,
   owner: OwnerName,
   request?: number,
 ): ReplyAddress | undefined {
-  if (replyTo === undefined || request === undefined || request === 0) return undefined
-  return isInboxOf(replyTo, namespace, owner) ? { inbox: replyTo, request } : undefined
+  if (inbox === undefined || request === undefined || request === 0) return undefined
+  return isInboxOf(inbox, namespace, owner) ? { inbox, request } : undefined
 }
 
-function withAsker({ kind, code, why }: Rejected, asker: ReplyAddress | undefined): Rejected {
-  return asker === undefined ? { kind, code, why } : { kind, code, why, asker }
+function withReplyTo({ kind, code, why }: Rejected, replyTo: ReplyAddress | undefined): Rejected {
+  return replyTo === undefined ? { kind, code, why } : { kind, code, why, replyTo }
 }
 
 // Without this check a client could make an instance publish to another client's inbox.

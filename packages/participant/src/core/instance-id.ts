@@ -7,7 +7,7 @@ import type { StoreIdentity } from './row.ts'
 const [storeLength, chanceLength, checkLength] = [7, 9, 4]
 
 /**
- * Makes the id of one run of a process from 12 random bytes. It includes a hash of the store, so that other instances can tell later which
+ * Makes the id of one run of a process from 12 random bytes. It includes a hash of the store, so that other instances can check later which
  * store this one used.
  */
 export function makeInstanceId(random: Uint8Array, store: StoreIdentity | undefined): InstanceId {

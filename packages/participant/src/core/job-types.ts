@@ -60,7 +60,7 @@ export interface CallBacklog {
 
 /** What the gauges of an instance show about its outbox. */
 export interface OutboxBacklog extends CallBacklog {
-  /** How long the oldest job has been due that the instance cannot run, because it lacks the operation or has not heard from the group, in ms. */
+  /** How long the oldest job has been due that the instance cannot run, because it lacks the operation or has received no message from the group, in ms. */
   readonly strandedForMs: number
 }
 
@@ -76,16 +76,16 @@ export interface FoundDestination extends Destination {
   readonly dueForMs: number
 }
 
-/** How a try ended. */
-export type TryResult =
+/** The result of one attempt of a job. */
+export type AttemptResult =
   | { readonly kind: 'done' }
-  /** The service refused the call for good: another try would do the same. With `hasUndo` its undo takes its place. */
-  | { readonly kind: 'refused'; readonly reason: Reason; readonly hasUndo?: boolean }
+  /** The service refused the job permanently, so it is not retried. With `hasCompensation`, its compensation replaces it. */
+  | { readonly kind: 'refused'; readonly reason: Reason; readonly hasCompensation?: boolean }
   | { readonly kind: 'failed'; readonly reason: Reason }
 
-/** What a store keeps of a schedule. */
+/** The stored state of a schedule. */
 export interface ScheduleRow {
-  /** The text of the instance that has looked last. */
+  /** The cron expression and time zone of the instance that checked the schedule last. */
   readonly text: string
   /** The last time that was done, by the wall clock. It only grows. A new text counts from here, too. */
   readonly lastMs: number

@@ -2,7 +2,7 @@ import { type Epoch, type GroupId, groupOf, parseId, type SweepAnswer, type Tran
 import { backoffMs } from '@verdict/runtime/internal'
 import type { BranchKey, Collected } from './row.ts'
 
-/** Limit on the groups whose floors are kept. A namespace has few. Rows of further groups are never deleted, since their age is unknown. */
+/** Limit on the groups whose floors are tracked. A namespace has few. Rows of further groups are never deleted, since their age is unknown. */
 const maxGroups = 1_024
 
 /** The floor of one group, and the progress of deleting the rows below it. */
@@ -13,21 +13,21 @@ interface GroupCleanup {
   floor: Epoch
   /**
    * The step of the present round. A round raises the floor, then reads the rows below it page by page. For each page it asks the group
-   * which committed rows it has deleted, and deletes those here, too. `rest`: between two rounds.
+   * which committed rows it has deleted, and deletes those here, too. `idle`: between two rounds.
    */
-  step: 'rest' | 'raise' | 'collect' | 'ask' | 'forget'
+  step: 'idle' | 'raise' | 'collect' | 'sweep' | 'forget'
   /** When the next round begins, or the step is retried. Undefined while there is nothing to do, or the resource is working. */
   atMs: number | undefined
   /** How often the step was tried in a row. */
   tries: number
   /** How many rounds in a row left rows that their group still needs. */
-  leavingRounds: number
+  retainingRounds: number
   /** Whether the present round leaves any such rows. */
-  leaves: boolean
+  retainsRows: boolean
   /** The last row of the page before. Undefined for the first page. */
   after: TransactionId | undefined
   /** Rows of the page for which the group has not answered yet. */
-  readonly asked: Map<TransactionId, BranchKey>
+  readonly unanswered: Map<TransactionId, BranchKey>
   /** Rows of the page that the group has deleted. */
   forgotten: readonly TransactionId[]
 }
@@ -45,14 +45,14 @@ export interface CleanupLimits {
 export type CleanupEvent =
   /** The resource's floors at the start. An earlier run of the process may have left rows below them. */
   | { readonly kind: 'started'; readonly floors: ReadonlyMap<GroupId, Epoch> }
-  | { readonly kind: 'heard'; readonly group: GroupId; readonly horizon: Epoch }
-  | { readonly kind: 'raised'; readonly group: GroupId; readonly floor: Epoch; readonly came: 'raised' | 'stood' }
+  | { readonly kind: 'horizon-seen'; readonly group: GroupId; readonly horizon: Epoch }
+  | { readonly kind: 'raised'; readonly group: GroupId; readonly floor: Epoch; readonly result: 'raised' | 'stood' }
   | { readonly kind: 'collected'; readonly group: GroupId; readonly collected: Collected }
   | { readonly kind: 'answered'; readonly group: GroupId; readonly answers: SweepAnswer['answers'] }
   | { readonly kind: 'forgot'; readonly group: GroupId }
   /** The resource failed to perform an effect. */
   | { readonly kind: 'failed'; readonly group: GroupId }
-  | { readonly kind: 'woke' }
+  | { readonly kind: 'timer' }
 
 export type CleanupEffect =
   | { readonly kind: 'raise'; readonly group: GroupId; readonly floor: Epoch }
@@ -67,25 +67,25 @@ export interface EventTime {
 }
 
 /** Whether the id is too old for a new branch at this participant. */
-export function isExpired(forgetting: CleanupState, id: TransactionId): boolean {
-  const memory = forgetting.get(groupOf(id))
-  return memory !== undefined && parseId(id).epoch <= memory.horizon
+export function isExpired(state: CleanupState, id: TransactionId): boolean {
+  const cleanup = state.get(groupOf(id))
+  return cleanup !== undefined && parseId(id).epoch <= cleanup.horizon
 }
 
 /** The highest horizon received from a group, or its floor. 0 if neither is known. */
-export function knownHorizon(forgetting: CleanupState, group: GroupId): number {
-  return forgetting.get(group)?.horizon ?? 0
+export function knownHorizon(state: CleanupState, group: GroupId): number {
+  return state.get(group)?.horizon ?? 0
 }
 
-/** When to send the event `woke`. */
-export function cleanupWakeAtMs(forgetting: CleanupState): number | undefined {
-  const times = [...forgetting.values()].flatMap(({ atMs }) => atMs ?? [])
+/** When to send the event `timer`. */
+export function cleanupWakeAtMs(state: CleanupState): number | undefined {
+  const times = [...state.values()].flatMap(({ atMs }) => atMs ?? [])
   return times.length === 0 ? undefined : Math.min(...times)
 }
 
 /** Advances the state in place, and returns the effects to perform. The same state, event and time always give the same result. */
 export function advanceCleanup(
-  forgetting: CleanupState,
+  state: CleanupState,
   event: CleanupEvent,
   moment: EventTime,
   limits: CleanupLimits,
@@ -93,30 +93,30 @@ export function advanceCleanup(
   switch (event.kind) {
     case 'started':
       for (const [group, floor] of event.floors) {
-        const left = { leavingRounds: 1, ...soon(moment, limits) }
-        forgetting.set(group, { ...blank, horizon: floor, floor, asked: new Map(), ...left })
+        const left = { retainingRounds: 1, ...soon(moment, limits) }
+        state.set(group, { ...blank, horizon: floor, floor, unanswered: new Map(), ...left })
       }
       return []
-    case 'woke':
-      return [...forgetting].flatMap(([group, memory]) =>
-        memory.atMs !== undefined && memory.atMs <= moment.nowMs ? perform(group, memory, moment, limits) : [],
+    case 'timer':
+      return [...state].flatMap(([group, cleanup]) =>
+        cleanup.atMs !== undefined && cleanup.atMs <= moment.nowMs ? perform(group, cleanup, moment, limits) : [],
       )
-    case 'heard':
-      heard(forgetting, event, moment, limits)
+    case 'horizon-seen':
+      horizonSeen(state, event, moment, limits)
       return []
     default: {
-      const memory = forgetting.get(event.group)
-      return memory === undefined ? [] : stepped(memory, event, moment, limits)
+      const cleanup = state.get(event.group)
+      return cleanup === undefined ? [] : stepped(cleanup, event, moment, limits)
     }
   }
 }
 
 const blank = {
-  step: 'rest',
+  step: 'idle',
   atMs: undefined,
   tries: 0,
-  leavingRounds: 0,
-  leaves: false,
+  retainingRounds: 0,
+  retainsRows: false,
   after: undefined,
   forgotten: [],
 } as const
@@ -129,66 +129,66 @@ function soon({ nowMs, fraction }: EventTime, { collectSpreadMs }: CleanupLimits
   return { atMs: nowMs + fraction * collectSpreadMs }
 }
 
-function heard(
-  forgetting: CleanupState,
-  { group, horizon }: Extract<CleanupEvent, { kind: 'heard' }>,
+function horizonSeen(
+  state: CleanupState,
+  { group, horizon }: Extract<CleanupEvent, { kind: 'horizon-seen' }>,
   moment: EventTime,
   limits: CleanupLimits,
 ): void {
-  const known = forgetting.get(group)
-  if (horizon <= (known?.horizon ?? 0) || (known === undefined && forgetting.size >= maxGroups)) return
-  const memory = known ?? { ...blank, horizon, floor: 0 as Epoch, asked: new Map() }
-  memory.horizon = horizon
-  forgetting.set(group, memory)
-  if (memory.step === 'rest') memory.atMs ??= soon(moment, limits).atMs
+  const existing = state.get(group)
+  if (horizon <= (existing?.horizon ?? 0) || (existing === undefined && state.size >= maxGroups)) return
+  const cleanup = existing ?? { ...blank, horizon, floor: 0 as Epoch, unanswered: new Map() }
+  cleanup.horizon = horizon
+  state.set(group, cleanup)
+  if (cleanup.step === 'idle') cleanup.atMs ??= soon(moment, limits).atMs
 }
 
-type Stepped = Exclude<CleanupEvent, { kind: 'started' | 'woke' | 'heard' }>
+type Stepped = Exclude<CleanupEvent, { kind: 'started' | 'timer' | 'horizon-seen' }>
 
 function stepped(
-  memory: GroupCleanup,
+  cleanup: GroupCleanup,
   event: Stepped,
   moment: EventTime,
   limits: CleanupLimits,
 ): readonly CleanupEffect[] {
   const { group } = event
-  const go = (step: GroupCleanup['step']): readonly CleanupEffect[] => {
-    memory.step = step
-    memory.tries = 0
-    return perform(group, memory, moment, limits)
+  const startStep = (step: GroupCleanup['step']): readonly CleanupEffect[] => {
+    cleanup.step = step
+    cleanup.tries = 0
+    return perform(group, cleanup, moment, limits)
   }
-  const goOn = (): readonly CleanupEffect[] => {
-    if (memory.asked.size > 0) return go('ask')
-    if (memory.after !== undefined) return go('collect')
-    memory.leavingRounds = memory.leaves ? memory.leavingRounds + 1 : 0
-    rest(memory, moment, limits)
+  const continueRound = (): readonly CleanupEffect[] => {
+    if (cleanup.unanswered.size > 0) return startStep('sweep')
+    if (cleanup.after !== undefined) return startStep('collect')
+    cleanup.retainingRounds = cleanup.retainsRows ? cleanup.retainingRounds + 1 : 0
+    endRound(cleanup, moment, limits)
     return []
   }
   switch (event.kind) {
     case 'raised':
-      memory.floor = event.floor
-      if (event.came === 'raised') return go('collect')
-      memory.leavingRounds = 0
-      rest(memory, moment, limits)
+      cleanup.floor = event.floor
+      if (event.result === 'raised') return startStep('collect')
+      cleanup.retainingRounds = 0
+      endRound(cleanup, moment, limits)
       return []
     case 'collected': {
       const { last, logged } = event.collected
-      memory.after = last
-      for (const row of logged) memory.asked.set(row.id, row)
-      return goOn()
+      cleanup.after = last
+      for (const row of logged) cleanup.unanswered.set(row.id, row)
+      return continueRound()
     }
     case 'answered': {
-      if (memory.step !== 'ask') return []
-      const answers = event.answers.filter(({ id }) => memory.asked.delete(id))
-      memory.forgotten = answers.filter(({ answer }) => answer === 'forgotten').map(({ id }) => id)
-      memory.leaves ||= memory.forgotten.length < answers.length
-      if (memory.forgotten.length > 0) return go('forget')
-      return answers.length > 0 ? goOn() : []
+      if (cleanup.step !== 'sweep') return []
+      const answers = event.answers.filter(({ id }) => cleanup.unanswered.delete(id))
+      cleanup.forgotten = answers.filter(({ answer }) => answer === 'forgotten').map(({ id }) => id)
+      cleanup.retainsRows ||= cleanup.forgotten.length < answers.length
+      if (cleanup.forgotten.length > 0) return startStep('forget')
+      return answers.length > 0 ? continueRound() : []
     }
     case 'forgot':
-      return goOn()
+      return continueRound()
     case 'failed':
-      memory.atMs = moment.nowMs + pauseMs(memory.tries, limits.maxInquiryPauseMs, moment, limits)
+      cleanup.atMs = moment.nowMs + pauseMs(cleanup.tries, limits.maxInquiryPauseMs, moment, limits)
       return []
   }
 }
@@ -197,36 +197,37 @@ function stepped(
  * Ends a round. The next one starts with a higher horizon. If rows were left behind, it starts after a pause: their group may need
  * thousands of them for as long as one participant is down.
  */
-function rest(memory: GroupCleanup, moment: EventTime, limits: CleanupLimits): void {
-  const { leavingRounds, horizon, floor } = memory
-  memory.step = 'rest'
-  memory.tries = 0
-  memory.after = undefined
-  memory.leaves = false
-  if (leavingRounds > 0) memory.atMs = moment.nowMs + pauseMs(leavingRounds, limits.maxCollectPauseMs, moment, limits)
-  else memory.atMs = horizon > floor ? soon(moment, limits).atMs : undefined
+function endRound(cleanup: GroupCleanup, moment: EventTime, limits: CleanupLimits): void {
+  const { retainingRounds, horizon, floor } = cleanup
+  cleanup.step = 'idle'
+  cleanup.tries = 0
+  cleanup.after = undefined
+  cleanup.retainsRows = false
+  if (retainingRounds > 0)
+    cleanup.atMs = moment.nowMs + pauseMs(retainingRounds, limits.maxCollectPauseMs, moment, limits)
+  else cleanup.atMs = horizon > floor ? soon(moment, limits).atMs : undefined
 }
 
 function perform(
   group: GroupId,
-  memory: GroupCleanup,
+  cleanup: GroupCleanup,
   moment: EventTime,
   limits: CleanupLimits,
 ): readonly CleanupEffect[] {
-  memory.tries += 1
-  memory.atMs = undefined
-  if (memory.step === 'rest') memory.step = memory.horizon > memory.floor ? 'raise' : 'collect'
-  switch (memory.step) {
+  cleanup.tries += 1
+  cleanup.atMs = undefined
+  if (cleanup.step === 'idle') cleanup.step = cleanup.horizon > cleanup.floor ? 'raise' : 'collect'
+  switch (cleanup.step) {
     case 'raise':
-      return [{ kind: 'raise', group, floor: memory.horizon }]
+      return [{ kind: 'raise', group, floor: cleanup.horizon }]
     case 'collect':
-      return [{ kind: 'collect', group, after: memory.after }]
-    case 'ask':
+      return [{ kind: 'collect', group, after: cleanup.after }]
+    case 'sweep':
       // The answer may be lost, or the group may have no leader.
-      memory.atMs = moment.nowMs + pauseMs(memory.tries, limits.maxInquiryPauseMs, moment, limits)
-      return [{ kind: 'sweep', group, rows: [...memory.asked.values()] }]
+      cleanup.atMs = moment.nowMs + pauseMs(cleanup.tries, limits.maxInquiryPauseMs, moment, limits)
+      return [{ kind: 'sweep', group, rows: [...cleanup.unanswered.values()] }]
     case 'forget':
-      return [{ kind: 'forget', group, ids: memory.forgotten }]
+      return [{ kind: 'forget', group, ids: cleanup.forgotten }]
   }
 }
 

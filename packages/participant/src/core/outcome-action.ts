@@ -102,7 +102,12 @@ export type OutcomeAction =
  * The result of one attempt. `again`: retry later. `changed`: the row was not the remembered one, so retry. `busy`: as `again`, with the resource's
  * error.
  */
-export type Attempt = OutcomeAction | 'again' | 'changed' | { readonly busy: Error } | { readonly failed: unknown }
+export type OutcomeAttempt =
+  | OutcomeAction
+  | 'again'
+  | 'changed'
+  | { readonly busy: Error }
+  | { readonly failed: unknown }
 
 /**
  * The table of rule R8: the action for a row and an answer. An open branch counts as `nothing`, and is rolled back before a tombstone is
@@ -131,7 +136,7 @@ function whenCommitted(
         ? { kind: 'finish', branch: row, ending: 'committed' }
         : { kind: 'hazard', hazard: 'other-branch-prepared' }
     case 'committed':
-      // The decision rests on the effects of another opening, not on these.
+      // The decision is based on the effects of another opening, not on these.
       return isSame(row, answer)
         ? { kind: 'acknowledge', applied: 'committed' }
         : { kind: 'hazard', hazard: 'other-branch-prepared' }

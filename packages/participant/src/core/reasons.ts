@@ -8,13 +8,13 @@ export const draining: Reason = {
 
 /**
  * @param capacity limit of the resource, which may be one of its options
- * @param taken used slots, `mine` of them by the owner of the transaction
+ * @param used the used slots, of which the owner of the transaction holds `usedByOwner`
  */
-export function overloaded(capacity: number, taken: number, owner: OwnerName, mine: number): Reason {
-  const left = taken < capacity ? '. The remaining capacity is reserved for other services' : ''
+export function overloaded(capacity: number, used: number, owner: OwnerName, usedByOwner: number): Reason {
+  const left = used < capacity ? '. The remaining capacity is reserved for other services' : ''
   return {
     code: reasonCodes.overloaded,
-    message: `This instance allows ${capacity} open or prepared branches (capacity of the resource). It has ${taken}, including ${mine} from ${owner}${left}. Try again later, or run more instances.`,
+    message: `This instance allows ${capacity} open or prepared branches (capacity of the resource). It has ${used}, including ${usedByOwner} from ${owner}${left}. Try again later, or run more instances.`,
     retryable: true,
   }
 }

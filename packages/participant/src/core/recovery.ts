@@ -35,15 +35,15 @@ interface Watched {
   readonly sinceMs: number
   /** Until then no inquiry is sent, since the leader is probably still committing. */
   readonly youngUntilMs: number
-  askAtMs: number
-  asked: number
+  inquireAtMs: number
+  inquiryCount: number
 }
 
 /** Branches in doubt, and when to inquire about them (rule R6). Plain data, changed by this file only. */
 export interface Recovery {
   readonly watched: Map<TransactionId, Watched>
   /** When to inquire about each of them. */
-  readonly schedule: TimerQueue<TransactionId>
+  readonly timers: TimerQueue<TransactionId>
   /** The highest term in which a leader of each group announced itself. */
   readonly terms: Map<GroupId, number>
   /** When the next wave of inquiries may be sent. */
@@ -62,7 +62,7 @@ export interface RecoveryLimits {
 /** `fraction` is a random number from [0, 1). */
 export type RecoveryEvent =
   /** This instance has prepared the branch. */
-  | { readonly kind: 'held'; readonly doubt: InDoubtBranch }
+  | { readonly kind: 'prepared'; readonly doubt: InDoubtBranch }
   /** The resource listed a prepared branch. `old`: it has been prepared for the minimum age. */
   | { readonly kind: 'found'; readonly doubt: InDoubtBranch; readonly old: boolean; readonly fraction: number }
   /** The branch is no longer prepared. */
@@ -70,8 +70,8 @@ export type RecoveryEvent =
   /** A leader announced itself, for the first time in its term or again. */
   | { readonly kind: 'announced'; readonly group: GroupId; readonly term: number; readonly fraction: number }
   /** NATS is connected again. Outcomes that were sent meanwhile are lost. */
-  | { readonly kind: 'regained'; readonly fraction: number }
-  | { readonly kind: 'woke'; readonly fraction: number }
+  | { readonly kind: 'reconnected'; readonly fraction: number }
+  | { readonly kind: 'timer'; readonly fraction: number }
 
 /** One message to one group. */
 export interface Inquire {
@@ -101,21 +101,21 @@ export function overdue(
 export function missing(
   { watched }: Recovery,
   listed: readonly { readonly id: TransactionId }[],
-  askedAtMs: number,
+  listedAtMs: number,
 ): readonly InDoubtBranch[] {
   const found = new Set(listed.map(({ id }) => id))
   return [...watched.values()].flatMap(({ doubt, youngUntilMs }) =>
-    youngUntilMs <= askedAtMs && !found.has(doubt.id) ? [doubt] : [],
+    youngUntilMs <= listedAtMs && !found.has(doubt.id) ? [doubt] : [],
   )
 }
 
 export function newRecovery(): Recovery {
-  return { watched: new Map(), schedule: new TimerQueue(), terms: new Map(), nextWaveMs: Number.NEGATIVE_INFINITY }
+  return { watched: new Map(), timers: new TimerQueue(), terms: new Map(), nextWaveMs: Number.NEGATIVE_INFINITY }
 }
 
 /** When the next wave of inquiries is due. Undefined if no branch is in doubt. */
-export function recoveryWakeAtMs({ schedule, nextWaveMs }: Recovery): number | undefined {
-  const nextMs = schedule.nextMs()
+export function recoveryWakeAtMs({ timers, nextWaveMs }: Recovery): number | undefined {
+  const nextMs = timers.nextMs()
   return nextMs === undefined ? undefined : Math.max(nextMs, nextWaveMs)
 }
 
@@ -127,7 +127,7 @@ export function advanceRecovery(
   limits: RecoveryLimits,
 ): readonly Inquire[] {
   switch (event.kind) {
-    case 'held':
+    case 'prepared':
       watch(recovery, event.doubt, nowMs, nowMs + limits.inquireAfterMs, nowMs + limits.inquireAfterMs)
       return []
     case 'found':
@@ -135,22 +135,35 @@ export function advanceRecovery(
       return []
     case 'ended':
       recovery.watched.delete(event.id)
-      recovery.schedule.set(event.id, undefined)
+      recovery.timers.set(event.id, undefined)
       return []
     case 'announced':
       announced(recovery, event, nowMs, limits)
       return []
-    case 'regained':
-      regained(recovery, event.fraction, nowMs, limits)
+    case 'reconnected':
+      reconnected(recovery, event.fraction, nowMs, limits)
       return []
-    case 'woke':
-      return ask(recovery, event.fraction, nowMs, limits)
+    case 'timer':
+      return nextInquiries(recovery, event.fraction, nowMs, limits)
   }
 }
 
-function watch(recovery: Recovery, doubt: InDoubtBranch, sinceMs: number, youngUntilMs: number, askAtMs: number): void {
-  recovery.watched.set(doubt.id, { doubt, group: groupOf(doubt.id), sinceMs, youngUntilMs, askAtMs, asked: 0 })
-  recovery.schedule.set(doubt.id, askAtMs)
+function watch(
+  recovery: Recovery,
+  doubt: InDoubtBranch,
+  sinceMs: number,
+  youngUntilMs: number,
+  inquireAtMs: number,
+): void {
+  recovery.watched.set(doubt.id, {
+    doubt,
+    group: groupOf(doubt.id),
+    sinceMs,
+    youngUntilMs,
+    inquireAtMs,
+    inquiryCount: 0,
+  })
+  recovery.timers.set(doubt.id, inquireAtMs)
 }
 
 function found(
@@ -159,13 +172,19 @@ function found(
   nowMs: number,
   { inquireAfterMs, inquirySpreadMs, maxDoubts }: RecoveryLimits,
 ): void {
-  const known = recovery.watched.get(doubt.id)
-  const isKnown = known?.doubt.digest === doubt.digest && known.doubt.token === doubt.token
-  if (isKnown && (known.doubt.list !== undefined || doubt.list === undefined)) return
-  if (known === undefined && recovery.watched.size >= maxDoubts) return
+  const existing = recovery.watched.get(doubt.id)
+  const isKnown = existing?.doubt.digest === doubt.digest && existing.doubt.token === doubt.token
+  if (isKnown && (existing.doubt.list !== undefined || doubt.list === undefined)) return
+  if (existing === undefined && recovery.watched.size >= maxDoubts) return
   const youngUntilMs = old ? nowMs : nowMs + inquireAfterMs
-  const sinceMs = known?.sinceMs ?? youngUntilMs - inquireAfterMs
-  watch(recovery, doubt, sinceMs, youngUntilMs, isKnown ? known.askAtMs : youngUntilMs + fraction * inquirySpreadMs)
+  const sinceMs = existing?.sinceMs ?? youngUntilMs - inquireAfterMs
+  watch(
+    recovery,
+    doubt,
+    sinceMs,
+    youngUntilMs,
+    isKnown ? existing.inquireAtMs : youngUntilMs + fraction * inquirySpreadMs,
+  )
 }
 
 function announced(
@@ -177,21 +196,21 @@ function announced(
   // A repeated announcement brings no new knowledge. The next inquiry is sent at its usual time.
   if (term <= (recovery.terms.get(group) ?? -1)) return
   recovery.terms.set(group, term)
-  const askAtMs = nowMs + fraction * inquirySpreadMs
+  const inquireAtMs = nowMs + fraction * inquirySpreadMs
   for (const entry of recovery.watched.values()) {
     if (entry.group !== group) continue
-    entry.asked = 0
-    entry.askAtMs = Math.max(entry.youngUntilMs, Math.min(entry.askAtMs, askAtMs))
-    recovery.schedule.set(entry.doubt.id, entry.askAtMs)
+    entry.inquiryCount = 0
+    entry.inquireAtMs = Math.max(entry.youngUntilMs, Math.min(entry.inquireAtMs, inquireAtMs))
+    recovery.timers.set(entry.doubt.id, entry.inquireAtMs)
   }
 }
 
 /** Inquires about all branches soon, the young ones too: other transactions wait for their locks, and time out within seconds. */
-function regained(recovery: Recovery, fraction: number, nowMs: number, { inquiryWaveMs }: RecoveryLimits): void {
+function reconnected(recovery: Recovery, fraction: number, nowMs: number, { inquiryWaveMs }: RecoveryLimits): void {
   for (const entry of recovery.watched.values()) {
-    entry.asked = 0
-    entry.askAtMs = Math.min(entry.askAtMs, nowMs + fraction * inquiryWaveMs)
-    recovery.schedule.set(entry.doubt.id, entry.askAtMs)
+    entry.inquiryCount = 0
+    entry.inquireAtMs = Math.min(entry.inquireAtMs, nowMs + fraction * inquiryWaveMs)
+    recovery.timers.set(entry.doubt.id, entry.inquireAtMs)
   }
 }
 
@@ -199,29 +218,34 @@ function regained(recovery: Recovery, fraction: number, nowMs: number, { inquiry
  * Makes one wave of inquiries: as many as one message carries. The rest follows in later waves, so that a group is not flooded after an
  * outage.
  */
-function ask(recovery: Recovery, fraction: number, nowMs: number, limits: RecoveryLimits): readonly Inquire[] {
-  const { watched, schedule } = recovery
+function nextInquiries(
+  recovery: Recovery,
+  fraction: number,
+  nowMs: number,
+  limits: RecoveryLimits,
+): readonly Inquire[] {
+  const { watched, timers } = recovery
   if (nowMs < recovery.nextWaveMs) return []
-  const asked = new Map<GroupId, HeldBranch[]>()
+  const byGroup = new Map<GroupId, HeldBranch[]>()
   let listed = 0
-  for (const id of schedule.takeDue(nowMs, maxIdsPerMessage)) {
+  for (const id of timers.takeDue(nowMs, maxIdsPerMessage)) {
     const entry = watched.get(id)
     if (entry === undefined) continue
     const { group, doubt } = entry
     listed += doubt.list?.length ?? 0
     if (listed > maxListedPerInquiry) {
-      schedule.set(id, entry.askAtMs)
+      timers.set(id, entry.inquireAtMs)
       continue
     }
-    const branches = asked.get(group) ?? []
-    asked.set(group, branches)
+    const branches = byGroup.get(group) ?? []
+    byGroup.set(group, branches)
     branches.push(doubt)
-    const pauseMs = backoffMs(limits.inquiryPauseMs, entry.asked, limits.maxInquiryPauseMs)
+    const pauseMs = backoffMs(limits.inquiryPauseMs, entry.inquiryCount, limits.maxInquiryPauseMs)
     // Between half and all of the pause, so that the instances of a participant do not inquire at the same moment.
-    entry.askAtMs = nowMs + pauseMs * (0.5 + fraction / 2)
-    entry.asked += 1
-    schedule.set(id, entry.askAtMs)
+    entry.inquireAtMs = nowMs + pauseMs * (0.5 + fraction / 2)
+    entry.inquiryCount += 1
+    timers.set(id, entry.inquireAtMs)
   }
-  if (asked.size > 0) recovery.nextWaveMs = nowMs + limits.inquiryWaveMs
-  return [...asked].map(([group, branches]) => ({ group, branches }))
+  if (byGroup.size > 0) recovery.nextWaveMs = nowMs + limits.inquiryWaveMs
+  return [...byGroup].map(([group, branches]) => ({ group, branches }))
 }

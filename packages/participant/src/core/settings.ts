@@ -83,7 +83,7 @@ export interface ParticipantSettings {
    * dropped, and a duplicate of such a call gets no reply.
    */
   readonly maxKeptBytes: number
-  /** How many finished branches the instance remembers, so that it can repeat a reply or a vote. */
+  /** How many ended branches the instance remembers, so that it can repeat a reply or a vote. */
   readonly maxNotes: number
   /**
    * The maximum number of concurrent vote lookups in the resource for one client, while no other client needs any.
@@ -113,7 +113,7 @@ export interface ParticipantSettings {
   readonly totalCallsAtOnce?: number
   /**
    * The time limit for one attempt of a deferred call, unless its operation sets `budgetMs`. An attempt is one local
-   * transaction, which holds its locks until it finishes. Values above 24 days count as 24 days.
+   * transaction, which holds its locks until it ends. Values above 24 days count as 24 days.
    */
   readonly callBudgetMs?: number
   /**
@@ -166,23 +166,23 @@ export const defaultSettings: CompleteSettings = {
  * The given settings, completed by the defaults.
  * @throws ParticipantError `bad-definition` for an unknown name, or a value that is no number.
  */
-export function readSettings(given: Partial<ParticipantSettings> = {}): CompleteSettings {
-  const fault = faultInOptions('settings', given, defaultSettings)
+export function readSettings(settings: Partial<ParticipantSettings> = {}): CompleteSettings {
+  const fault = faultInOptions('settings', settings, defaultSettings)
   if (fault !== undefined) throw new ParticipantError('bad-definition', fault)
-  const said = Object.entries(given).filter(([, value]) => value !== undefined)
-  for (const [name, value] of said) {
+  const entries = Object.entries(settings).filter(([, value]) => value !== undefined)
+  for (const [name, value] of entries) {
     if (typeof value === 'number' && value >= 0) continue
     throw new ParticipantError(
       'bad-definition',
       `settings.${name} is ${describeValue(value)}: expected a number, 0 or more.`,
     )
   }
-  if (given.totalCallsAtOnce === 0 && given.callsAtOnce !== 0)
+  if (settings.totalCallsAtOnce === 0 && settings.callsAtOnce !== 0)
     throw new ParticipantError(
       'bad-definition',
       'settings.totalCallsAtOnce is 0: expected 1 or more. To leave deferred calls to other instances, set callsAtOnce to 0.',
     )
   // In 0.3.0, callsAtOnce limited all operations together.
-  const totalCallsAtOnce = given.callsAtOnce ?? defaultSettings.totalCallsAtOnce
-  return { ...defaultSettings, totalCallsAtOnce, ...Object.fromEntries(said) }
+  const totalCallsAtOnce = settings.callsAtOnce ?? defaultSettings.totalCallsAtOnce
+  return { ...defaultSettings, totalCallsAtOnce, ...Object.fromEntries(entries) }
 }

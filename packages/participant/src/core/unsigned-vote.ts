@@ -46,7 +46,7 @@ const alreadyAborted: Reason = {
   retryable: true,
 }
 
-/** The vote for a list with this digest, by the row that the resource has (rules R4, R5). Without a row it is `otherwise`. */
+/** The vote for a list with this digest, according to the journal row (rules R4, R5). Without a row it is `otherwise`. */
 export function voteFor(row: Row, digest: Digest, otherwise: UnsignedVote): UnsignedVote {
   switch (row.state) {
     case 'prepared':

@@ -65,7 +65,7 @@ export class AdmissionQueue<Item extends Admittable> {
   readonly #counts = new Map<OwnerName, number>()
   readonly #queues = new Map<OwnerName, Map<Item, Waiting>>()
   readonly #queued: FairQuota
-  /** The last two owners that requested a slot. They tell whether another owner is active. */
+  /** The last two owners that requested a slot. They show whether another owner is active. */
   #recentOwners: readonly RecentOwner[] = []
 
   constructor(context: Pick<InstanceContext, 'facts' | 'settings' | 'world' | 'instrumentation'>) {

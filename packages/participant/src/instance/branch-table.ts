@@ -7,16 +7,16 @@ import type { BranchRunner } from './branch-runner.ts'
 /** How many branches of one instance are in each state. */
 export type BranchCounts = Readonly<Record<'waiting' | 'open' | 'prepared', number>>
 
-/** The branches that one instance knows: live ones, and some that have finished. */
+/** The branches that one instance knows: live ones, and some that have ended. */
 export class BranchTable {
   /** Branches that hold something in the resource, or will. */
   readonly #live = new Map<TransactionId, BranchRunner>()
-  readonly #finished: BoundedMap<TransactionId, BranchRunner>
+  readonly #retired: BoundedMap<TransactionId, BranchRunner>
   /** Ids that have an outcome here. No branch of theirs runs again. */
   readonly #ended: BoundedMap<TransactionId, true>
 
   constructor(maxNotes: number) {
-    this.#finished = new BoundedMap(maxNotes)
+    this.#retired = new BoundedMap(maxNotes)
     this.#ended = new BoundedMap(maxNotes)
   }
 
@@ -40,9 +40,9 @@ export class BranchTable {
     return this.#live.get(id)
   }
 
-  /** Finds a live or a finished branch. */
+  /** Finds a live or a retired branch. */
   find(id: TransactionId): BranchRunner | undefined {
-    return this.#live.get(id) ?? this.#finished.get(id)
+    return this.#live.get(id) ?? this.#retired.get(id)
   }
 
   /** The trace context of a branch that was opened here. */
@@ -50,7 +50,7 @@ export class BranchTable {
     return this.find(id)?.branch.trace
   }
 
-  /** The row, as far as memory tells. Undefined if only the resource can tell. */
+  /** The journal row that follows from the state in memory. Undefined if the row has to be read from the resource. */
   row(id: TransactionId): Row | undefined {
     const runner = this.#live.get(id)
     return runner && rowOf(runner.branch)
@@ -67,22 +67,22 @@ export class BranchTable {
   }
 
   add(runner: BranchRunner): void {
-    this.#finished.delete(runner.id)
+    this.#retired.delete(runner.id)
     this.#live.set(runner.id, runner)
   }
 
-  /** Moves a branch to the finished ones. False if that was done before. */
+  /** Moves a branch to the retired ones. False if that was done before. */
   retire(runner: BranchRunner): boolean {
     const { id, branch } = runner
     if (this.#live.get(id) !== runner) return false
     this.#live.delete(id)
-    if (branch.stage !== 'gone') this.#finished.set(id, runner)
+    if (branch.stage !== 'released') this.#retired.set(id, runner)
     return true
   }
 
   /** Remembers that the id has an outcome. */
   ended(id: TransactionId): void {
-    this.#finished.delete(id)
+    this.#retired.delete(id)
     this.#ended.set(id, true)
   }
 }

@@ -24,14 +24,14 @@ import {
   branchWakeAtMs,
   canOpenAgain,
   canRunAgain,
-  type FinishAnswer,
-  isDenied,
-  isFinished,
+  type EndReadOnlyAnswer,
+  hasEnded,
+  isContradictedBy,
   mayBeDropped,
   newBranch,
   newOneShot,
   type OnePhaseRequest,
-  voteFromStore,
+  voteFromJournal,
 } from '../core/branch.ts'
 import type { Inbound } from '../core/inbound.ts'
 import { usedOtherStore } from '../core/instance-id.ts'
@@ -65,8 +65,8 @@ export class Branches {
   readonly #rollbacks = new Set<Promise<void>>()
   /** Callbacks of committed branches that are running. */
   readonly #callbacks = new Set<Promise<void>>()
-  /** Functions that take a reply to `finish`, for clients of this process. */
-  readonly #localAskers = new WeakMap<ReplyAddress, (answer: FinishAnswer) => void>()
+  /** For clients of this process, the functions that receive the reply to `endReadOnly`. */
+  readonly #localReplyHandlers = new WeakMap<ReplyAddress, (answer: EndReadOnlyAnswer) => void>()
 
   constructor(
     context: InstanceContext,
@@ -81,7 +81,7 @@ export class Branches {
     this.#inDoubt = inDoubt
     this.#cleanup = cleanup
     this.#onePhase = new OnePhaseOutcomes(context, (id) => this.ended(id, 'aborted'))
-    this.#wakeTimers = new WakeTimers(context, (runner) => this.#apply(runner, { kind: 'woke' }))
+    this.#wakeTimers = new WakeTimers(context, (runner) => this.#apply(runner, { kind: 'timer' }))
     this.#admission = admission
   }
 
@@ -95,112 +95,125 @@ export class Branches {
     return this.#table.counts(this.#admission.waiting.filter((one) => one instanceof BranchRunner).length)
   }
 
-  call({ message, asker }: Arrived<'call'>): void {
+  call({ message, replyTo }: Arrived<'call'>): void {
     const { id, token } = message
     const runner = token === undefined ? undefined : this.#table.find(id)
-    if (token === undefined) this.#firstCall(message, asker)
+    if (token === undefined) this.#firstCall(message, replyTo)
     else if (runner === undefined) {
-      this.#context.publisher.result(asker, message, undefined, { kind: 'refused', reason: unknownBranch })
-    } else this.#apply(runner, { kind: 'called', token, call: arrivedCall(message, asker) })
+      this.#context.publisher.result(replyTo, message, undefined, { kind: 'refused', reason: unknownBranch })
+    } else this.#apply(runner, { kind: 'called', token, call: arrivedCall(message, replyTo) })
   }
 
   /**
-   * Handles the question which instance runs a call. An instance that does not know the call offers to take it, if it has a slot. Otherwise
-   * it stays silent (rule R5).
+   * Handles a client's search for the instance that runs a call. An instance that does not know the call offers to take it if it has a slot, and otherwise does
+   * not reply (rule R5).
    */
-  takenCall({ message, asker }: Arrived<'taken-call'>): void {
+  locateCall({ message, replyTo }: Arrived<'locate-call'>): void {
     const runner = this.#table.find(message.id)
     if (runner === undefined) {
-      if (this.#wouldTake(message.id)) this.#context.publisher.result(asker, message, undefined, { kind: 'free' })
+      if (this.#wouldTake(message.id)) this.#context.publisher.result(replyTo, message, undefined, { kind: 'free' })
       return
     }
     if (runner.branch.nonce !== message.nonce) return
-    this.#apply(runner, { kind: 'asked-for', call: arrivedCall(message, asker) })
+    this.#apply(runner, { kind: 'locate-requested', call: arrivedCall(message, replyTo) })
   }
 
-  /** Handles the same question for a one-shot. An unknown one is not looked up in the resource: a copy of it that runs finds the row. */
-  takenPrepare({ message, listed }: Arrived<'taken-prepare'>): void {
+  /** Handles the same search for a one-shot. An unknown one is not looked up in the resource: a copy of it that runs finds the row. */
+  locatePrepare({ message, listed }: Arrived<'locate-prepare'>): void {
     const { id, list, digest } = message
-    const known = this.#table.find(id)
-    if (known !== undefined && !canRunAgain(known.branch, digest)) {
-      this.#apply(known, { kind: 'prepare-asked', sealed: { list, digest }, listed, named: false, ofAll: true })
+    const existing = this.#table.find(id)
+    if (existing !== undefined && !canRunAgain(existing.branch, digest)) {
+      this.#apply(existing, {
+        kind: 'prepare-requested',
+        sealed: { list, digest },
+        listed,
+        named: false,
+        isBroadcast: true,
+      })
     } else if (this.#wouldTake(id)) this.#context.publisher.vote(id, digest, busyNothing)
   }
 
-  takenOnePhase({ message, listed, asker }: Arrived<'taken-alone'>): void {
-    const { id, list, digest, again, lastHeard } = message
-    const known = this.#table.find(id)
-    if (known !== undefined) {
-      const request = { asker, again }
-      this.#apply(known, { kind: 'alone-asked', sealed: { list, digest }, listed, named: false, request, ofAll: true })
+  locateOnePhase({ message, listed, replyTo }: Arrived<'locate-one-phase'>): void {
+    const { id, list, digest, again, lastHeard: lastContact } = message
+    const existing = this.#table.find(id)
+    if (existing !== undefined) {
+      const request = { replyTo, again }
+      this.#apply(existing, {
+        kind: 'one-phase-requested',
+        sealed: { list, digest },
+        listed,
+        named: false,
+        request,
+        isBroadcast: true,
+      })
     } else if (this.#table.hasEnded(id)) {
-      void this.#onePhase.look({ id, digest, asker }, unknownBranch)
-    } else if (this.#wouldTake(id) && !(lastHeard && usedOtherStore(lastHeard, this.#context.facts.store))) {
-      this.#context.publisher.onePhaseAnswer(asker, id, digest, { kind: 'free' })
+      void this.#onePhase.replyFromJournal({ id, digest, replyTo }, unknownBranch)
+    } else if (this.#wouldTake(id) && !(lastContact && usedOtherStore(lastContact, this.#context.facts.store))) {
+      this.#context.publisher.onePhaseAnswer(replyTo, id, digest, { kind: 'free' })
     }
   }
 
   release({ id, token }: Release): void {
     const runner = this.#table.live(id)
-    if (runner !== undefined) this.#apply(runner, { kind: 'released', token })
+    if (runner !== undefined) this.#apply(runner, { kind: 'release-requested', token })
   }
 
   /** Handles a client's request to end a branch that has only read. Only the instance that holds the branch is asked (rule R9). */
-  finish({ message, asker }: Arrived<'finish'>): void {
+  endReadOnly({ message, replyTo }: Arrived<'end-read-only'>): void {
     const { id, token, calls } = message
     const runner = this.#table.find(id)
     if (runner === undefined)
-      this.#context.publisher.finished(asker, message, { kind: 'refused', reason: unknownBranch })
-    else this.#apply(runner, { kind: 'finish-asked', token, calls, asker })
+      this.#context.publisher.endReadOnlyAnswer(replyTo, message, { kind: 'refused', reason: unknownBranch })
+    else this.#apply(runner, { kind: 'end-read-only-requested', token, calls, replyTo })
   }
 
   /** Does the same for a client of this process, without a message. */
-  #finishHere(runner: BranchRunner, asked: Parameters<LocalBranch['finish']>[0]): Promise<FinishAnswer> {
-    const { promise, resolve } = Promise.withResolvers<FinishAnswer>()
-    const asker: ReplyAddress = { inbox: '', request: 0 }
-    this.#localAskers.set(asker, resolve)
-    this.#apply(runner, { kind: 'finish-asked', ...asked, asker })
+  #endReadOnlyLocally(runner: BranchRunner, request: Parameters<LocalBranch['finish']>[0]): Promise<EndReadOnlyAnswer> {
+    const { promise, resolve } = Promise.withResolvers<EndReadOnlyAnswer>()
+    const replyTo: ReplyAddress = { inbox: '', request: 0 }
+    this.#localReplyHandlers.set(replyTo, resolve)
+    this.#apply(runner, { kind: 'end-read-only-requested', ...request, replyTo })
     return promise
   }
 
-  #finished({ id }: BranchRunner, { asker, token, answer }: Effect<'finished'>): void {
-    const take = this.#localAskers.get(asker)
-    if (take === undefined) this.#context.publisher.finished(asker, { id, token }, answer)
+  #replyEndReadOnly({ id }: BranchRunner, { replyTo, token, answer }: Effect<'reply-end-read-only'>): void {
+    const take = this.#localReplyHandlers.get(replyTo)
+    if (take === undefined) this.#context.publisher.endReadOnlyAnswer(replyTo, { id, token }, answer)
     else take(answer)
   }
 
   prepare({ message, listed, named }: Arrived<'prepare'>): void {
     const { id, list, digest, operations } = message
     const sealed = { list, digest }
-    const known = this.#table.find(id)
-    const isAnew = known === undefined || canRunAgain(known.branch, digest)
-    if (listed.kind === 'oneShot' && operations !== undefined && isAnew && !this.#table.hasEnded(id)) {
+    const existing = this.#table.find(id)
+    const mayRun = existing === undefined || canRunAgain(existing.branch, digest)
+    if (listed.kind === 'oneShot' && operations !== undefined && mayRun && !this.#table.hasEnded(id)) {
       this.#oneShot(message, operations)
-    } else if (known !== undefined) {
-      this.#apply(known, { kind: 'prepare-asked', sealed, listed, named })
+    } else if (existing !== undefined) {
+      this.#apply(existing, { kind: 'prepare-requested', sealed, listed, named })
     } else {
-      const { otherwise } = voteFromStore(sealed, listed, named)
+      const { otherwise } = voteFromJournal(sealed, listed, named)
       void this.#voter.vote(id, sealed, otherwise)
     }
   }
 
-  commitOnePhase({ message, listed, named, asker }: Arrived<'alone'>): void {
-    const { id, list, digest, operations, lastCall: last, leftMs, again, lastHeard } = message
-    const known = this.#table.find(id)
-    const question = { id, digest, asker }
-    const request = { asker, again }
-    const ranAt = listed.kind === 'called' ? listed.instance : lastHeard
-    if (known !== undefined) {
+  commitOnePhase({ message, listed, named, replyTo }: Arrived<'one-phase'>): void {
+    const { id, list, digest, operations, lastCall: last, leftMs, again, lastHeard: lastContact } = message
+    const existing = this.#table.find(id)
+    const inquiry = { id, digest, replyTo }
+    const request = { replyTo, again }
+    const ranAt = listed.kind === 'called' ? listed.instance : lastContact
+    if (existing !== undefined) {
       const lastCall = last && { operation: last, leftMs }
-      this.#apply(known, { kind: 'alone-asked', sealed: { list, digest }, listed, named, request, lastCall })
+      this.#apply(existing, { kind: 'one-phase-requested', sealed: { list, digest }, listed, named, request, lastCall })
     } else if (ranAt !== undefined && usedOtherStore(ranAt, this.#context.facts.store)) {
-      void this.#onePhase.look(question, unknownBranch)
+      void this.#onePhase.replyFromJournal(inquiry, unknownBranch)
     } else if (operations === undefined || this.#table.hasEnded(id)) {
-      void this.#onePhase.settle(question, unknownBranch)
+      void this.#onePhase.abortWithTombstone(inquiry, unknownBranch)
     } else {
       const reason = this.#refusalOf(id)
-      if (reason === draining && again) this.#context.publisher.onePhaseAnswer(asker, id, digest, { kind: 'busy' })
-      else if (reason !== undefined) void this.#onePhase.settle(question, reason)
+      if (reason === draining && again) this.#context.publisher.onePhaseAnswer(replyTo, id, digest, { kind: 'busy' })
+      else if (reason !== undefined) void this.#onePhase.abortWithTombstone(inquiry, reason)
       else this.#beginOneShot(message, operations, request)
     }
   }
@@ -230,7 +243,7 @@ export class Branches {
     this.#callbacks.add(running)
   }
 
-  /** Does what waits for the commit of a branch whose one-phase commit had no reply from the resource, if its row exists. */
+  /** After a one-phase commit with an unknown result, reads the journal row. If the branch has committed, starts its callbacks and jobs. */
   async #checkCommitted(runner: BranchRunner): Promise<void> {
     if (!runner.awaitsCommit) return
     const row = await this.#voter.look(runner.id)
@@ -247,11 +260,11 @@ export class Branches {
     const runner = this.#table.live(id)
     if (runner === undefined) return
     this.#apply(runner, { kind: 'ended' })
-    if (runner.branch.stage === 'gone') this.#free(runner)
+    if (runner.branch.stage === 'released') this.#free(runner)
   }
 
   /**
-   * Reads the row of an id. If memory says `prepared` and the row does not, the branch is removed from memory: a failover, an operator or
+   * Reads the row of an id. If the branch is `prepared` in memory but not in the row, the branch is removed from memory: a failover, an operator or
    * another instance has ended it.
    * Two such branches stay in doubt. A committed one, since an operator may have committed it against the outcome, which only an inquiry
    * brings here (rule R16). And a lost one-shot, whose vote the next sweep revokes (rule R13).
@@ -262,7 +275,7 @@ export class Branches {
     // A branch that is prepared during the look may not be in the row yet.
     const remembered = before?.branch.stage === 'prepared' ? before : undefined
     const row = await this.#context.resource.look(id)
-    if (remembered !== undefined && remembered === this.#table.live(id) && isDenied(remembered.branch, row)) {
+    if (remembered !== undefined && remembered === this.#table.live(id) && isContradictedBy(remembered.branch, row)) {
       const isLostOneShot = row.state === 'nothing' && remembered.branch.nonce === undefined
       if (row.state === 'committed' || isLostOneShot) this.#forget(id)
       else this.notPrepared(id)
@@ -273,7 +286,7 @@ export class Branches {
 
   /**
    * Handles a branch that was prepared, and that the resource does not list. If it is lost without an outcome, its vote is revoked, so that
-   * the other branches do not commit. Returns false if the resource cannot tell now. Never rejects.
+   * the other branches do not commit. Returns false if the resource cannot be read now. Never rejects.
    */
   async missed({ id, digest }: InDoubtBranch): Promise<boolean> {
     const { state } = await this.#voter.look(id)
@@ -285,27 +298,27 @@ export class Branches {
   /** Rolls open branches back. One-shots are left to other instances. Prepared branches stay for those, or for the next start. */
   async stop(): Promise<void> {
     for (const runner of this.#table.all) {
-      if (mayBeDropped(runner.branch)) this.#apply(runner, { kind: 'left', reason: draining })
+      if (mayBeDropped(runner.branch)) this.#apply(runner, { kind: 'instance-stopping', reason: draining })
     }
     await Promise.all(this.#rollbacks)
     this.#wakeTimers.stop()
   }
 
-  #firstCall(message: Call, asker: ReplyAddress): void {
+  #firstCall(message: Call, replyTo: ReplyAddress): void {
     const { id, nonce, trace } = message
     const { world, settings } = this.#context
-    const known = this.#table.find(id)
-    const call = arrivedCall(message, asker)
+    const existing = this.#table.find(id)
+    const call = arrivedCall(message, replyTo)
     if (this.#table.hasEnded(id)) {
-      this.#context.publisher.result(asker, message, undefined, { kind: 'busy' })
+      this.#context.publisher.result(replyTo, message, undefined, { kind: 'busy' })
       return
     }
-    if (known !== undefined && !canOpenAgain(known.branch, nonce)) {
-      this.#apply(known, { kind: 'first-called', nonce, call })
+    if (existing !== undefined && !canOpenAgain(existing.branch, nonce)) {
+      this.#apply(existing, { kind: 'first-called', nonce, call })
       return
     }
     const reason = this.#refusalOf(id, message.args)
-    if (reason !== undefined) this.#context.publisher.result(asker, message, undefined, { kind: 'refused', reason })
+    if (reason !== undefined) this.#context.publisher.result(replyTo, message, undefined, { kind: 'refused', reason })
     else this.#begin(newBranch({ id, token: this.#newToken(), nonce, trace }, call, world.clock.nowMs(), settings))
   }
 
@@ -339,7 +352,7 @@ export class Branches {
   #refusalOf(id: TransactionId, args?: Payload): Reason | undefined {
     if (this.#cleanup.isExpired(id)) return expired
     const { isDraining, outbox } = this.#context
-    // An instance that stops passes on the deferred calls that it keeps, by transactions of its own.
+    // A stopping instance still accepts the transactions with which its relay forwards jobs.
     if (isDraining() && !(args !== undefined && outbox.isRelaying(args))) return draining
     return this.#admission.refusal(ownerOf(id))
   }
@@ -349,7 +362,7 @@ export class Branches {
   }
 
   #begin({ branch, effects }: ReturnType<typeof newBranch>): void {
-    const runner = new BranchRunner(this.#context, branch, (asked) => this.#finishHere(runner, asked))
+    const runner = new BranchRunner(this.#context, branch, (request) => this.#endReadOnlyLocally(runner, request))
     this.#table.add(runner)
     for (const effect of effects) this.#perform(runner, effect)
     this.#wakeTimers.set(runner)
@@ -387,7 +400,7 @@ export class Branches {
     this.#context.instrumentation.stepped(branch, event, effects)
     if (branch.stage !== before) runner.report()
     // Before the effects, since they may look the branch up.
-    if (isFinished(branch)) this.#retire(runner)
+    if (hasEnded(branch)) this.#retire(runner)
     for (const effect of effects) this.#perform(runner, effect)
     this.#wakeTimers.set(runner)
   }
@@ -408,15 +421,15 @@ export class Branches {
       case 'run':
         instrumentation.answering(id, effect.n, () => void runner.run(effect).then(next))
         return
-      case 'finish':
+      case 'end-read-only':
         void runner.endReadOnly().then((result) => {
           // A branch that was given up meanwhile frees its slot when it is rolled back.
           if (result.kind !== 'written' && branch.stage === 'open') this.#free(runner)
-          next({ kind: 'finish-ended', result })
+          next({ kind: 'end-read-only-completed', result })
         })
         return
-      case 'finished':
-        this.#finished(runner, effect)
+      case 'reply-end-read-only':
+        this.#replyEndReadOnly(runner, effect)
         return
       case 'prepare':
         this.#prepareBranch(runner, effect)
@@ -428,43 +441,45 @@ export class Branches {
           if (result.kind === 'committed' || result.kind === 'read-only') this.#committed(runner)
         })
         return
-      case 'tell':
+      case 'reply-one-phase':
         this.#sendOnePhaseAnswer(runner, effect)
         return
-      case 'settle':
-        void this.#onePhase.settle({ id, ...effect }, effect.reason).then(() => this.#checkCommitted(runner))
+      case 'abort-with-tombstone':
+        void this.#onePhase
+          .abortWithTombstone({ id, ...effect }, effect.reason)
+          .then(() => this.#checkCommitted(runner))
         return
       case 'rollback':
         this.#rollback(runner)
         return
       case 'answer':
-        publisher.result(effect.asker, { id, n: effect.n }, branch.token, effect.result)
+        publisher.result(effect.replyTo, { id, n: effect.n }, branch.token, effect.result)
         return
       case 'vote':
         publisher.vote(id, effect.digest, effect.vote)
         return
-      case 'consult':
+      case 'vote-from-journal':
         instrumentation.answering(
           id,
           effect.sealed.digest,
           () => void this.#voter.vote(id, effect.sealed, effect.otherwise),
         )
         return
-      case 'look':
+      case 'read-row':
         void this.#voter.look(id).then((row) => {
-          next({ kind: 'looked', row })
-          if (runner.branch.stage === 'gone') this.#free(runner)
+          next({ kind: 'row-read', row })
+          if (runner.branch.stage === 'released') this.#free(runner)
         })
         return
-      case 'held':
-        this.#hold(runner, effect)
+      case 'track-in-doubt':
+        this.#trackInDoubt(runner, effect)
         return
     }
   }
 
-  #sendOnePhaseAnswer({ id, took }: BranchRunner, { asker, digest, answer }: Effect<'tell'>): void {
+  #sendOnePhaseAnswer({ id, took }: BranchRunner, { replyTo, digest, answer }: Effect<'reply-one-phase'>): void {
     const isFirst = took !== undefined && (answer.kind === 'committed' || answer.kind === 'read-only')
-    this.#context.publisher.onePhaseAnswer(asker, id, digest, isFirst ? { ...answer, took } : answer)
+    this.#context.publisher.onePhaseAnswer(replyTo, id, digest, isFirst ? { ...answer, took } : answer)
     if (answer.kind !== 'committed') return
     this.#context.emit({ kind: 'finished', id, outcome: 'committed' })
     this.ended(id, 'committed')
@@ -477,7 +492,7 @@ export class Branches {
     })
   }
 
-  #hold({ id, branch }: BranchRunner, { sealed }: Effect<'held'>): void {
+  #trackInDoubt({ id, branch }: BranchRunner, { sealed }: Effect<'track-in-doubt'>): void {
     const { token, trace } = branch
     const { list, digest } = sealed
     this.#context.emit({ kind: 'prepared', id, digest, token })
@@ -512,7 +527,7 @@ export class Branches {
   }
 }
 
-/** The timers that send `woke` to branches. A timer that is too early is kept: that costs less than a new one for each call. */
+/** The timers that send the event `timer` to branches. A timer that is too early is kept: that costs less than a new one for each call. */
 export class WakeTimers {
   readonly #context: Pick<InstanceContext, 'world' | 'settings'>
   readonly #wake: (runner: BranchRunner) => void

@@ -46,6 +46,6 @@ function readInput(what: string, args: Payload): unknown {
 }
 
 function describe({ message, path = [] }: StandardSchemaV1.Issue): string {
-  const place = path.map((part) => String(typeof part === 'object' ? part.key : part)).join('.')
-  return place === '' ? message : `${place}: ${message}`
+  const location = path.map((part) => String(typeof part === 'object' ? part.key : part)).join('.')
+  return location === '' ? message : `${location}: ${message}`
 }

@@ -50,7 +50,7 @@ export class InDoubtBranches {
 
   /** This instance has prepared the branch. */
   prepared(doubt: InDoubtBranch): void {
-    this.#apply({ kind: 'held', doubt })
+    this.#apply({ kind: 'prepared', doubt })
   }
 
   /** The resource listed the branch. `old`: it has been prepared for the minimum age. */
@@ -70,7 +70,7 @@ export class InDoubtBranches {
 
   /** NATS is connected again. Outcomes that were sent meanwhile are lost. */
   reconnected(): void {
-    this.#apply({ kind: 'regained', fraction: this.#context.world.random.fraction() })
+    this.#apply({ kind: 'reconnected', fraction: this.#context.world.random.fraction() })
   }
 
   /**
@@ -79,14 +79,14 @@ export class InDoubtBranches {
    */
   async sweep(minAgeMs: number = this.#context.settings.inquireAfterMs): Promise<void> {
     const { resource, settings, world, emit } = this.#context
-    const askedAtMs = world.clock.nowMs()
+    const listedAtMs = world.clock.nowMs()
     try {
       const rows = await resource.inDoubt(minAgeMs, settings.maxDoubts)
       for (const row of rows) this.found(row, true)
       // A full list contains only the oldest branches, so none can be missing from it.
-      const gone = rows.length < settings.maxDoubts ? missing(this.#recovery, rows, askedAtMs) : []
-      // One after another, which leaves look-ups for votes. If the resource cannot tell, the rest waits for the next sweep.
-      for (const doubt of gone) if (this.#stopped || !(await this.#missed(doubt))) break
+      const unlisted = rows.length < settings.maxDoubts ? missing(this.#recovery, rows, listedAtMs) : []
+      // One after another, which leaves look-ups for votes. If the resource cannot be read, the rest waits for the next sweep.
+      for (const doubt of unlisted) if (this.#stopped || !(await this.#missed(doubt))) break
     } catch (error) {
       emit({ kind: 'failed', what: 'sweeping for prepared branches', error })
     }
@@ -128,7 +128,7 @@ export class InDoubtBranches {
     const { clock, random } = this.#context.world
     const timer = clock.after(wakeAtMs - clock.nowMs(), () => {
       this.#timer = undefined
-      this.#apply({ kind: 'woke', fraction: random.fraction() })
+      this.#apply({ kind: 'timer', fraction: random.fraction() })
     })
     this.#timer = { atMs: wakeAtMs, timer }
   }

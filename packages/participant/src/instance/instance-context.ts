@@ -27,7 +27,7 @@ export interface InstanceContext {
   readonly emit: (event: ParticipantEvent) => void
   /** Reports an unexpected error of user code or of the resource. */
   readonly threw: (id: TransactionId, what: string, error: unknown) => void
-  /** Counts a message that was dropped because this limit was met. */
+  /** Counts a message that was dropped because this limit was reached. */
   readonly dropped: (limit: keyof CompleteSettings) => void
   /** Whether the instance stops, and refuses new branches. */
   readonly isDraining: () => boolean

@@ -3,26 +3,26 @@ import type { CallBacklog } from '../core/job-types.ts'
 import { version } from '../telemetry/version.ts'
 import type { InstanceContext } from './instance-context.ts'
 
-/** How long a report waits for the store. An operator who looks waits hardly longer. */
+/** How long a report waits for the store, so that a store that hangs does not delay an operator's command. */
 const examineMs = 1_000
 
-/** What an instance knows of itself. */
-export interface OwnFacts {
+/** The state of an instance that its report includes. */
+export interface InstanceState {
   /** How many branches are prepared here. */
   readonly prepared: number
   readonly calls: CallBacklog | undefined
 }
 
-/** Describes an instance and its store to the leaders that request it, for people. */
+/** Describes an instance and its store to the leaders that request it, so that operators can see them. */
 export class InstanceReporter {
   readonly #context: InstanceContext
-  readonly #own: () => OwnFacts
+  readonly #readState: () => InstanceState
   /** Several groups may request a report at the same time. */
   #examining: Promise<StoreCondition> | undefined
 
-  constructor(context: InstanceContext, own: () => OwnFacts) {
+  constructor(context: InstanceContext, readState: () => InstanceState) {
     this.#context = context
-    this.#own = own
+    this.#readState = readState
   }
 
   /** Sends a report to a group. Never rejects. */
@@ -30,7 +30,7 @@ export class InstanceReporter {
     const { facts, publisher, resource, isDraining } = this.#context
     const condition = resource.examine && (await this.#examine(resource.examine.bind(resource)))
     if (isDraining()) return
-    const { prepared, calls } = this.#own()
+    const { prepared, calls } = this.#readState()
     publisher.describe(group, {
       version,
       prepared,
@@ -40,7 +40,7 @@ export class InstanceReporter {
     })
   }
 
-  /** The condition of the store, or that it does not tell it. */
+  /** Returns the condition of the store, or a finding that the store could not be examined. */
   async #examine(examine: () => Promise<StoreCondition>): Promise<StoreCondition> {
     const { world, emit } = this.#context
     this.#examining ??= examine()
@@ -73,8 +73,8 @@ function unexamined(what: string, cure: string): StoreCondition {
 
 /** The condition with as many findings, and as much text, as a message takes. */
 function fitting({ findings, old, ...left }: StoreCondition): StoreCondition {
-  const told = findings
+  const trimmed = findings
     .slice(0, maxStoreFindings)
     .map(({ severity, what, cure }) => ({ severity, what: cutText(what), cure: cutText(cure) }))
-  return { ...left, findings: told, ...(old?.length && { old: old.slice(0, maxStoreFindings) }) }
+  return { ...left, findings: trimmed, ...(old?.length && { old: old.slice(0, maxStoreFindings) }) }
 }

@@ -50,8 +50,8 @@ export interface InstanceOptions {
   readonly local: AnyOperation
   /** Takes code of this process, for the branch of one instance. */
   readonly accept: (instance: InstanceId, work: (context: object) => Promise<void>) => LocalWork
-  /** How the instance passes calls on. Undefined if this process has no client. */
-  readonly connectPassing: OutboxOptions['connect']
+  /** Connects the client of the relay. Undefined if this process has no client. */
+  readonly connectRelay: OutboxOptions['connect']
   readonly resource: Resource<object>
   readonly schedules: OutboxOptions['schedules']
   readonly jobOptions: OutboxOptions['jobOptions']
@@ -82,8 +82,8 @@ export class Instance {
   /** Undefined for a store that does not identify itself. */
   readonly #storeCheck: StoreCheck | undefined
   /** Subscriptions to messages that any instance may take. */
-  #shared: readonly Subscription[] = []
-  readonly #own: readonly Subscription[]
+  #queueSubscriptions: readonly Subscription[] = []
+  readonly #instanceSubscriptions: readonly Subscription[]
   /** Subscribes to these messages. From then on there are new branches. */
   readonly #takeCalls: () => void
   /** The error with which NATS refused a subscription. An instance without all of them must not start. */
@@ -116,7 +116,7 @@ export class Instance {
     await instance.#orStop(() => instance.#subscribed())
     await instance.#inDoubt.sweep(migrate && 0) // a migration may wait for the locks of the youngest branches, too
     storeCheck?.onConflict((error) => {
-      // The process goes on without this instance. The event tells why.
+      // The process goes on without this instance. The event reports why.
       instance.#context.emit({ kind: 'failed', what: 'checking the store of the participant', error })
       void instance.stop()
     })
@@ -138,7 +138,7 @@ export class Instance {
     floors: ReadonlyMap<GroupId, Epoch>,
     storeCheck: StoreCheck | undefined,
   ) {
-    const { participant, operations, local, accept, connectPassing, resource, namespace, world, settings, observer } =
+    const { participant, operations, local, accept, connectRelay, resource, namespace, world, settings, observer } =
       options
     const of = subjects(namespace)
     this.id = id
@@ -195,7 +195,7 @@ export class Instance {
         instrumentation.refused(limit)
       },
       isDraining: () => this.#isDraining,
-      takesCalls: () => this.#shared.length > 0 && !this.#isDraining,
+      takesCalls: () => this.#queueSubscriptions.length > 0 && !this.#isDraining,
       changed: () => this.#checkIdle(),
     }
     this.#inDoubt = new InDoubtBranches(this.#context, (doubt) => this.#branches.missed(doubt))
@@ -204,9 +204,9 @@ export class Instance {
     const outbox: Outbox = new Outbox(outboxHost(this.#context, admission), {
       schedules: options.schedules,
       jobOptions: options.jobOptions,
-      own: { name: participant, accept: (work) => accept(this.id, work) },
-      connect: connectPassing,
-      askGroups: () => storeCheck?.askGroups(),
+      localParticipant: { name: participant, accept: (work) => accept(this.id, work) },
+      connect: connectRelay,
+      queryGroups: () => storeCheck?.queryGroups(),
     })
     this.#outbox = outbox
     storeCheck?.onGroup((group) => outbox.onGroupSeen(group))
@@ -217,34 +217,34 @@ export class Instance {
     }))
     this.#journalSearch = new JournalSearch(this.#context)
     this.#phaseTwo = new PhaseTwo(this.#context, this.#branches, table, this.#inDoubt, this.#cleanup)
-    const turns = new FairQueue(world, (subject, why) => this.#reject(subject, why))
-    const me: Addressee = { namespace, participant, instance: this.id }
-    const clientsTo = (place: 'any' | 'all' | 'own') => (message: BusMessage) =>
-      this.#take(message, readClient(me, message, place))
-    const groups = (message: BusMessage): void => this.#take(message, readGroup(me, message))
-    const groupsToAll = (message: BusMessage): void => this.#take(message, readGroupToAll(me, message))
+    const fairQueue = new FairQueue(world, (subject, why) => this.#reject(subject, why))
+    const addressee: Addressee = { namespace, participant, instance: this.id }
+    const clientsTo = (audience: 'any' | 'all' | 'instance') => (message: BusMessage) =>
+      this.#dispatch(message, readClient(addressee, message, audience))
+    const groups = (message: BusMessage): void => this.#dispatch(message, readGroup(addressee, message))
+    const groupsToAll = (message: BusMessage): void => this.#dispatch(message, readGroupToAll(addressee, message))
     const onRefused = (error: Error): void => {
       this.#refused ??= error
     }
     const onForeign = (subject: string): void => this.#reject(subject, foreignMessage().message)
-    const mine = { onRefused, onForeign }
-    const regained = world.bus.whenRegained?.(() => {
+    const handlers = { onRefused, onForeign }
+    const reconnects = world.bus.whenRegained?.(() => {
       this.#inDoubt.reconnected()
-      storeCheck?.askGroups()
+      storeCheck?.queryGroups()
     })
-    this.#own = [
-      ...(regained === undefined ? [] : [regained]),
-      turns.subscribe(of.call(participant, this.id, '*'), clientsTo('own'), mine),
-      turns.subscribe(of.takenCall(participant, '*'), clientsTo('all'), mine),
-      turns.subscribe(of.controlInstance('*', participant, this.id), groups, mine),
-      turns.subscribe(of.controlAll('*', participant), groupsToAll, mine),
-      turns.subscribe(of.news('*'), groups, mine),
+    this.#instanceSubscriptions = [
+      ...(reconnects === undefined ? [] : [reconnects]),
+      fairQueue.subscribe(of.call(participant, this.id, '*'), clientsTo('instance'), handlers),
+      fairQueue.subscribe(of.takenCall(participant, '*'), clientsTo('all'), handlers),
+      fairQueue.subscribe(of.controlInstance('*', participant, this.id), groups, handlers),
+      fairQueue.subscribe(of.controlAll('*', participant), groupsToAll, handlers),
+      fairQueue.subscribe(of.news('*'), groups, handlers),
     ]
     this.#takeCalls = () => {
       outbox.start()
-      this.#shared = [
-        turns.subscribe(of.firstCall(participant, '*'), clientsTo('any'), { queue, ...mine }),
-        turns.subscribe(of.control('*', participant), groups, { queue, ...mine }),
+      this.#queueSubscriptions = [
+        fairQueue.subscribe(of.firstCall(participant, '*'), clientsTo('any'), { queue, ...handlers }),
+        fairQueue.subscribe(of.control('*', participant), groups, { queue, ...handlers }),
       ]
     }
   }
@@ -280,7 +280,7 @@ export class Instance {
   }
 
   /**
-   * Stops the instance. It takes no new branches, and waits up to `drainMs` for open and prepared ones, and for the deferred calls that they keep. It leaves
+   * Stops the instance. It takes no new branches, and waits up to `drainMs` for open and prepared ones, and for the jobs that they store. It leaves
    * the rest to other instances or to the next start. Idempotent.
    */
   stop(): Promise<void> {
@@ -290,7 +290,7 @@ export class Instance {
 
   async #drainAndStop(): Promise<void> {
     this.#isDraining = true
-    for (const subscription of this.#shared) subscription.unsubscribe()
+    for (const subscription of this.#queueSubscriptions) subscription.unsubscribe()
     this.#outbox.drain()
     await this.#idle(this.#options.settings.drainMs)
     await this.#outbox.close()
@@ -300,23 +300,23 @@ export class Instance {
     this.#context.stuckBranches.stop()
     this.#cleanup.stop()
     this.#context.instrumentation.stop()
-    for (const subscription of this.#own) subscription.unsubscribe()
+    for (const subscription of this.#instanceSubscriptions) subscription.unsubscribe()
     this.#storeCheck?.stop()
     await stopResource(this.#options.resource)
   }
 
   /**
-   * Resolves once no branch is open or in doubt here, and no deferred call is due. For tests.
+   * Runs all due jobs, and resolves once no branch is open or in doubt here. For tests.
    * @param upTo deferred calls that wait until then are due now
-   * @returns whether one was made, or passed on
+   * @returns whether a job was run or forwarded
    */
-  async settle(upTo?: Date): Promise<boolean> {
+  async waitUntilIdle(upTo?: Date): Promise<boolean> {
     return await this.#outbox.runDue(() => this.#idle(), upTo)
   }
 
-  /** Deletes deferred calls without making them. For tests. */
-  dropCalls(...gone: Parameters<Outbox['drop']>): Promise<void> {
-    return this.#outbox.drop(...gone)
+  /** Deletes jobs without running them. For tests. */
+  dropJobs(...args: Parameters<Outbox['drop']>): Promise<void> {
+    return this.#outbox.drop(...args)
   }
 
   async #idle(withinMs?: number): Promise<void> {
@@ -336,7 +336,7 @@ export class Instance {
     this.#whenIdle.clear()
   }
 
-  #take(message: BusMessage, inbound: Inbound): void {
+  #dispatch(message: BusMessage, inbound: Inbound): void {
     const { instrumentation } = this.#context
     if ('group' in inbound) {
       this.#cleanup.horizonSeen(inbound.group, inbound.message.horizon)
@@ -346,22 +346,24 @@ export class Instance {
       case 'call':
         this.#contain(inbound.message.id, () => instrumentation.arrived(inbound, () => this.#branches.call(inbound)))
         return
-      case 'taken-call':
-        this.#contain(inbound.message.id, () => this.#branches.takenCall(inbound))
+      case 'locate-call':
+        this.#contain(inbound.message.id, () => this.#branches.locateCall(inbound))
         return
-      case 'taken-alone':
-        this.#contain(inbound.message.id, () => this.#branches.takenOnePhase(inbound))
+      case 'locate-one-phase':
+        this.#contain(inbound.message.id, () => this.#branches.locateOnePhase(inbound))
         return
-      case 'taken-prepare':
-        this.#contain(inbound.message.id, () => this.#branches.takenPrepare(inbound))
+      case 'locate-prepare':
+        this.#contain(inbound.message.id, () => this.#branches.locatePrepare(inbound))
         return
       case 'release':
         this.#contain(inbound.message.id, () => this.#branches.release(inbound.message))
         return
-      case 'finish':
-        this.#contain(inbound.message.id, () => instrumentation.arrived(inbound, () => this.#branches.finish(inbound)))
+      case 'end-read-only':
+        this.#contain(inbound.message.id, () =>
+          instrumentation.arrived(inbound, () => this.#branches.endReadOnly(inbound)),
+        )
         return
-      case 'alone':
+      case 'one-phase':
         this.#contain(inbound.message.id, () =>
           instrumentation.arrived(inbound, () => this.#branches.commitOnePhase(inbound)),
         )
@@ -395,7 +397,7 @@ export class Instance {
         return
       case 'rejected':
         this.#reject(message.subject, inbound.why)
-        if (inbound.asker !== undefined) this.#context.publisher.failure(inbound.asker, inbound.code, inbound.why)
+        if (inbound.replyTo !== undefined) this.#context.publisher.failure(inbound.replyTo, inbound.code, inbound.why)
         return
     }
   }

@@ -24,7 +24,7 @@ export class JournalCleanup {
   /** @param floors those of the resource at the start */
   constructor(context: InstanceContext, floors: ReadonlyMap<GroupId, Epoch>) {
     this.#context = context
-    this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'woke' }))
+    this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'timer' }))
     this.#apply({ kind: 'started', floors })
   }
 
@@ -35,7 +35,7 @@ export class JournalCleanup {
 
   /** Takes the horizon that each message of a group carries. */
   horizonSeen(group: GroupId, horizon: Epoch): void {
-    if (horizon > knownHorizon(this.#state, group)) this.#apply({ kind: 'heard', group, horizon })
+    if (horizon > knownHorizon(this.#state, group)) this.#apply({ kind: 'horizon-seen', group, horizon })
   }
 
   answered(group: GroupId, answers: SweepAnswer['answers']): void {
@@ -63,20 +63,20 @@ export class JournalCleanup {
       return
     }
     try {
-      this.#apply(await this.#ask(effect))
+      this.#apply(await this.#callResource(effect))
     } catch (error) {
       emit({ kind: 'failed', what: 'deleting old rows of the journal', error })
       this.#apply({ kind: 'failed', group })
     }
   }
 
-  async #ask(effect: Exclude<CleanupEffect, { kind: 'sweep' }>): Promise<CleanupEvent> {
+  async #callResource(effect: Exclude<CleanupEffect, { kind: 'sweep' }>): Promise<CleanupEvent> {
     const { resource, emit } = this.#context
     const { group } = effect
     switch (effect.kind) {
       case 'raise': {
         const { floor } = effect
-        return { kind: 'raised', group, floor, came: await resource.raiseFloor(group, floor) }
+        return { kind: 'raised', group, floor, result: await resource.raiseFloor(group, floor) }
       }
       case 'collect': {
         const collected = await resource.collect(group, maxIdsPerMessage, effect.after)

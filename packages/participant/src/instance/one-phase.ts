@@ -3,69 +3,69 @@ import { FairQuota } from '@verdict/runtime'
 import { answerFor, type OnePhaseAnswer } from '../core/branch.ts'
 import type { InstanceContext } from './instance-context.ts'
 
-/** A client's question about the outcome of its one-phase commit. */
+/** A client's request for the outcome of its one-phase commit. */
 export interface OnePhaseInquiry {
   readonly id: TransactionId
   readonly digest: Digest
-  readonly asker: ReplyAddress
+  readonly replyTo: ReplyAddress
 }
 
-/** Replies to clients how a one-phase commit ended. Each reply states what a durable row says (rule R9). */
+/** Sends clients the outcome of a one-phase commit. Each reply is based on a durable journal row (rule R9). */
 export class OnePhaseOutcomes {
   readonly #context: InstanceContext
   /** Called when an id is aborted here, so that no branch of it runs again. */
   readonly #onAborted: (id: TransactionId) => void
   /** Inquiries that are being answered, by owner. */
-  readonly #settling: FairQuota
+  readonly #inProgress: FairQuota
 
   constructor(context: InstanceContext, onAborted: (id: TransactionId) => void) {
     this.#context = context
     this.#onAborted = onAborted
-    this.#settling = new FairQuota(context.settings.maxLooks)
+    this.#inProgress = new FairQuota(context.settings.maxLooks)
   }
 
   /** Whether no inquiry is being answered. */
   get isIdle(): boolean {
-    return this.#settling.total === 0
+    return this.#inProgress.total === 0
   }
 
-  /** Writes a tombstone and replies `aborted`. If a row exists, replies with what it says. Never rejects. */
-  settle(question: OnePhaseInquiry, reason: Reason): Promise<void> {
-    return this.#find(question, () => this.#writeTombstone(question, reason))
+  /** Writes a tombstone and replies `aborted`. If a row already exists, replies with its outcome. Never rejects. */
+  abortWithTombstone(inquiry: OnePhaseInquiry, reason: Reason): Promise<void> {
+    return this.#reply(inquiry, () => this.#writeTombstone(inquiry, reason))
   }
 
   /**
-   * Replies with what the row says. Without a row the reply is `busy`: the branch ran on another store, and may be committed there. It
-   * stays in doubt until an instance on that store is asked. Never rejects.
+   * Replies with the outcome in the row. Without a row the reply is `busy`, because the branch ran on another store and may be committed there. The transaction
+   * stays in doubt until the request reaches an instance on that store. Never rejects.
    */
-  look(question: OnePhaseInquiry, reason: Reason): Promise<void> {
-    const { id, digest } = question
-    return this.#find(question, async () => answerFor(await this.#context.resource.look(id), digest, reason))
+  replyFromJournal(inquiry: OnePhaseInquiry, reason: Reason): Promise<void> {
+    const { id, digest } = inquiry
+    return this.#reply(inquiry, async () => answerFor(await this.#context.resource.look(id), digest, reason))
   }
 
-  async #find(question: OnePhaseInquiry, find: () => Promise<OnePhaseAnswer>): Promise<void> {
-    const { id, digest, asker } = question
+  async #reply(inquiry: OnePhaseInquiry, find: () => Promise<OnePhaseAnswer>): Promise<void> {
+    const { id, digest, replyTo } = inquiry
     const { dropped, publisher } = this.#context
     const owner = ownerOf(id)
-    if (this.#settling.isSpent(owner)) {
+    if (this.#inProgress.isSpent(owner)) {
       dropped('maxLooks')
-      publisher.onePhaseAnswer(asker, id, digest, { kind: 'busy' })
+      publisher.onePhaseAnswer(replyTo, id, digest, { kind: 'busy' })
       return
     }
-    this.#settling.take(owner)
+    this.#inProgress.take(owner)
     const answer = await this.#answer(id, find)
-    this.#settling.giveBack(owner)
+    this.#inProgress.giveBack(owner)
     if (answer.kind === 'aborted') this.#onAborted(id)
-    publisher.onePhaseAnswer(asker, id, digest, answer)
+    publisher.onePhaseAnswer(replyTo, id, digest, answer)
     this.#context.changed()
   }
 
   async #writeTombstone({ id, digest }: OnePhaseInquiry, reason: Reason): Promise<OnePhaseAnswer> {
     const { resource, emit } = this.#context
-    const buried = await resource.tombstone(id, digest)
-    // No copy of the id can commit any more. Whether an earlier one has, no row tells.
-    if (buried === 'busy' || buried === 'expired') return { kind: buried }
-    if (buried === 'exists') return answerFor(await resource.look(id), digest, reason)
+    const written = await resource.tombstone(id, digest)
+    // No copy of the id can commit any more, but no row shows whether an earlier copy has.
+    if (written === 'busy' || written === 'expired') return { kind: written }
+    if (written === 'exists') return answerFor(await resource.look(id), digest, reason)
     emit({ kind: 'finished', id, outcome: 'aborted' })
     return { kind: 'aborted', reason }
   }

@@ -11,13 +11,13 @@ import { messageOf } from '@verdict/protocol/internal'
 import { FairQuota, type Timer } from '@verdict/runtime'
 import { backoffMs } from '@verdict/runtime/internal'
 import {
-  type Attempt,
   actionFor,
   canDecideFromMemory,
   type GroupAnswer,
   isOutcome,
   type Origin,
   type OutcomeAction,
+  type OutcomeAttempt,
   type PendingOutcome,
 } from '../core/outcome-action.ts'
 import type { Row } from '../core/row.ts'
@@ -64,7 +64,7 @@ export class PhaseTwo {
   }
 
   /**
-   * Applies a group's answer. At most one answer of an id is applied at a time. An outcome replaces an answer that is none, never the
+   * Applies a group's answer. At most one answer of an id is applied at a time. An outcome replaces an answer without an outcome, never the
    * reverse.
    */
   apply(id: TransactionId, answer: GroupAnswer, origin: Origin): void {
@@ -82,8 +82,8 @@ export class PhaseTwo {
     }
     this.#pending.set(id, pending)
     this.#shares.take(owner)
-    void this.#endInTime(id).catch((error: unknown) => {
-      this.#over(id)
+    void this.#applyWithRetries(id).catch((error: unknown) => {
+      this.#complete(id)
       this.#context.stuckBranches.poisoned(id, error)
       this.#context.changed()
     })
@@ -100,26 +100,27 @@ export class PhaseTwo {
     for (const pause of this.#pauses) pause.cancel()
   }
 
-  async #endInTime(id: TransactionId): Promise<void> {
+  async #applyWithRetries(id: TransactionId): Promise<void> {
     const { settings, emit, instrumentation } = this.#context
     for (let attempt = 1; ; attempt += 1) {
       const pending = this.#pending.get(id)
       if (pending === undefined || this.#stopped) return
-      const came = await instrumentation.trying(id, pending, attempt, () => this.#attempt(id, pending))
-      instrumentation.tried(id, pending, came)
-      const isOver = typeof came === 'object' && 'kind' in came
+      const result = await instrumentation.trying(id, pending, attempt, () => this.#attempt(id, pending))
+      instrumentation.tried(id, pending, result)
+      const isOver = typeof result === 'object' && 'kind' in result
       if (isOver && this.#pending.get(id) === pending) break
       if (isOver) continue
-      if (typeof came === 'object' && 'failed' in came) emit({ kind: 'retrying', id, attempt, error: came.failed })
+      if (typeof result === 'object' && 'failed' in result)
+        emit({ kind: 'retrying', id, attempt, error: result.failed })
       const longestMs =
-        came !== 'changed' && this.#isStuck(id, pending, came) ? settings.maxStuckRetryMs : settings.maxRetryMs
+        result !== 'changed' && this.#isStuck(id, pending, result) ? settings.maxStuckRetryMs : settings.maxRetryMs
       await this.#pause(backoffMs(settings.retryMs, attempt - 1, longestMs))
     }
-    this.#over(id)
+    this.#complete(id)
     this.#context.changed()
   }
 
-  #over(id: TransactionId): void {
+  #complete(id: TransactionId): void {
     if (this.#pending.delete(id)) this.#shares.giveBack(ownerOf(id))
   }
 
@@ -127,19 +128,19 @@ export class PhaseTwo {
   #isStuck(
     id: TransactionId,
     { atMs, answer }: PendingOutcome,
-    came: Exclude<Attempt, OutcomeAction | 'changed'>,
+    result: Exclude<OutcomeAttempt, OutcomeAction | 'changed'>,
   ): boolean {
     const { world, settings, stuckBranches, resource } = this.#context
     const ageMs = world.clock.nowMs() - atMs
     if (ageMs < settings.stuckAfterMs) return false
-    const error = came === 'again' ? undefined : 'busy' in came ? came.busy : came.failed
-    const why = came === 'again' ? 'it is busy, or cannot be reached' : messageOf(error)
+    const error = result === 'again' ? undefined : 'busy' in result ? result.busy : result.failed
+    const why = result === 'again' ? 'it is busy, or cannot be reached' : messageOf(error)
     const note = `The resource could not apply ${answer.kind}: ${why.replace(/\.$/, '')}.`
     stuckBranches.begin(id, 'failing', note, ageMs, error === undefined ? undefined : resource.troubleCode?.(error))
     return true
   }
 
-  async #attempt(id: TransactionId, pending: PendingOutcome): Promise<Attempt> {
+  async #attempt(id: TransactionId, pending: PendingOutcome): Promise<OutcomeAttempt> {
     const { answer } = pending
     try {
       const known = this.#table.row(id)
@@ -150,7 +151,7 @@ export class PhaseTwo {
     }
   }
 
-  async #perform(id: TransactionId, pending: PendingOutcome, row: Row, action: OutcomeAction): Promise<Attempt> {
+  async #perform(id: TransactionId, pending: PendingOutcome, row: Row, action: OutcomeAction): Promise<OutcomeAttempt> {
     const { answer } = pending
     switch (action.kind) {
       case 'finish':
@@ -180,13 +181,13 @@ export class PhaseTwo {
     pending: PendingOutcome,
     row: Row,
     finish: Extract<OutcomeAction, { kind: 'finish' }>,
-  ): Promise<Attempt> {
+  ): Promise<OutcomeAttempt> {
     const { branch, ending } = finish
     const { digest, token } = branch
     // After a forced rollback the branch ends as by an abort, since a store may refuse to discard a branch of another history.
-    const asked = ending === 'released' ? 'aborted' : ending
+    const resourceEnding = ending === 'released' ? 'aborted' : ending
     let busy: Error | undefined
-    const finished = await this.#context.resource.finish({ id, digest, token }, asked, (error) => {
+    const finished = await this.#context.resource.finish({ id, digest, token }, resourceEnding, (error) => {
       busy = error
     })
     if (finished === 'busy') return again(busy)
@@ -205,7 +206,7 @@ export class PhaseTwo {
     return finish
   }
 
-  async #tombstone(id: TransactionId, pending: PendingOutcome, action: OutcomeAction): Promise<Attempt> {
+  async #tombstone(id: TransactionId, pending: PendingOutcome, action: OutcomeAction): Promise<OutcomeAttempt> {
     this.#branches.drop(id)
     let busy: Error | undefined
     const written = await this.#context.resource.tombstone(id, pending.answer.digest, (error) => {

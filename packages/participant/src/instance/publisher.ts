@@ -29,7 +29,7 @@ import {
 } from '@verdict/protocol'
 import { type Bus, PayloadTooLargeError, type PublishOptions } from '@verdict/runtime'
 import type { ResourceFacts } from '../contract/resource.ts'
-import type { CallOutcome, FinishAnswer, OnePhaseAnswer } from '../core/branch.ts'
+import type { CallOutcome, EndReadOnlyAnswer, OnePhaseAnswer } from '../core/branch.ts'
 import type { Observer } from '../core/observer-event.ts'
 import type { Inquire } from '../core/recovery.ts'
 import type { BranchKey } from '../core/row.ts'
@@ -59,28 +59,32 @@ export class Publisher {
   }
 
   result(
-    asker: ReplyAddress,
+    replyTo: ReplyAddress,
     { id, n }: Pick<CallResult, 'id' | 'n'>,
     token: CallResult['token'],
     result: CallOutcome,
   ): void {
     const { instance } = this.#sender
     const isOpened = token !== undefined && result.kind !== 'busy'
-    this.#answer(asker, { type: 'result', id, n, instance, ...(isOpened ? { token } : {}), result })
+    this.#answer(replyTo, { type: 'result', id, n, instance, ...(isOpened ? { token } : {}), result })
   }
 
-  finished(asker: ReplyAddress, { id, token }: Pick<Finished, 'id' | 'token'>, answer: FinishAnswer): void {
+  endReadOnlyAnswer(
+    replyTo: ReplyAddress,
+    { id, token }: Pick<Finished, 'id' | 'token'>,
+    answer: EndReadOnlyAnswer,
+  ): void {
     const { instance } = this.#sender
-    this.#answer(asker, { type: 'finished', id, token, instance, answer })
+    this.#answer(replyTo, { type: 'finished', id, token, instance, answer })
   }
 
-  onePhaseAnswer(asker: ReplyAddress, id: TransactionId, digest: Digest, answer: OnePhaseAnswer): void {
+  onePhaseAnswer(replyTo: ReplyAddress, id: TransactionId, digest: Digest, answer: OnePhaseAnswer): void {
     const { instance } = this.#sender
-    this.#answer(asker, { type: 'loneDecided', id, digest, instance, answer: this.#fittingAnswer(answer) })
+    this.#answer(replyTo, { type: 'loneDecided', id, digest, instance, answer: this.#fittingAnswer(answer) })
   }
 
-  failure(asker: ReplyAddress, code: string, message: string): void {
-    this.#answer(asker, { type: 'failure', code, message })
+  failure(replyTo: ReplyAddress, code: string, message: string): void {
+    this.#answer(replyTo, { type: 'failure', code, message })
   }
 
   vote(id: TransactionId, digest: Digest, vote: UnsignedVote): void {
@@ -99,8 +103,8 @@ export class Publisher {
     { isUnhurried, times }: { readonly isUnhurried?: boolean | undefined; readonly times?: ClockReadings | undefined },
   ): void {
     const { instance } = this.#sender
-    const known = { ...this.#fitting(results), ...(times !== undefined && { times }) }
-    const message: ParticipantMessage = { type: 'ack', id, digest, instance, applied, ...known }
+    const optional = { ...this.#fitting(results), ...(times !== undefined && { times }) }
+    const message: ParticipantMessage = { type: 'ack', id, digest, instance, applied, ...optional }
     this.#send(id, message, isUnhurried ? { patienceMs: unhurriedMs } : undefined)
   }
 
@@ -146,13 +150,13 @@ export class Publisher {
     switch (vote.kind) {
       case 'prepared': {
         const { token, results, locksOnly } = vote
-        const known = locksOnly === undefined ? {} : { locksOnly }
-        return { kind: 'prepared', instance, token, durability, ...this.#fitting(results), ...known }
+        const optional = locksOnly === undefined ? {} : { locksOnly }
+        return { kind: 'prepared', instance, token, durability, ...this.#fitting(results), ...optional }
       }
       case 'read-only': {
         const { token, results, declared } = vote
-        const known = declared === undefined ? {} : { declared }
-        return { kind: 'read-only', instance, token, ...this.#fitting(results), ...known }
+        const optional = declared === undefined ? {} : { declared }
+        return { kind: 'read-only', instance, token, ...this.#fitting(results), ...optional }
       }
       case 'refused':
       case 'busy':
@@ -173,12 +177,12 @@ export class Publisher {
     return { ...rest, ...this.#fitting(results) }
   }
 
-  #answer(asker: ReplyAddress, message: CallResult | Finished | LoneDecided | Failure): void {
-    const subject = answerSubject(asker.inbox, { kind: 'participant', participant: this.#sender.participant })
+  #answer(replyTo: ReplyAddress, message: CallResult | Finished | LoneDecided | Failure): void {
+    const subject = answerSubject(replyTo.inbox, { kind: 'participant', participant: this.#sender.participant })
     // Clients of 0.1.0 take a conflict for an abort. But the id is committed, under the list that its row names.
     const isConflict = message.type === 'loneDecided' && message.answer.kind === 'conflict'
-    this.#instrumentation.leaving(message, asker)
-    this.#publish(subject, { request: asker.request, message: isConflict ? otherList : message })
+    this.#instrumentation.leaving(message, replyTo)
+    this.#publish(subject, { request: replyTo.request, message: isConflict ? otherList : message })
   }
 
   #send(id: TransactionId, message: ParticipantMessage, options?: PublishOptions): void {

@@ -21,7 +21,7 @@ import type { StoreIdentity } from '../core/row.ts'
 /** How long a starting instance waits for a reply. A leader may need a flush of its group for it. An instance that is slower hangs. */
 const answerMs = 1_000
 
-/** Two instances that subscribed within this time of each other may have missed each other's question. */
+/** Two instances that subscribed within this time of each other may have missed each other's request. */
 const newlyMs = 10_000
 
 const lossOfTables =
@@ -41,11 +41,11 @@ type Listener = Pick<Standing, 'instance' | 'listens'>
  * Whether this one of two instances on different stores has to stop: the one that started later. Both come to the same result. If both have
  * just started, their ids decide.
  */
-export function mustStop(me: Listener, other: Listener): boolean {
+export function mustStop(self: Listener, other: Listener): boolean {
   if (other.listens === 'not-yet') return false
-  if (me.listens === 'not-yet') return true
-  if (me.listens === 'newly' && other.listens === 'newly') return me.instance > other.instance
-  return me.listens === 'newly'
+  if (self.listens === 'not-yet') return true
+  if (self.listens === 'newly' && other.listens === 'newly') return self.instance > other.instance
+  return self.listens === 'newly'
 }
 
 /**
@@ -60,7 +60,7 @@ export class StoreCheck {
   /** The request to the groups. Undefined for a store without a lasting identity. */
   readonly #recall: Recall | undefined
   readonly #replies: Subscription
-  #questions: Subscription | undefined
+  #requests: Subscription | undefined
   #listensSinceMs: number | undefined
   #awaited: { readonly reply: Message['type']; readonly resolve: () => void } | undefined
   /** The last term of each group whose leader was asked. */
@@ -78,8 +78,8 @@ export class StoreCheck {
   static async start(ports: StoreCheckPorts): Promise<StoreCheck> {
     const check = new StoreCheck(ports)
     try {
-      await check.#askInstances()
-      if (check.#recall !== undefined) await check.#ask(check.#groups, check.#recall, 'recalled')
+      await check.#queryInstances()
+      if (check.#recall !== undefined) await check.#requestAndWait(check.#groups, check.#recall, 'recalled')
       return check
     } catch (error) {
       check.stop()
@@ -98,46 +98,46 @@ export class StoreCheck {
     })
   }
 
-  /** Calls `tell` if a conflict is found later, while this instance runs. The instance then has to stop. */
-  onConflict(tell: (conflict: ParticipantError) => void): void {
-    this.#onConflict = tell
-    if (this.#conflict !== undefined) tell(this.#conflict)
+  /** Calls `listener` if a conflict is found later, while this instance runs. The instance then has to stop. */
+  onConflict(listener: (conflict: ParticipantError) => void): void {
+    this.#onConflict = listener
+    if (this.#conflict !== undefined) listener(this.#conflict)
   }
 
-  /** Calls `tell` for each group that has replied, or replies later. */
-  onGroup(tell: (group: GroupId) => void): void {
-    this.#onGroup = tell
-    for (const group of this.#repliedGroups) tell(group)
+  /** Calls `listener` for each group that has replied, or replies later. */
+  onGroup(listener: (group: GroupId) => void): void {
+    this.#onGroup = listener
+    for (const group of this.#repliedGroups) listener(group)
   }
 
   /** Asks the new leader of a group. */
   announced(group: GroupId, term: number): void {
     if ((this.#terms.get(group) ?? 0) >= term) return
     this.#terms.set(group, term)
-    this.askGroups()
+    this.queryGroups()
   }
 
   /** Asks all groups again. An idle group sends nothing by itself, so an instance that has missed its reply would never learn of it. */
-  askGroups(): void {
+  queryGroups(): void {
     if (this.#recall !== undefined) this.#request(this.#groups, this.#recall)
   }
 
   /** Stops answering, since the next instance may use another store. Idempotent. */
   stop(): void {
     this.#replies.unsubscribe()
-    this.#questions?.unsubscribe()
+    this.#requests?.unsubscribe()
   }
 
   get #groups(): string {
     return this.#ports.subjects.recall(this.#ports.participant)
   }
 
-  async #askInstances(): Promise<void> {
+  async #queryInstances(): Promise<void> {
     const { subjects, participant, world } = this.#ports
     const all = subjects.standing(participant)
-    await this.#ask(all, this.#standing(), 'standing')
+    await this.#requestAndWait(all, this.#standing(), 'standing')
     // Instances that ask at this moment may have missed each other. From here on one of two receives the other's message.
-    this.#questions = world.bus.subscribe(all, ({ payload }) => this.#asked(payload))
+    this.#requests = world.bus.subscribe(all, ({ payload }) => this.#answerInstance(payload))
     this.#listensSinceMs = world.clock.nowMs()
     await world.bus.flush()
     this.#send(all)
@@ -149,7 +149,7 @@ export class StoreCheck {
    * Sends a request, and resolves with the first reply, or if there is nothing to reply.
    * @throws the conflict that was found, if any
    */
-  async #ask(subject: string, message: Message, reply: Message['type']): Promise<void> {
+  async #requestAndWait(subject: string, message: Message, reply: Message['type']): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const timer = this.#ports.world.clock.after(answerMs, resolve)
     this.#awaited = { reply, resolve }
@@ -165,14 +165,14 @@ export class StoreCheck {
 
   #request(subject: string, message: Message): void {
     const { subjects, participant, instance, world } = this.#ports
-    const awaited = this.#awaited // a late reply ends this question alone
+    const awaited = this.#awaited // a late reply must not end a later request
     world.bus.publish(subject, encodePacket({ request: 0, message }), {
       replyTo: subjects.standingInstance(participant, instance),
       onNoResponders: () => awaited?.resolve(),
     })
   }
 
-  #asked(payload: Uint8Array): void {
+  #answerInstance(payload: Uint8Array): void {
     const { subjects, participant, instance } = this.#ports
     const message = this.#received(payload)
     if (message?.type === 'standing' && message.instance !== instance)
@@ -193,29 +193,30 @@ export class StoreCheck {
   }
 
   #conflictIn(message: Message): ParticipantError | undefined {
-    if (message.type === 'standing') return mustStop(this.#me(), message) ? this.#conflictWith(message) : undefined
+    if (message.type === 'standing')
+      return mustStop(this.#listener(), message) ? this.#conflictWith(message) : undefined
     if (message.type !== 'recalled' || message.other === undefined || this.#recall === undefined) return undefined
     return movedError(this.#ports.participant, message.group, message.other, this.#recall.store)
   }
 
   /** Why the two instances must not run at the same time. Undefined if they may. */
   #conflictWith({ instance, place, store, owner }: Standing): ParticipantError | undefined {
-    const { participant, store: mine } = this.#ports
-    if (place !== cutText(mine.place) && store === cutText(mine.text))
+    const { participant, store: ownStore } = this.#ports
+    if (place !== cutText(ownStore.place) && store === cutText(ownStore.text))
       return new ParticipantError(
         'other-store',
         `${participant} already uses another store: its instance ${instance} started on ${store} before that store was replaced, or before Verdict's tables in it were dropped. ${lossOfTables} Stop all instances, then start them again. If they use different stores with the same address, correct the address.`,
       )
-    if (place !== cutText(mine.place))
+    if (place !== cutText(ownStore.place))
       return new ParticipantError(
         'other-store',
-        `${participant} already uses another store: its instance ${instance} uses ${store}, but this instance uses ${mine.text}. All instances of a participant must share one store. Correct the address of the store, or give this service a unique name. To move to another store, stop all instances first.`,
+        `${participant} already uses another store: its instance ${instance} uses ${store}, but this instance uses ${ownStore.text}. All instances of a participant must share one store. Correct the address of the store, or give this service a unique name. To move to another store, stop all instances first.`,
       )
     // An instance of an earlier version does not send its role.
-    if (owner === undefined || mine.owner === undefined || owner === cutText(mine.owner)) return undefined
+    if (owner === undefined || ownStore.owner === undefined || owner === cutText(ownStore.owner)) return undefined
     return new ParticipantError(
       'other-role',
-      `${participant} already runs as ${owner} at its instance ${instance}, but this instance runs as ${mine.owner}. Neither role may finish what the other has prepared, so if one instance stopped, part of a committed transaction would stay locked. Make both logins act as one role that they are members of: run ALTER ROLE … SET role = … for each login, or add ?options=-c%20role%3D… to connectionString.`,
+      `${participant} already runs as ${owner} at its instance ${instance}, but this instance runs as ${ownStore.owner}. Neither role may finish what the other has prepared, so if one instance stopped, part of a committed transaction would stay locked. Make both logins act as one role that they are members of: run ALTER ROLE … SET role = … for each login, or add ?options=-c%20role%3D… to connectionString.`,
     )
   }
 
@@ -225,11 +226,15 @@ export class StoreCheck {
 
   #standing(): Standing {
     const { place, text, owner } = this.#ports.store
-    const told = { place: cutText(place), store: cutText(text), ...(owner !== undefined && { owner: cutText(owner) }) }
-    return { type: 'standing', ...this.#me(), ...told }
+    const identity = {
+      place: cutText(place),
+      store: cutText(text),
+      ...(owner !== undefined && { owner: cutText(owner) }),
+    }
+    return { type: 'standing', ...this.#listener(), ...identity }
   }
 
-  #me(): Listener {
+  #listener(): Listener {
     const { instance, world } = this.#ports
     const sinceMs = this.#listensSinceMs
     if (sinceMs === undefined) return { instance, listens: 'not-yet' }

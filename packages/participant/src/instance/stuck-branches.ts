@@ -14,7 +14,7 @@ import type { Observer } from '../core/observer-event.ts'
 import type { ParticipantSettings } from '../core/settings.ts'
 import type { Publisher } from './publisher.ts'
 
-interface Known {
+interface StuckBranch {
   readonly kind: TroubleKind
   readonly code: TroubleCode | undefined
   readonly note: string
@@ -36,7 +36,7 @@ export interface StuckBranchesPorts {
  */
 export class StuckBranches {
   readonly #ports: StuckBranchesPorts
-  readonly #known = new Map<TransactionId, Known>()
+  readonly #branches = new Map<TransactionId, StuckBranch>()
   #timer: Timer | undefined
   #stopped = false
 
@@ -47,14 +47,14 @@ export class StuckBranches {
   /** Begins to report a branch that has been stuck for `ageMs`, or reports another cause from now on. */
   begin(id: TransactionId, kind: TroubleKind, note: string, ageMs = 0, code?: TroubleCode): void {
     const { world, settings, emit } = this.#ports
-    const before = this.#known.get(id)
-    if (before?.kind === kind) this.#known.set(id, { ...before, note: cutText(note), code })
-    // A cause that is known says more than `overdue`.
+    const before = this.#branches.get(id)
+    if (before?.kind === kind) this.#branches.set(id, { ...before, note: cutText(note), code })
+    // A known cause is more useful than `overdue`.
     if (before !== undefined && (before.kind === kind || kind === 'overdue')) return
-    if (before === undefined && this.#known.size >= settings.maxTroubles) return
+    if (before === undefined && this.#branches.size >= settings.maxTroubles) return
     const nowMs = world.clock.nowMs()
     const untilMs = kind === 'poisoned' ? nowMs + settings.poisonedMs : Number.POSITIVE_INFINITY
-    this.#known.set(id, { kind, code, note: cutText(note), sinceMs: nowMs - ageMs, untilMs })
+    this.#branches.set(id, { kind, code, note: cutText(note), sinceMs: nowMs - ageMs, untilMs })
     emit({ kind: 'trouble', id, trouble: kind, note })
     this.#arm(0)
   }
@@ -66,12 +66,12 @@ export class StuckBranches {
 
   /** The branch has ended, or is no longer here. */
   ended(id: TransactionId): void {
-    this.#known.delete(id)
+    this.#branches.delete(id)
   }
 
   count(kind: TroubleKind): number {
     let count = 0
-    for (const known of this.#known.values()) if (known.kind === kind) count += 1
+    for (const branch of this.#branches.values()) if (branch.kind === kind) count += 1
     return count
   }
 
@@ -82,7 +82,7 @@ export class StuckBranches {
 
   #arm(afterMs: number): void {
     const { world, settings } = this.#ports
-    if (this.#stopped || this.#known.size === 0) return
+    if (this.#stopped || this.#branches.size === 0) return
     if (afterMs === 0) this.#timer?.cancel()
     this.#timer = world.clock.after(afterMs, () => {
       this.#report()
@@ -94,9 +94,9 @@ export class StuckBranches {
     const { world, publisher } = this.#ports
     const nowMs = world.clock.nowMs()
     const byGroup = new Map<GroupId, TroubleReport['branches'][number][]>()
-    for (const [id, { kind, code, note, sinceMs, untilMs }] of this.#known) {
+    for (const [id, { kind, code, note, sinceMs, untilMs }] of this.#branches) {
       if (untilMs <= nowMs) {
-        this.#known.delete(id)
+        this.#branches.delete(id)
         continue
       }
       const group = groupOf(id)

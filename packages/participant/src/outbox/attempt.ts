@@ -3,9 +3,9 @@ import { CommitCallbacks, decodeUndoNote, leftBehindMs, transactionOfCall } from
 import type { CallTry, DeferredCallStore, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { ResourceRefusal } from '../contract/resource.ts'
-import type { TryResult } from '../core/job-types.ts'
+import type { AttemptResult } from '../core/job-types.ts'
 import { draining, notOpened } from '../core/reasons.ts'
-import { replaceByUndo } from './compensation.ts'
+import { replaceByCompensation } from './compensation.ts'
 import { dueTimeOf } from './core/cron.ts'
 import { defaultAttempts, stateAfter } from './core/retry.ts'
 import { leaseOf } from './enqueue.ts'
@@ -13,17 +13,18 @@ import type { OutboxContext } from './host.ts'
 
 /** A job that this instance has claimed. */
 export interface ClaimedJob {
-  readonly of: CallTry
+  readonly claim: CallTry
   readonly operation: string
   readonly budgetMs: number
   readonly attempts: number
-  /** Whether the attempt before this one never finished. */
+  /** Whether the attempt before this one never completed. */
   readonly wasInterrupted: boolean
 }
 
 /**
- * One attempt of a job (rule R30). It is one local transaction, which also deletes the job's row. That row is the only record, so the instance does not need
- * to find out what became of a COMMIT that got no reply.
+ * One attempt of a job (rule R30). It is one local transaction, which also deletes the job's row. That row is the only record, so the instance does not need to
+ * find out the result of a COMMIT that got no reply.
+ * If the attempt fails, `run` stores the state that `core/retry.ts` has chosen. `worker.ts` retries the job when a poll finds that it is due again.
  */
 export class Attempt {
   readonly #context: OutboxContext
@@ -50,8 +51,8 @@ export class Attempt {
     this.#store = store
     this.#job = job
     this.#onStored = onStored
-    this.#id = transactionOfCall(job.of.key)
-    this.#number = job.of.tries - job.of.forgiven
+    this.#id = transactionOfCall(job.claim.key)
+    this.#number = job.claim.tries - job.claim.forgiven
   }
 
   /** Rolls the attempt back, because the instance is stopping. */
@@ -65,50 +66,51 @@ export class Attempt {
    * @returns the pause until the next attempt, if one was scheduled
    */
   async run(): Promise<number | undefined> {
-    const { of, attempts, wasInterrupted } = this.#job
+    const { claim, attempts, wasInterrupted } = this.#job
     if (wasInterrupted) this.#report('interrupted', withoutStack(interrupted.message), { attempt: this.#number - 1 })
     const isSpent = wasInterrupted && this.#number > attempts
-    const made: TryResult | undefined = isSpent ? { kind: 'refused', reason: interrupted } : await this.#open()
-    const result = made?.kind === 'refused' && made.hasUndo ? await this.#compensate(made.reason) : made
+    const attempted: AttemptResult | undefined = isSpent ? { kind: 'refused', reason: interrupted } : await this.#open()
+    const result =
+      attempted?.kind === 'refused' && attempted.hasCompensation ? await this.#compensate(attempted.reason) : attempted
     if (result === undefined || result.kind === 'done') return undefined
     // A job with few attempts must not fail permanently just because Verdict could not begin its transaction.
-    const after = stateAfter(result, this.#number, this.#hasOpened ? attempts : Math.max(attempts, defaultAttempts))
-    const retryInMs = after.state === 'waiting' ? after.pauseMs : undefined
+    const nextState = stateAfter(result, this.#number, this.#hasOpened ? attempts : Math.max(attempts, defaultAttempts))
+    const retryInMs = nextState.state === 'waiting' ? nextState.pauseMs : undefined
     if (result.kind === 'failed') {
       const error = this.#thrown === undefined ? this.#errorFor(result.reason) : this.#thrown.error
       this.#report(result.reason.code, error, { ...(retryInMs !== undefined && { retryInMs }) })
     }
-    if (!(await this.#store.settle(of, after))) return undefined
-    if (after.state === 'failed') this.#reportPermanentFailure(after.reason)
+    if (!(await this.#store.settle(claim, nextState))) return undefined
+    if (nextState.state === 'failed') this.#reportPermanentFailure(nextState.reason)
     return retryInMs
   }
 
   /** Runs the operation in its local transaction. Undefined if the row decides later: another instance has it, or the COMMIT got no reply. */
-  async #open(): Promise<TryResult | undefined> {
+  async #open(): Promise<AttemptResult | undefined> {
     const { world, instrumentation, lockTimeoutFor } = this.#context
-    const { of, budgetMs } = this.#job
-    // Each attempt has its own id, which tells its locks and its session from those of other attempts.
+    const { claim, budgetMs } = this.#job
+    // Each attempt has its own id, which distinguishes its locks and its session from those of other attempts.
     const id = makeId({ ...parseId(this.#id), mark: 'once' }, world.random.bytes(12))
     try {
-      const open = await this.#store.open(of, { id, lockTimeoutMs: lockTimeoutFor(budgetMs), budgetMs })
+      const open = await this.#store.open(claim, { id, lockTimeoutMs: lockTimeoutFor(budgetMs), budgetMs })
       if (open === undefined) {
         // Another instance's claim may have locked the row for a moment. Release the job, or it would count as interrupted. This does nothing if it has moved on.
-        if (of.isCounted) await this.#store.settle(of, { state: 'waiting', pauseMs: 0, reason: notOpened })
+        if (claim.isCounted) await this.#store.settle(claim, { state: 'waiting', pauseMs: 0, reason: notOpened })
         return undefined
       }
       this.#hasOpened = true
-      const call = { id: this.#id, operation: open.operation, trace: open.trace, attempt: of.tries }
+      const call = { id: this.#id, operation: open.operation, trace: open.trace, attempt: claim.tries }
       return await instrumentation.deferred(call, () => this.#runOperation(id, open))
     } catch (error) {
-      // A store without room says nothing about the job. The row of an uncounted attempt is unchanged, and a poll finds it when its lease has ended.
-      if (error instanceof ResourceRefusal && !of.isCounted) return undefined
+      // A store without room is no failure of the job. The row of an uncounted attempt is unchanged, and a poll finds it when its lease has ended.
+      if (error instanceof ResourceRefusal && !claim.isCounted) return undefined
       return this.#failedInStore(error)
     }
   }
 
-  async #runOperation(id: TransactionId, open: OpenCall): Promise<TryResult | undefined> {
+  async #runOperation(id: TransactionId, open: OpenCall): Promise<AttemptResult | undefined> {
     const { world, emit, instrumentation, runOperation } = this.#context
-    const { of, budgetMs: leftMs } = this.#job
+    const { claim, budgetMs: leftMs } = this.#job
     const { session, operation: name, group, input: args } = open
     const { signal } = this.#controller
     const aborted = Promise.withResolvers<void>()
@@ -127,7 +129,7 @@ export class Attempt {
       ended: ended.promise,
       callbacks: new CommitCallbacks(),
       // No other branch waits for the end of this one.
-      finish: async () => ({ kind: 'written' }) as const,
+      requestEndReadOnly: async () => ({ kind: 'written' }) as const,
       deferred,
     }
     try {
@@ -136,13 +138,13 @@ export class Attempt {
         return { kind: 'failed', reason: draining }
       }
       const { calls: undo, refusal } = decodeUndoNote(open.undo)
-      const dueAt = dueTimeOf(of.key)
-      const given = {
-        ...{ id: this.#id, key: of.key, attempt: this.#number },
+      const dueAt = dueTimeOf(claim.key)
+      const job = {
+        ...{ id: this.#id, key: claim.key, attempt: this.#number },
         ...(dueAt && { dueAt }),
         ...(refusal && { refusal }),
       }
-      const run = { id, session, operation: { name, args }, leftMs, signal, branch, given, group }
+      const run = { id, session, operation: { name, args }, leftMs, signal, branch, job, group }
       const ran = await Promise.race([runOperation(run), aborted.promise])
       if (ran === undefined && this.#isAbandoned) return { kind: 'failed', reason: draining }
       if (ran === undefined) {
@@ -153,7 +155,7 @@ export class Attempt {
       if (thrown !== undefined && !isRefusal(thrown.error)) instrumentation.threw(thrown.error)
       if (result.kind === 'refused' && ran.isRefusal) {
         instrumentation.attemptFailed(name, result.reason.code)
-        return { ...result, hasUndo: undo !== undefined }
+        return { ...result, hasCompensation: undo !== undefined }
       }
       this.#thrown = thrown && (isRefusal(thrown.error) ? { error: this.#errorForRefusal(thrown.error) } : thrown)
       if (result.kind === 'refused') return { kind: 'failed', reason: result.reason }
@@ -177,30 +179,30 @@ export class Attempt {
   }
 
   /** Replaces a job that was refused by its compensation. If that fails, the job is retried and refused again. Undefined if the row decides later. */
-  async #compensate(refusal: Reason): Promise<TryResult | undefined> {
+  async #compensate(refusal: Reason): Promise<AttemptResult | undefined> {
     const { participant, settings, emit } = this.#context
-    const { of, budgetMs } = this.#job
+    const { claim, budgetMs } = this.#job
     const { leaseMs = 0 } = leaseOf(this.#context, {})
     emit({ kind: 'refused', id: this.#id, reason: refusal })
     try {
       const options = { lockTimeoutMs: settings.lockTimeoutMs, budgetMs, leaseMs }
-      const ended = await replaceByUndo(this.#context, this.#store, of, refusal, options)
-      if (ended.kind === 'undone') this.#onStored(ended.group, ended.calls)
+      const ended = await replaceByCompensation(this.#context, this.#store, claim, refusal, options)
+      if (ended.kind === 'replaced') this.#onStored(ended.group, ended.calls)
       if (ended.kind === 'refused') {
         const { code } = ended.reason
         const error = new Error(
-          `${JSON.stringify(code)}. Run \`verdict call show ${participant} ${of.key}\` to see the reason.`,
+          `${JSON.stringify(code)}. Run \`verdict call show ${participant} ${claim.key}\` to see the reason.`,
         )
         emit({ kind: 'failed', id: this.#id, what: 'undoing a deferred call', error })
         return { kind: 'failed', reason: ended.reason }
       }
-      return ended.kind === 'undone' ? { kind: 'done' } : undefined
+      return ended.kind === 'replaced' ? { kind: 'done' } : undefined
     } catch (error) {
       return this.#failedInStore(error)
     }
   }
 
-  #failedInStore(error: unknown): TryResult {
+  #failedInStore(error: unknown): AttemptResult {
     this.#thrown = { error }
     return { kind: 'failed', reason: error instanceof ResourceRefusal ? error.reason : notOpened }
   }
@@ -215,25 +217,25 @@ export class Attempt {
     if (deferralCodes.has(code)) return this.#errorFor(reason)
     const cause =
       code === reasonCodes.invalidInput ? "The operation's schema rejected the input" : 'The call was refused'
-    const command = `verdict call show ${this.#context.participant} ${this.#job.of.key}`
+    const command = `verdict call show ${this.#context.participant} ${this.#job.claim.key}`
     return withoutStack(`${cause} (${JSON.stringify(code)}). Run \`${command}\` to see the reason.`)
   }
 
   #report(code: string, error: unknown, more: { readonly attempt?: number; readonly retryInMs?: number } = {}): void {
     const { participant, instrumentation, emit } = this.#context
-    const { of, operation } = this.#job
+    const { claim, operation } = this.#job
     instrumentation.attemptFailed(operation, code)
     const what = `${participant}.${operation}`
-    emit({ kind: 'failed', id: this.#id, what, error, call: of.key, attempt: this.#number, ...more })
+    emit({ kind: 'failed', id: this.#id, what, error, call: claim.key, attempt: this.#number, ...more })
   }
 
   #reportPermanentFailure({ code }: Reason): void {
     const { participant, emit } = this.#context
-    const { key } = this.#job.of
+    const { key } = this.#job.claim
     const error = withoutStack(
       `${JSON.stringify(code)} in ${participant}.${this.#job.operation}. Run \`verdict call show ${participant} ${key}\` to see the reason. Check whether the call had an effect in another system before you retry it with \`verdict call retry\`.`,
     )
-    // The manual of 0.3.0 told operators to watch their logs for these exact words.
+    // The manual of 0.3.0 advised operators to watch their logs for these exact words.
     emit({ kind: 'failed', id: this.#id, what: 'a deferred call, for good', error, call: key, attempt: this.#number })
   }
 }

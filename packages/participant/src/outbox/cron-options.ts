@@ -28,14 +28,14 @@ export interface CronSchedule {
   readonly missed?: 'newest' | 'none'
 }
 
-/** What `schedules` of `defineParticipant` takes: only operations that need no input can be named. `Taken` has the schema or the input of each. */
-export type Schedules<Taken> = {
-  readonly [Name in keyof NoInfer<Taken> as undefined extends InputOf<Taken[Name]> ? Name : never]?:
+/** What `schedules` of `defineParticipant` takes: only operations that need no input can be named. `Inputs` has the schema or the input of each. */
+export type ScheduleOptions<Inputs> = {
+  readonly [Name in keyof NoInfer<Inputs> as undefined extends InputOf<Inputs[Name]> ? Name : never]?:
     | string
     | CronSchedule
 }
 
-type InputOf<Taken> = Taken extends StandardSchemaV1 ? StandardSchemaV1.InferInput<Taken> : Taken
+type InputOf<Inputs> = Inputs extends StandardSchemaV1 ? StandardSchemaV1.InferInput<Inputs> : Inputs
 
 const cronOptions: OptionNames<CronSchedule> = { cron: true, zone: true, missed: true }
 
@@ -47,20 +47,20 @@ const expected = "expected minute, hour, day of the month, month and weekday, su
  */
 export function readSchedules(
   participant: string,
-  given: unknown,
+  option: unknown,
   operations: Readonly<Record<string, AnyOperation>>,
 ): ReadonlyMap<string, Schedule> {
-  if (given === undefined) return new Map()
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) {
+  if (option === undefined) return new Map()
+  if (typeof option !== 'object' || option === null || Array.isArray(option)) {
     throw new ParticipantError(
       'bad-definition',
-      `The schedules of ${participant} are ${kindOf(given)}: expected an object of cron expressions by operation name, such as { closeBooks: '0 3 * * *' }.`,
+      `The schedules of ${participant} are ${kindOf(option)}: expected an object of cron expressions by operation name, such as { closeBooks: '0 3 * * *' }.`,
     )
   }
-  const entries = Object.entries(given).filter(([, one]) => one !== undefined)
+  const entries = Object.entries(option).filter(([, entry]) => entry !== undefined)
   return new Map(
-    entries.map(([name, one]: [string, unknown]) => {
-      const options: object = typeof one === 'object' && one !== null ? one : { cron: one }
+    entries.map(([name, entry]: [string, unknown]) => {
+      const options: object = typeof entry === 'object' && entry !== null ? entry : { cron: entry }
       const { cron, zone = 'UTC', missed = 'newest' } = options as CronSchedule
       const text = `${String(cron).trim().split(/\s+/).join(' ')} ${zone}`
       const fault =
@@ -121,7 +121,7 @@ function faultInCron(cron: unknown): string | undefined {
 /** The name of a month or weekday with more than three letters. A final `L` is valid: `FRIL` is the last Friday of the month. */
 const longName = /\b(jan|feb|mar|apr|jun|jul|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun)(?!l\b)[a-z]+/i
 
-/** Says which fields to remove from an expression that was written for another scheduler. */
+/** Explains which fields to remove from an expression that was written for another scheduler. */
 function adviseOnFields(fields: readonly string[]): string {
   const weekdays = 'Write weekdays as names, such as MON, because 1 is Monday here'
   if (fields.length === 7) return `. Leave out the seconds (first field) and the year (last field). ${weekdays}`

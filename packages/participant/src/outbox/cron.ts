@@ -11,7 +11,7 @@ import {
   pauseMs,
   planMove,
   type Schedule,
-  type ScheduleLook,
+  type ScheduleCheck,
   type ScheduleMove,
   scheduledKey,
   scheduleGroup,
@@ -82,8 +82,8 @@ export class Cron {
   start(): void {
     if (this.#entries.length === 0) return
     // A store that outlives its process may have calls of an earlier one.
-    if (!this.#isCopyable) this.#worker.heard(noGroup)
-    this.#worker.expect()
+    if (!this.#isCopyable) this.#worker.onGroupSeen(noGroup)
+    this.#worker.expectJobs()
     void this.#poll()
   }
 
@@ -132,15 +132,15 @@ export class Cron {
     const { name, schedule, comparedWith } = entry
     const { group, stored, nowMs, laterMs } = snapshot
     const row = stored.rows.get(name)
-    const look: ScheduleLook = {
+    const check: ScheduleCheck = {
       nowMs,
       storeMs: stored.nowMs,
       compared: comparedWith === group ? 'of-this-group' : comparedWith === undefined ? 'none' : 'of-another-group',
       doneMs: stored.doneMs.get(name),
       others: stored.others?.get(name),
     }
-    const move = planMove(schedule, row, look)
-    const lastMs = Math.max((move?.to ?? row)?.lastMs ?? -Infinity, look.doneMs ?? -Infinity)
+    const move = planMove(schedule, row, check)
+    const lastMs = Math.max((move?.to ?? row)?.lastMs ?? -Infinity, check.doneMs ?? -Infinity)
     const skippedName = skippedRowName(name)
     const skippedRow = stored.rows.get(skippedName)
     const isAhead = lastMs > laterMs && lastMs < pausedFromMs
@@ -153,12 +153,12 @@ export class Cron {
 
     // At the limit the row stays where it is, unless this instance has yet to replace its text.
     const isHeld = backlog?.kind === 'too many waiting runs'
-    const isTextKnown = look.compared === 'of-this-group' || row?.text === schedule.text
+    const isTextKnown = check.compared === 'of-this-group' || row?.text === schedule.text
     let isDone = true
     if (move !== undefined && !(isHeld && isTextKnown && move.dueMs !== undefined)) {
       const isMoved = await this.#move(snapshot, name, name, move)
       // A text alone can wait for the next check: instances of two releases write theirs in turn.
-      isDone = isMoved || (move.dueMs === undefined && look.compared === 'of-this-group')
+      isDone = isMoved || (move.dueMs === undefined && check.compared === 'of-this-group')
       if (isMoved && move.skipped !== undefined) {
         problems.push({ kind: 'times skipped', period: move.skipped })
         const to = addPeriod(skippedRow, move.skipped)

@@ -12,10 +12,10 @@ import {
 import { messageOf, transactionOfCall } from '@verdict/protocol/internal'
 import { isRefusal, Refusal } from '../contract/refusal.ts'
 import type { Inbound } from '../core/inbound.ts'
-import { endCall } from './compensation.ts'
-import { callStore } from './enqueue.ts'
+import { endJob } from './compensation.ts'
+import { jobStore } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
-import { bulkStore, shownCall } from './operator.ts'
+import { bulkStore, describeJob } from './operator.ts'
 
 /** Answers an operator's request for a deferred call, and stops or ends the call if that was requested (rule R34). Never rejects. */
 export async function answerOperator(
@@ -26,25 +26,25 @@ export async function answerOperator(
   const { participant, emit } = context
   const answer = async (): Promise<Omit<CallEnded, 'type' | 'n'>> => {
     if (keys !== undefined) {
-      const count = end === undefined ? 0 : await endCalls(context, keys, end, passed.as)
+      const count = end === undefined ? 0 : await endJobs(context, keys, end, passed.as)
       return { ended: count > 0, count }
     }
-    const store = callStore(context)
+    const store = jobStore(context)
     const found = await store.find(key)
     if (found === undefined) return {}
-    const ended = end && (await endCall(context, store, { group: from, as: passed.as }, found, end))
-    const shown = encodePayload(shownCall(participant, found), 'A deferred call')
+    const ended = end && (await endJob(context, store, { group: from, as: passed.as }, found, end))
+    const shown = encodePayload(describeJob(participant, found), 'A deferred call')
     return { shown, ...(ended !== undefined && { ended }) }
   }
-  const given = await answer().catch((error: unknown) => {
+  const reply = await answer().catch((error: unknown) => {
     if (!isRefusal(error)) emit({ kind: 'failed', what: 'answering an operator', error })
     return { refused: reasonOf(error, participant) }
   })
-  context.replyToOperator(from, { type: 'callEnded', n: passed.n, ...given })
+  context.replyToOperator(from, { type: 'callEnded', n: passed.n, ...reply })
 }
 
 /** Stops or discards a batch of jobs, and returns how many it has changed. The store skips the jobs whose state does not allow it (rule R34). */
-async function endCalls(
+async function endJobs(
   context: OutboxContext,
   keys: readonly CallKey[],
   end: CallEnd,

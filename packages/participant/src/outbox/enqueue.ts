@@ -30,18 +30,20 @@ import { localName } from '../context/local-code.ts'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import { isRefusal, Refusal } from '../contract/refusal.ts'
 import type { Run } from '../contract/run.ts'
-import { passingRefusal, plannedUndo } from './compensation.ts'
+import { compensationJobs, relayRefusal } from './compensation.ts'
 import type { OutboxContext } from './host.ts'
 
-/** How long a new call is left to the instance that keeps it. One that makes no calls leaves it to all. */
+// Collects and validates new jobs, and adds them to the branch that stores them.
+
+/** How long a new job is hidden from other instances. An instance that runs no jobs does not hide them. */
 export function firstLeaseMs({ callsAtOnce }: Pick<OutboxContext['settings'], 'callsAtOnce'>): number {
   return callsAtOnce === 0 ? 0 : 15_000
 }
 
-type Context = Pick<OutboxContext, 'participant' | 'checkOperation' | 'facts' | 'settings' | 'callsForOthers'>
+type Context = Pick<OutboxContext, 'participant' | 'checkOperation' | 'facts' | 'settings' | 'relay'>
 
-/** `after` of one run of an operation: the calls that it defers. Its branch keeps them once the operation has returned (rule R29). */
-export class Deferral {
+/** The jobs that one run of an operation defers with `after`. They are added to its branch once the operation has returned (rule R29). */
+export class PendingJobs {
   readonly #context: Context & Pick<OutboxContext, 'world'>
   readonly #callbacks: CommitCallbacks
   readonly #onLate: (error: Error) => void
@@ -62,11 +64,11 @@ export class Deferral {
 
   readonly after: After = (participant, options = {}) =>
     this.#attempt(() => {
-      const { participant: own, callsForOthers } = this.#context
+      const { participant: storingParticipant, relay } = this.#context
       const called = participantName(participant)
-      if (called !== own && callsForOthers === undefined)
+      if (called !== storingParticipant && relay === undefined)
         throw new TypeError(
-          `The database of ${own} cannot store deferred calls for other participants, such as ${called}. Defer the call in the caller of the operation instead, with tx.after('${called}').`,
+          `The database of ${storingParticipant} cannot store deferred calls for other participants, such as ${called}. Defer the call in the caller of the operation instead, with tx.after('${called}').`,
         )
       const fault = faultInAfter(options, this.#context.world.clock.wallMs())
       if (fault !== undefined) throw new TypeError(fault)
@@ -80,26 +82,26 @@ export class Deferral {
     })
 
   /**
-   * Keeps the calls, now that the operation has returned.
-   * @param kept the calls that the branch has already
-   * @param group the one that decides the branch
-   * @param keyOf the key of the nth call of the branch
-   * @throws the first error of `after`, Refusal
+   * Adds the jobs to the branch, after the operation has returned.
+   * @param branchJobs the jobs that the branch already has
+   * @param group the group that decides the branch
+   * @param keyOf returns the key of the nth job of the branch
+   * @throws the first error of `after`, or Refusal
    */
-  async keep(kept: NewCall[], group: GroupId, keyOf: (n: number) => CallKey): Promise<void> {
+  async addToBranch(branchJobs: NewCall[], group: GroupId, keyOf: (n: number) => CallKey): Promise<void> {
     this.#hasReturned = true
     if (this.#failure !== undefined) throw this.#failure.error
     const { ambiguous, deferred } = this.#callbacks
     if (ambiguous !== undefined) throw new TypeError(deferredInSavepoint(ambiguous))
     if (deferred.length === 0) return
-    const { participant: own } = this.#context
+    const { participant: storingParticipant } = this.#context
     const calls = deferred.splice(0).map(({ participant, call }, index) => ({
       ...call,
-      key: keyOf(kept.length + index + 1),
-      ...(participant !== own && { called: participant }),
+      key: keyOf(branchJobs.length + index + 1),
+      ...(participant !== storingParticipant && { called: participant }),
     }))
-    checkSize([...kept, ...calls])
-    kept.push(...(await newCalls(this.#context, group, calls)))
+    checkSize([...branchJobs, ...calls])
+    branchJobs.push(...(await validateJobs(this.#context, group, calls)))
   }
 
   #defer(participant: ParticipantName, operation: string, input: unknown, terms: ReturnType<typeof termsOf>): void {
@@ -149,28 +151,28 @@ function tooLarge(found: string, limit: Readonly<Record<string, number>>): Proto
 }
 
 /**
- * The store of deferred calls.
+ * Returns the store of jobs.
  * @throws Refusal if the resource has none
  */
-export function callStore({ participant, facts }: Context): DeferredCallStore {
+export function jobStore({ participant, facts }: Context): DeferredCallStore {
   if (facts.calls !== undefined) return facts.calls
   const message = `${participant} cannot store deferred calls, because its resource does not support them or lacks their table. \`verdict postgres schema\` or \`verdict mysql schema\` prints the SQL for the table.`
   throw new Refusal(reasonCodes.keepsNoCalls, message)
 }
 
 /**
- * Checks each call as if it were made now: whoever defers it learns of a misspelt operation, or of input that does not fit, while the transaction can
- * still abort. That holds for an undo, too. Of a call to another participant nothing is known but whether it can be passed on.
+ * Validates each job and its compensation, so that the caller learns of a misspelt operation or invalid input while the transaction can still abort. For a job
+ * of another participant, only the length of its name and whether it can be forwarded are checked. Returns the jobs with their leases.
  * @throws Refusal
  */
-export async function newCalls(
+export async function validateJobs(
   context: Context,
   group: GroupId,
   calls: readonly (Omit<DeferredCall, 'n'> & Pick<NewCall, 'key' | 'called'>)[],
 ): Promise<readonly NewCall[]> {
   const { participant } = context
-  callStore(context)
-  const all = calls.flatMap((call) => [call, ...plannedUndo(participant, call.undo)])
+  jobStore(context)
+  const all = calls.flatMap((call) => [call, ...compensationJobs(participant, call.undo)])
   const unnamed = all.find(
     ({ called, operation }) => called !== undefined && (operation.length === 0 || operation.length > maxLabelLength),
   )
@@ -178,7 +180,7 @@ export async function newCalls(
     const message = `${unnamed.called} has no such operation. The name of an operation must have 1 to ${maxLabelLength} characters.`
     throw new Refusal(reasonCodes.unknownOperation, message)
   }
-  const refusal = await passingRefusal(context, group, all)
+  const refusal = await relayRefusal(context, group, all)
   if (refusal) throw new Refusal(refusal.code, refusal.message, refusal.retryable)
   for (const { operation, input, called } of all) {
     if (called !== undefined) continue
@@ -192,7 +194,7 @@ export async function newCalls(
   return calls.map((call) => ({ ...leaseOf(context, call), ...call }))
 }
 
-/** The lease of a call that need not wait: the instance that keeps it makes it at once. */
+/** The lease of a job without a delay, which lets the instance that stores the job run it at once. */
 export function leaseOf(
   { settings }: Pick<OutboxContext, 'settings'>,
   { at, delayMs, called }: Pick<NewCall, 'at' | 'delayMs' | 'called'>,
@@ -200,15 +202,15 @@ export function leaseOf(
   return at !== undefined || delayMs !== undefined || called !== undefined ? {} : { leaseMs: firstLeaseMs(settings) }
 }
 
-/** Keeps calls that the client of this process has deferred. Returns why it cannot. */
-export async function keepCalls(
+/** Adds the jobs that a client in this process has deferred to a branch. Returns the reason if they are refused. */
+export async function enqueueLocalJobs(
   context: Context,
   { id, branch }: Run,
   calls: readonly KeptCall[],
 ): Promise<Reason | undefined> {
   try {
     branch.deferred.push(
-      ...(await newCalls(
+      ...(await validateJobs(
         context,
         groupOf(id),
         calls.map(({ called, call: { n, ...call } }) => ({ ...call, called, key: callKey(id, n) })),

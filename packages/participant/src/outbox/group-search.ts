@@ -18,7 +18,7 @@ const maxQueues = 64
 export interface GroupSearchOptions {
   /** The groups from which the instance has received a message. */
   readonly groups: () => ReadonlySet<GroupId>
-  readonly askGroups: () => void
+  readonly queryGroups: () => void
   readonly hasSchedules: boolean
 }
 
@@ -55,7 +55,7 @@ export class GroupSearch {
   }
 
   async #check(store: DeferredCallStore, delayMs: number): Promise<void> {
-    const { groups, askGroups, hasSchedules } = this.#options
+    const { groups, queryGroups, hasSchedules } = this.#options
     // The worker polls the same store, and reports its errors.
     const found = await store.look({ groups: [...groups()], operations: [] }, maxQueues).catch(() => undefined)
     if (this.#isStopped) return
@@ -63,7 +63,7 @@ export class GroupSearch {
     const names = new Set([...groups()].map((group) => parseGroupId(group).name))
     const hasUnknownGroup = found?.queues?.some(({ group }) => !names.has(parseGroupId(group).name))
     if (names.size > 0 && found !== undefined && !hasUnknownGroup) return
-    askGroups()
+    queryGroups()
     const hasWork = hasSchedules || found?.isEmpty === false
     if (names.size === 0 && hasWork && this.#waitedMs > reportAfterMs) this.#report()
     this.#checkAfter(store, Math.min(2 * delayMs, maxDelayMs))

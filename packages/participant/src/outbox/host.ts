@@ -3,7 +3,7 @@ import type { World } from '@verdict/runtime'
 import type { NewCall } from '../contract/deferred-call-store.ts'
 import type { AnyOperation } from '../contract/operation.ts'
 import type { ResourceFacts } from '../contract/resource.ts'
-import type { Ran, Run } from '../contract/run.ts'
+import type { OperationResult, Run } from '../contract/run.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { CompleteSettings } from '../core/settings.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
@@ -34,23 +34,23 @@ export interface OutboxHost {
   /** The error message for an operation that the instance does not have. */
   readonly describeUnknown: (operation: string) => string
   /** Runs an operation in a session. Never rejects. */
-  readonly runOperation: (run: Run) => Promise<Ran>
+  readonly runOperation: (run: Run) => Promise<OperationResult>
   /** Sends the reply to an operator's request through the leader of a group. */
   readonly replyToOperator: (group: GroupId, reply: CallEnded) => void
 }
 
-/** Passes on the deferred calls that branches keep for other participants (rule R31). */
-export interface CallsForOthers {
-  /** Why none may be kept in transactions of this group. Undefined if they may. */
+/** The part of the relay that the rest of the outbox uses (rule R31). */
+export interface RelayHandle {
+  /** Returns why transactions of this group may not store jobs for other participants. Undefined if they may. */
   refusal(group: GroupId): Promise<Reason | undefined>
-  /** The store has these calls now. Some may be for this participant itself. */
-  kept(group: GroupId, calls: readonly NewCall[]): void
+  /** These jobs have been committed. Some of them may be for this participant itself. */
+  onStored(group: GroupId, calls: readonly NewCall[]): void
 }
 
 /** What the parts of the outbox share. */
 export interface OutboxContext extends OutboxHost {
-  /** Undefined if the store keeps no calls, or this process has no client to pass them on. */
-  readonly callsForOthers: CallsForOthers | undefined
-  /** Called when the store has committed calls of this transaction outside its branch, so that they are made at once. */
+  /** Undefined if the store has no outbox, or if this process has no client to forward jobs. */
+  readonly relay: RelayHandle | undefined
+  /** Called when the store has committed jobs of this transaction outside its branch, so that they run at once. */
   readonly received: (id: TransactionId, calls: readonly NewCall[]) => void
 }

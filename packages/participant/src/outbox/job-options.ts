@@ -45,14 +45,14 @@ const optionNames: OptionNames<DeferredCallOptions> = { concurrency: true, budge
  * Checks the option `outbox` of a definition.
  * @throws ParticipantError `bad-definition`
  */
-export function readJobOptions(participant: string, given: unknown, operations: object): JobOptions {
-  if (given === undefined) return new Map()
+export function readJobOptions(participant: string, option: unknown, operations: object): JobOptions {
+  if (option === undefined) return new Map()
   const refuse = (fault: string): never => {
     throw new ParticipantError('bad-definition', `The option outbox of ${participant} cannot be used: ${fault}`)
   }
-  if (typeof given !== 'object' || given === null || Array.isArray(given))
-    return refuse(`it is ${describeValue(given)}, expected options by operation, such as { send: { attempts: 5 } }.`)
-  const entries = Object.entries(given).filter(([, options]) => options !== undefined)
+  if (typeof option !== 'object' || option === null || Array.isArray(option))
+    return refuse(`it is ${describeValue(option)}, expected options by operation, such as { send: { attempts: 5 } }.`)
+  const entries = Object.entries(option).filter(([, options]) => options !== undefined)
   return new Map(
     entries.map(([name, options]: [string, DeferredCallOptions]) => {
       const fault = faultInName(name, Object.keys(operations)) ?? faultInJobOptions(name, options)

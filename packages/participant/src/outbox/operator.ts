@@ -13,14 +13,11 @@ import type { CallPage, CallSearch } from '@verdict/protocol/internal'
 import { decodeUndoNote } from '@verdict/protocol/internal'
 import type { BulkCallStore, FoundCall } from '../contract/deferred-call-store.ts'
 import { Refusal } from '../contract/refusal.ts'
-import { describeUndo } from './compensation.ts'
-import { callStore } from './enqueue.ts'
+import { describeCompensation } from './compensation.ts'
+import { jobStore } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
 
-type Context = Pick<
-  OutboxContext,
-  'participant' | 'facts' | 'operations' | 'settings' | 'checkOperation' | 'callsForOthers'
->
+type Context = Pick<OutboxContext, 'participant' | 'facts' | 'operations' | 'settings' | 'checkOperation' | 'relay'>
 
 /** Answers the reserved operation `(calls)`, with which an operator lists, shows and retries jobs. */
 export async function answerCallsRequest(
@@ -29,14 +26,14 @@ export async function answerCallsRequest(
   { retry, show, search }: CallsRequest,
 ): Promise<CallReport | { readonly page: CallPage }> {
   if (search !== undefined) return { page: await readPage(context, group, search) }
-  const store = callStore(context)
+  const store = jobStore(context)
   const retried = retry && (await store.retry(retry, group))
   const found = show && (await store.find(show))
   const report = await store.list(group)
   return {
     ...{ ...report, calls: report.calls.map((call) => withNotes(context, group, call)) },
     ...(retried !== undefined && { retried }),
-    ...(found && { shown: shownCall(context.participant, found) }),
+    ...(found && { shown: describeJob(context.participant, found) }),
   }
 }
 
@@ -54,7 +51,7 @@ async function readPage(context: Context, group: GroupId, search: CallSearch): P
     calls,
     ...(next !== undefined && { next }),
     ...(matching !== undefined && { matching }),
-    ...(retry && { retried: keys.length === 0 ? 0 : await callStore(context).retry(keys, group) }),
+    ...(retry && { retried: keys.length === 0 ? 0 : await jobStore(context).retry(keys, group) }),
   }
 }
 
@@ -73,7 +70,7 @@ function whileTheyFit(calls: readonly MatchingCall[]): readonly MatchingCall[] {
 
 /** @throws Refusal if the store cannot select jobs by a filter */
 export function bulkStore(context: Context): BulkCallStore {
-  const { bulk } = callStore(context)
+  const { bulk } = jobStore(context)
   if (bulk !== undefined) return bulk
   throw new Refusal(
     reasonCodes.resourceRefused,
@@ -97,10 +94,10 @@ function withNotes<Call extends MatchingCall>({ operations, facts }: Context, gr
 }
 
 /** A call as an operator sees it. */
-export function shownCall(own: ParticipantName, { last, trace, undo, ...call }: FoundCall): ShownCall {
+export function describeJob(participant: ParticipantName, { last, trace, undo, ...call }: FoundCall): ShownCall {
   const { refusal } = decodeUndoNote(undo)
   return {
-    ...{ ...call, isBegun: last.isCounted, undo: describeUndo(own, undo) },
+    ...{ ...call, isBegun: last.isCounted, undo: describeCompensation(participant, undo) },
     ...(refusal && { refusal: refusal.message }),
     ...(trace && { traceparent: trace.traceparent }),
   }

@@ -7,7 +7,7 @@ import type { OutboxBacklog } from '../core/job-types.ts'
 import type { Schedule } from './core/cron.ts'
 import { Cron } from './cron.ts'
 import { answerOperator } from './end-call.ts'
-import { Deferral, keepCalls } from './enqueue.ts'
+import { enqueueLocalJobs, PendingJobs } from './enqueue.ts'
 import { GroupSearch } from './group-search.ts'
 import type { OutboxContext, OutboxHost } from './host.ts'
 import { defaultBudgetMs, type JobOptions } from './job-options.ts'
@@ -15,18 +15,20 @@ import { Relay, type RelayOptions } from './relay.ts'
 import { reservedOperations } from './requests.ts'
 import { Worker } from './worker.ts'
 
-// The only file of this folder that the rest of the participant imports. docs/internals/outbox.md describes how the parts work together.
+// The entry point of the outbox, where a deferred call is a *job*. `enqueue.ts` adds jobs to a branch, `worker.ts` claims them, `attempt.ts` runs them, and
+// `core/retry.ts` decides when a failed job is retried. `relay.ts` forwards jobs to other services, and `cron.ts` creates them from schedules. The rest of the
+// participant imports only this file. docs/internals/outbox.md has the details.
 
-export { readSchedules, type Schedules } from './cron-options.ts'
+export { readSchedules, type ScheduleOptions } from './cron-options.ts'
 export type { OutboxHost } from './host.ts'
 export { type DeferredCallOptions, readJobOptions, warnOfMisplacedOptions } from './job-options.ts'
-export type { ConnectPassing } from './relay.ts'
+export type { ConnectRelay } from './relay.ts'
 
 export interface OutboxOptions extends Omit<RelayOptions, 'groups'> {
   readonly schedules: ReadonlyMap<string, Schedule>
   readonly jobOptions: JobOptions
   /** Asks all coordinator groups to reply. Each reply leads to `onGroupSeen`. */
-  readonly askGroups: () => void
+  readonly queryGroups: () => void
 }
 
 /** The outbox of one instance. It collects the jobs of branches, runs them, relays them to other services, and creates them from schedules. */
@@ -37,22 +39,22 @@ export class Outbox {
   readonly #groupSearch: GroupSearch
   readonly #relay: Relay
 
-  constructor(host: OutboxHost, { schedules, jobOptions, own, connect, askGroups }: OutboxOptions) {
+  constructor(host: OutboxHost, { schedules, jobOptions, localParticipant, connect, queryGroups }: OutboxOptions) {
     this.#context = {
       ...host,
       settings: { ...host.settings, callBudgetMs: defaultBudgetMs(host.settings) },
-      callsForOthers: host.facts.calls &&
+      relay: host.facts.calls &&
         connect && {
           refusal: (group) => this.#relay.refusal(group),
-          kept: (group, calls) => this.#relay.kept(group, calls),
+          onStored: (group, calls) => this.#relay.onStored(group, calls),
         },
       received: (id, calls) => this.onCommitted(id, calls),
     }
     this.#worker = new Worker(this.#context, jobOptions)
     this.#cron = new Cron(this.#context, schedules, this.#worker)
     const hasSchedules = schedules.size > 0
-    this.#groupSearch = new GroupSearch(this.#context, { groups: () => this.#worker.groups, askGroups, hasSchedules })
-    this.#relay = new Relay(this.#context, { own, connect, groups: () => [...this.#worker.groups] })
+    this.#groupSearch = new GroupSearch(this.#context, { groups: () => this.#worker.groups, queryGroups, hasSchedules })
+    this.#relay = new Relay(this.#context, { localParticipant, connect, groups: () => [...this.#worker.groups] })
   }
 
   /** Starts running jobs. The instance calls this when it accepts calls, so that the service's migrations have run. */
@@ -67,8 +69,8 @@ export class Outbox {
   drain(): void {
     this.#cron.stop()
     this.#groupSearch.stop()
-    this.#worker.stop()
-    this.#relay.stop()
+    this.#worker.drain()
+    this.#relay.drain()
   }
 
   /** Rolls back the attempts that are still running, and disconnects the relay. */
@@ -83,13 +85,13 @@ export class Outbox {
 
   /** The failed and overdue jobs that the last poll found. Undefined if this instance does not poll. */
   get backlog(): OutboxBacklog | undefined {
-    const own = this.#worker.backlog
-    return own && { ...own, dueForMs: Math.max(own.dueForMs, this.#relay.dueForMs) }
+    const backlog = this.#worker.backlog
+    return backlog && { ...backlog, dueForMs: Math.max(backlog.dueForMs, this.#relay.dueForMs) }
   }
 
   /** Whether a branch of this instance can store jobs for other services. */
   get canRelay(): boolean {
-    return this.#context.callsForOthers !== undefined && this.#context.facts.cannotPrepare === undefined
+    return this.#context.relay !== undefined && this.#context.facts.cannotPrepare === undefined
   }
 
   /** Whether a call with these arguments belongs to a transaction of the relay. A stopping instance accepts no other call. */
@@ -101,13 +103,13 @@ export class Outbox {
    * Collects the jobs that one run of an operation defers with `after`.
    * @param onLate receives the error for a call that is deferred after the operation has returned
    */
-  forOperation(callbacks: CommitCallbacks, onLate: (error: Error) => void): Deferral {
-    return new Deferral(this.#context, callbacks, onLate)
+  forOperation(callbacks: CommitCallbacks, onLate: (error: Error) => void): PendingJobs {
+    return new PendingJobs(this.#context, callbacks, onLate)
   }
 
   /** Adds the jobs that a client in this process has deferred to a branch. Returns the reason if they are refused. */
   enqueue(run: Run, calls: readonly KeptCall[]): Promise<Reason | undefined> {
-    return keepCalls(this.#context, run, calls)
+    return enqueueLocalJobs(this.#context, run, calls)
   }
 
   /** Runs a reserved operation of the outbox, such as `(defer)`. Returns undefined for any other operation. */
@@ -123,7 +125,7 @@ export class Outbox {
 
   /** The instance has received a message from this group, so it may run the group's jobs (rule R32). */
   onGroupSeen(group: GroupId): void {
-    this.#worker.heard(group)
+    this.#worker.onGroupSeen(group)
   }
 
   onOperatorRequest(request: Extract<Inbound, { kind: 'end-call' }>): void {
@@ -137,14 +139,14 @@ export class Outbox {
    * @param upTo jobs that wait until this time count as due
    */
   async runDue(idle: () => Promise<void>, upTo?: Date): Promise<boolean> {
-    this.#relay.hurry()
+    this.#relay.skipPauses()
     await idle()
-    const hasPassed = this.#relay.hasPassed()
-    return (await this.#worker.makeAll(upTo)) || hasPassed
+    const hasForwarded = this.#relay.hasForwarded()
+    return (await this.#worker.runAllDue(upTo)) || hasForwarded
   }
 
   /** For tests: deletes jobs without running them. */
-  drop(...gone: Parameters<DeferredCallStore['drop']>): Promise<void> {
-    return this.#worker.drop(...gone)
+  drop(...args: Parameters<DeferredCallStore['drop']>): Promise<void> {
+    return this.#worker.drop(...args)
   }
 }

@@ -29,12 +29,12 @@ import {
   type RelayState,
   relayWakeAtMs,
 } from './core/relay.ts'
-import type { CallsForOthers, OutboxContext } from './host.ts'
+import type { OutboxContext, RelayHandle } from './host.ts'
 
-/** Limit on the participants that one look finds. */
+/** Limit on the participants that one poll finds. */
 const maxDestinations = 1_000
 
-/** How long the first call for another participant waits for the client that will pass it on. NATS may refuse that, and the group be silent. */
+/** How long the first job for another participant waits for the relay's client to connect. NATS may refuse the client, or the group may not reply. */
 const connectMs = 1_000
 
 /** How long a client waits for a silent group until it is given up. The next transaction connects another one. */
@@ -43,10 +43,10 @@ const giveUpMs = 10_000
 /** Limit on the clients, one for each group. A namespace has few. */
 const maxClients = 8
 
-/** Transactions that pass calls on at the same time, each to another participant, and at most a quarter of the resource's branches. As many slow ones may be open besides. */
+/** Limit on concurrent transactions, each to another participant. They take at most a quarter of the capacity, and as many slow ones may be open besides. */
 const maxAtOnce = 8
 
-/** How long a stop waits for transactions that pass calls on. What becomes of them is in the rows. */
+/** How long a stopping instance waits for the relay's transactions. The rows record their results. */
 const closeMs = 2_000
 
 interface Connecting {
@@ -63,23 +63,23 @@ type Connected =
  * @param group the name of the group that decides the transactions. Undefined for the default one
  * @param signal ends the waiting for it
  */
-export type ConnectPassing = (group: string | undefined, signal: AbortSignal) => Promise<CallPassing>
+export type ConnectRelay = (group: string | undefined, signal: AbortSignal) => Promise<CallPassing>
 
 /** What `Relay` needs besides the context. */
 export interface RelayOptions {
-  /** The participant of the instance, whose database has the calls. */
-  readonly own: LocalParticipant<object>
-  /** Undefined if this process has no client. Then no calls are kept for others. */
-  readonly connect: ConnectPassing | undefined
-  /** The groups whose calls the instance makes and passes on (rule R32). */
+  /** The participant of the instance, whose database stores the jobs. */
+  readonly localParticipant: LocalParticipant<object>
+  /** Undefined if this process has no client. Then no jobs are stored for other participants. */
+  readonly connect: ConnectRelay | undefined
+  /** The groups whose jobs the instance runs and forwards (rule R32). */
   readonly groups: () => readonly GroupId[]
 }
 
 /**
- * Passes on the deferred calls that this store keeps for other participants (rule R31). Drives `core/relay.ts`. Each transaction deletes the calls
- * here and has the called participant keep them, so no other record of them is needed.
+ * Forwards the jobs that this database stores for other participants (rule R31). It performs the effects of `core/relay.ts`. Each transaction deletes the jobs
+ * here and stores them at the called participant, so no other record of them is needed.
  */
-export class Relay implements CallsForOthers {
+export class Relay implements RelayHandle {
   readonly #context: OutboxContext
   readonly #store: DeferredCallStore | undefined
   readonly #options: RelayOptions
@@ -87,81 +87,81 @@ export class Relay implements CallsForOthers {
   readonly #connecting = new Map<GroupId, Connecting>()
   readonly #stopped = new AbortController()
   /** The arguments of the calls that run code of this class, while they are under way. */
-  readonly #works = new Set<string>()
+  readonly #localCallArgs = new Set<string>()
   readonly #timer: WakeTimer
-  /** How long the first call for another participant had been due at the last look, in ms. 0 if there was none. */
+  /** How long the oldest job for another participant had been due at the last poll, in ms. 0 if there was none. */
   dueForMs = 0
   #hasStarted = false
-  #hasPassed = false
+  #hasForwarded = false
 
   constructor(context: OutboxContext, options: RelayOptions) {
     this.#context = context
-    this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'woke' }))
+    this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'timer' }))
     this.#options = options
     this.#store = context.facts.calls
     const atOnce = Math.max(1, Math.min(maxAtOnce, Math.floor(context.facts.capacity / 4)))
     this.#state = newRelayState(context.world.clock.nowMs(), atOnce)
   }
 
-  /** Whether no transaction passes calls on, and no look for some is under way. */
+  /** Whether the relay is not forwarding, probing or polling. */
   get isIdle(): boolean {
     return isRelayIdle(this.#state)
   }
 
-  /** Passes on all that waits now, whatever failed before. For tests. */
-  hurry(): void {
-    this.#apply({ kind: 'hurried' })
+  /** For tests: forwards all waiting jobs now, regardless of earlier failures. */
+  skipPauses(): void {
+    this.#apply({ kind: 'pauses-skipped' })
   }
 
-  /** Whether calls were passed on since it was last asked. For tests, which then wait for the called participants. */
-  hasPassed(): boolean {
-    const hasPassed = this.#hasPassed
-    this.#hasPassed = false
-    return hasPassed
+  /** For tests: whether jobs were forwarded since the last call of this method. */
+  hasForwarded(): boolean {
+    const hasForwarded = this.#hasForwarded
+    this.#hasForwarded = false
+    return hasForwarded
   }
 
   start(): void {
-    // Such an instance leaves deferred calls to others, also those that are passed on: its process may sleep once it has answered.
+    // Such an instance leaves all jobs to other instances, because its process may be suspended once it has replied.
     if (this.#context.settings.callsAtOnce === 0) return
     this.#hasStarted = true
-    this.#apply({ kind: 'woke' })
+    this.#apply({ kind: 'timer' })
   }
 
   /** NATS may not let the participant begin transactions. The caller learns of it at once, and not when the call fails to arrive. */
   async refusal(group: GroupId): Promise<Reason | undefined> {
     const connected = await this.#connected(group)
-    // While the group does not reply it is not known, and the calls are kept.
+    // While the group does not reply, the permission is unknown, and the jobs are stored.
     return connected.kind === 'barred' ? connected.reason : undefined
   }
 
-  kept(group: GroupId, calls: readonly NewCall[]): void {
+  onStored(group: GroupId, calls: readonly NewCall[]): void {
     const called = new Set(calls.flatMap((call) => call.called ?? []))
     const found = [...called].map((one): Destination => ({ called: one, group }))
-    if (found.length > 0) this.#apply({ kind: 'kept', found })
+    if (found.length > 0) this.#apply({ kind: 'stored', found })
   }
 
-  /** Begins no further transaction but for what this instance keeps itself. */
-  stop(): void {
+  /** Stops polling. Jobs that this instance stores itself are still forwarded. */
+  drain(): void {
     this.#timer.cancel()
     this.#apply({ kind: 'draining' })
   }
 
-  /** Whether a call with these arguments runs code that passes calls on. An instance that stops takes no other. */
+  /** Whether a call with these arguments belongs to a transaction of the relay. A stopping instance accepts no other call. */
   isRelaying(args: Payload): boolean {
-    return this.#works.has(textOf(args))
+    return this.#localCallArgs.has(textOf(args))
   }
 
-  /** The participant, as the client that passes calls on sees it. */
-  get #own(): LocalParticipant<object> {
-    const { own } = this.#options
+  /** The participant, as the relay's client sees it. */
+  get #participant(): LocalParticipant<object> {
+    const { localParticipant } = this.#options
     return {
-      name: own.name,
+      name: localParticipant.name,
       accept: (work) => {
-        const local = own.accept(work)
+        const local = localParticipant.accept(work)
         const args = textOf(encodePayload(local.key, 'The key of local code'))
-        this.#works.add(args)
+        this.#localCallArgs.add(args)
         const giveUp = (): void => {
-          this.#works.delete(args)
+          this.#localCallArgs.delete(args)
           local.giveUp()
         }
         return { ...local, giveUp }
@@ -183,7 +183,7 @@ export class Relay implements CallsForOthers {
   }
 
   #apply(event: RelayEvent): void {
-    if (!this.#hasStarted || this.#context.callsForOthers === undefined) return
+    if (!this.#hasStarted || this.#context.relay === undefined) return
     const effects = advanceRelay(this.#state, event, this.#context.world.clock.nowMs())
     for (const effect of effects) void inRootContext(() => this.#perform(effect))
     this.#timer.setTo(relayWakeAtMs(this.#state))
@@ -191,8 +191,8 @@ export class Relay implements CallsForOthers {
 
   async #perform(effect: RelayEffect): Promise<void> {
     switch (effect.kind) {
-      case 'look':
-        this.#apply({ kind: 'looked', found: await this.#look() })
+      case 'poll':
+        this.#apply({ kind: 'polled', found: await this.#poll() })
         this.#context.changed()
         return
       case 'report':
@@ -202,19 +202,19 @@ export class Relay implements CallsForOthers {
           error: new Error(effect.reason.message),
         })
         return
-      case 'ask': {
-        const end = await this.#ask(effect.to).catch(unexpected)
+      case 'probe': {
+        const end = await this.#probe(effect.to).catch(unexpected)
         this.#apply(end === undefined ? { kind: 'replied', to: effect.to } : { kind: 'ended', to: effect.to, end })
         this.#context.changed()
         return
       }
-      case 'pass':
-        this.#apply({ kind: 'ended', to: effect.to, end: await this.#pass(effect).catch(unexpected) })
+      case 'forward':
+        this.#apply({ kind: 'ended', to: effect.to, end: await this.#forward(effect).catch(unexpected) })
         this.#context.changed()
     }
   }
 
-  async #look(): Promise<readonly Destination[]> {
+  async #poll(): Promise<readonly Destination[]> {
     try {
       const found = (await this.#store?.destinations(this.#options.groups(), maxDestinations)) ?? []
       this.dueForMs = Math.max(0, ...found.map(({ dueForMs }) => dueForMs))
@@ -225,20 +225,20 @@ export class Relay implements CallsForOthers {
     }
   }
 
-  /** Asks whether an instance of the destination accepts calls. Returns undefined if one does. */
-  async #ask(to: Destination): Promise<RelayResult | undefined> {
+  /** Checks whether an instance of the destination accepts calls. Returns undefined if one does. */
+  async #probe(to: Destination): Promise<RelayResult | undefined> {
     const connected = await this.#connected(to.group)
     if (connected.kind !== 'connected') return { kind: 'refused', reason: connected.reason }
     return await connected.passing.ask?.(to.called)
   }
 
-  async #pass({ to, limit, skip }: Extract<RelayEffect, { kind: 'pass' }>): Promise<RelayResult> {
+  async #forward({ to, limit, skip }: Extract<RelayEffect, { kind: 'forward' }>): Promise<RelayResult> {
     let count = 0
     let isMore = false
     const take = async (): Promise<readonly PassedCall[]> => {
       const session = currentContext().operation?.branch?.session
       if (session === undefined || this.#store === undefined)
-        throw new Error('Broken invariant: calls are passed on outside of a branch.')
+        throw new Error('Broken invariant: jobs are forwarded outside of a branch.')
       const calls = await this.#store.take(session, { ...to, limit, skip, maxBytes: maxDeferredBytes })
       const bytes = calls.reduce((sum, call) => sum + bytesOfCall(call), 0)
       count = calls.length
@@ -248,9 +248,9 @@ export class Relay implements CallsForOthers {
     }
     const connected = await this.#connected(to.group)
     if (connected.kind !== 'connected') return { kind: 'refused', reason: connected.reason }
-    const end = await connected.passing.pass({ from: this.#own, to: to.called, asksFirst: false, take })
+    const end = await connected.passing.pass({ from: this.#participant, to: to.called, asksFirst: false, take })
     if (end.kind !== 'passed') return end
-    this.#hasPassed ||= count > 0
+    this.#hasForwarded ||= count > 0
     return { ...end, isMore }
   }
 
@@ -278,11 +278,13 @@ export class Relay implements CallsForOthers {
 
   /** The client for the transactions of a group. After a failure the next call connects anew: the permission may have been given since. */
   #connect(group: GroupId): Connecting {
-    const known = this.#connecting.get(group)
-    if (known !== undefined) return known
+    const existing = this.#connecting.get(group)
+    if (existing !== undefined) return existing
     const { connect } = this.#options
     if (connect === undefined)
-      throw new Error('Broken invariant: calls are kept for others, and nothing passes them on.')
+      throw new Error(
+        'Broken invariant: jobs are stored for other participants, but there is no client to forward them.',
+      )
     const { clock } = this.#context.world
     const [oldest] = this.#connecting
     if (oldest !== undefined && this.#connecting.size >= maxClients) {
@@ -292,7 +294,7 @@ export class Relay implements CallsForOthers {
     const silent = new AbortController()
     const timer = clock.after(giveUpMs, () => silent.abort())
     const signal = AbortSignal.any([this.#stopped.signal, silent.signal])
-    // What schedules of a store without a group have deferred belongs to none.
+    // Jobs from the schedules of a store without a group are forwarded through the default group.
     const name = group === noGroup ? undefined : parseGroupId(group).name
     const passing = inRootContext(() => connect(name, signal)).finally(() => timer.cancel())
     const connecting = { passing, sinceMs: clock.nowMs() }

@@ -18,19 +18,19 @@ import {
   receivedNote,
 } from '@verdict/protocol/internal'
 import type { NewCall } from '../contract/deferred-call-store.ts'
-import { callStore, leaseOf, newCalls } from './enqueue.ts'
+import { jobStore, leaseOf, validateJobs } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
 import { answerCallsRequest } from './operator.ts'
 
 type Context = Pick<
   OutboxContext,
-  'participant' | 'operations' | 'checkOperation' | 'facts' | 'settings' | 'callsForOthers' | 'received'
+  'participant' | 'operations' | 'checkOperation' | 'facts' | 'settings' | 'relay' | 'received'
 >
 
 interface ReservedCall {
   readonly id: TransactionId
   readonly args: Payload
-  /** The calls that the branch keeps. */
+  /** The jobs that the branch stores. */
   readonly deferred: NewCall[]
 }
 
@@ -38,20 +38,20 @@ interface ReservedCall {
 export const reservedOperations: Readonly<Record<string, (context: Context, call: ReservedCall) => Promise<unknown>>> =
   {
     [deferOperation]: async (context, { id, args, deferred }) => {
-      callStore(context)
+      jobStore(context)
       const calls = decodeDeferredCalls(args).map(({ n, ...call }) => ({ ...call, key: callKey(id, n) }))
       if (calls.some(({ undo }) => decodeUndoNote(undo).refusal !== undefined))
         throw new ProtocolError(
           'bad-payload',
           'A transaction tried to defer a compensation as if the original call had been refused.',
         )
-      deferred.push(...(await newCalls(context, groupOf(id), calls)))
+      deferred.push(...(await validateJobs(context, groupOf(id), calls)))
     },
     // The calls are committed, so it is too late to refuse one. An operation that this release does not have waits for one that has it.
     [receiveOperation]: async (context, { id, args, deferred }) => {
-      const store = callStore(context)
+      const store = jobStore(context)
       const by = ownerOf(id)
-      // NATS permissions protect the name of the sender. What it says of others proves nothing.
+      // NATS authenticates only the sender, so its claims about other services are not trusted.
       const calls = decodePassedCalls(args).map((call) => ({
         ...call,
         key: passedKey(call.key, by),

@@ -14,7 +14,7 @@ const silentGroupMs = 60_000
 type Host = Pick<OutboxHost, 'participant' | 'operations' | 'world' | 'emit' | 'describeUnknown'>
 
 /**
- * Reports jobs that this instance cannot run, once for each operation that it lacks and for each group that it has not heard from. Such jobs keep waiting,
+ * Reports jobs that this instance cannot run, once for each operation that it lacks and for each group from which it has received no message. Such jobs keep waiting,
  * because their transactions have committed.
  */
 export class StrandedJobs {

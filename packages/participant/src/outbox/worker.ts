@@ -36,7 +36,10 @@ const maxLeaseMs = 3_600_000
 /** The longest that a stop waits for the store to end the attempts that it has aborted. */
 const maxAbandonMs = 2_000
 
-/** Polls for jobs, claims them and runs them (rules R30, R32). It performs the effects of `core/worker.ts`. */
+/**
+ * Polls for jobs, claims them and runs them (rules R30, R32). It performs the effects of `core/worker.ts`. A failed job is retried here like any other due job,
+ * after the pause that `core/retry.ts` has chosen.
+ */
 export class Worker {
   readonly #context: OutboxContext
   readonly #options: JobOptions
@@ -88,32 +91,32 @@ export class Worker {
     return this.#groups
   }
 
-  heard(group: GroupId): void {
+  onGroupSeen(group: GroupId): void {
     if (this.#groups.size < maxGroups) this.#groups.add(group)
   }
 
   /** Other instances will store jobs, so this one polls at the normal interval from now on. */
-  expect(): void {
+  expectJobs(): void {
     this.#apply({ kind: 'committed', jobs: [] })
   }
 
   /** A branch with these jobs has committed. Those without a delay run at once. */
   committed(id: TransactionId, calls: readonly NewCall[]): void {
-    if (calls.length > 0) this.heard(groupOf(id))
+    if (calls.length > 0) this.onGroupSeen(groupOf(id))
     this.#stored(groupOf(id), calls)
   }
 
   #stored(group: GroupId, calls: readonly NewCall[]): void {
     if (calls.length === 0) return
-    const { callsForOthers, world } = this.#context
-    callsForOthers?.kept(group, calls)
-    const own = calls.filter(({ called }) => called === undefined)
-    this.#stranded.checkOperations(own)
+    const { relay, world } = this.#context
+    relay?.onStored(group, calls)
+    const ownJobs = calls.filter(({ called }) => called === undefined)
+    this.#stranded.checkOperations(ownJobs)
     const wallMs = world.clock.wallMs()
     const dueInMs = ({ at, delayMs = Infinity }: NewCall): number =>
       at === undefined ? delayMs : at.getTime() - wallMs
-    const nextDueInMs = own.reduce((soonestMs, call) => Math.min(soonestMs, dueInMs(call)), Infinity)
-    this.#apply({ kind: 'committed', jobs: own.filter(({ leaseMs }) => leaseMs !== undefined), nextDueInMs })
+    const nextDueInMs = ownJobs.reduce((soonestMs, call) => Math.min(soonestMs, dueInMs(call)), Infinity)
+    this.#apply({ kind: 'committed', jobs: ownJobs.filter(({ leaseMs }) => leaseMs !== undefined), nextDueInMs })
   }
 
   /**
@@ -121,7 +124,7 @@ export class Worker {
    * @param upTo jobs that wait until this time count as due
    * @returns whether there was one
    */
-  async makeAll(upTo?: Date): Promise<boolean> {
+  async runAllDue(upTo?: Date): Promise<boolean> {
     const store = this.#context.facts.calls
     if (store === undefined || this.#state.limits.slots === 0) return false
     for (let isFirst = true; ; isFirst = false) {
@@ -134,12 +137,12 @@ export class Worker {
   }
 
   /** For tests: deletes jobs without running them. */
-  async drop(...gone: Parameters<DeferredCallStore['drop']>): Promise<void> {
-    await this.#context.facts.calls?.drop(...gone)
+  async drop(...args: Parameters<DeferredCallStore['drop']>): Promise<void> {
+    await this.#context.facts.calls?.drop(...args)
   }
 
   /** Starts no further job, except those that this instance commits itself. */
-  stop(): void {
+  drain(): void {
     this.#timer.cancel()
     this.#apply({ kind: 'draining' })
   }
@@ -202,8 +205,8 @@ export class Worker {
       const found = await store.look(runnable, maxFound)
       this.#lastPoll = { failed: found.failed, dueForMs: found.dueForMs }
       await this.#stranded.checkPoll(found, runnable, store)
-      const asked = await this.#narrow(store, found, runnable)
-      return readPoll(found, asked, new Set([...running, ...this.#attempts.values()]))
+      const narrowed = await this.#narrow(store, found, runnable)
+      return readPoll(found, narrowed, new Set([...running, ...this.#attempts.values()]))
     } catch (error) {
       this.#context.emit({ kind: 'failed', what: 'looking for deferred calls', error })
       return { due: new Map(), isEmpty: false }
@@ -211,7 +214,7 @@ export class Worker {
   }
 
   /**
-   * A store without `queues` does not say which operation has the due jobs, so every operation would try a claim, and each claim may read the whole backlog.
+   * A store without `queues` does not report which operation has the due jobs, so every operation would try a claim, and each claim may read the whole backlog.
    * One more search can rule out all operations that have no job running.
    */
   async #narrow(store: DeferredCallStore, found: DueCalls, runnable: Runnable): Promise<Runnable> {
@@ -231,11 +234,11 @@ export class Worker {
     let attempt: Attempt | undefined
     try {
       if (release === undefined || this.#state.isStopped) return { wasClaimed: false }
-      const of = await this.#claim(store, job, limits)
-      if (of === undefined) return { wasClaimed: false }
-      const claimed = { of, operation, ...limits, wasInterrupted: kind === 'interrupted' || kind === 'suspect' }
+      const claim = await this.#claim(store, job, limits)
+      if (claim === undefined) return { wasClaimed: false }
+      const claimed = { claim, operation, ...limits, wasInterrupted: kind === 'interrupted' || kind === 'suspect' }
       attempt = new Attempt(this.#context, store, claimed, (group, calls) => this.#stored(group, calls))
-      this.#attempts.set(attempt, of.key)
+      this.#attempts.set(attempt, claim.key)
       if (this.#state.isStopped) attempt.abandon()
       return { wasClaimed: true, retryInMs: await attempt.run() }
     } catch (error) {

@@ -12,9 +12,9 @@ import { labels, otherLabel, spanEvents } from '@verdict/protocol/telemetry'
 import type { Clock } from '@verdict/runtime'
 import { type ArrivedCall, type Branch, type BranchEffect, type BranchEvent, tooManyWaiting } from '../core/branch.ts'
 import type { Inbound } from '../core/inbound.ts'
-import type { TryResult } from '../core/job-types.ts'
+import type { AttemptResult } from '../core/job-types.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
-import type { Attempt, OutcomeAction, PendingOutcome } from '../core/outcome-action.ts'
+import type { OutcomeAction, OutcomeAttempt, PendingOutcome } from '../core/outcome-action.ts'
 import type { Inquire } from '../core/recovery.ts'
 import type { ParticipantSettings } from '../core/settings.ts'
 import { lostBranch } from '../core/unsigned-vote.ts'
@@ -25,7 +25,7 @@ import {
   markFailed,
   recordThrown,
   type Traced,
-  type TracedTry,
+  type TracedAttempt,
   Tracing,
   type Work,
   within,
@@ -42,9 +42,9 @@ export interface InstrumentedInstance extends Traced, Gauges {
 }
 
 /** A message that needs a reply. */
-type Question = Extract<Inbound, { kind: 'call' | 'prepare' | 'finish' | 'alone' }>
+type InboundRequest = Extract<Inbound, { kind: 'call' | 'prepare' | 'end-read-only' | 'one-phase' }>
 
-type Long = Extract<BranchEffect, { kind: 'open' | 'run' }>
+type SlowEffect = Extract<BranchEffect, { kind: 'open' | 'run' }>
 
 /** The number of a call, the digest of the list to prepare or commit, or the token of the opening to end. A repetition has the same. */
 type RequestKey = number | Digest | Token
@@ -57,13 +57,13 @@ interface Waiting extends Work {
   readonly about: RequestKey
   readonly operation: string
   /** The client that gets the reply. Undefined if a group does. */
-  asker: ReplyAddress | undefined
+  replyTo: ReplyAddress | undefined
   /** The earlier message about the same transaction that waits, too. */
   before: Waiting | undefined
 }
 
 /** Limit on the waiting messages. Beyond it the oldest are dropped: a message whose handling threw never gets a reply. */
-const maxQuestions = 10_000
+const maxWaiting = 10_000
 
 const maxKeptBytes = 'maxKeptBytes'
 
@@ -90,28 +90,28 @@ export class Instrumentation {
   }
 
   /** A message arrived. It is handled in the trace context of its sender. */
-  arrived(question: Question, handle: () => void): void {
-    const { message } = question
+  arrived(request: InboundRequest, handle: () => void): void {
+    const { message } = request
     const { id } = message
     const waiting = {
-      ...this.#tracing.question(message, question.kind === 'prepare' ? this.#instance.traceOf(id) : undefined),
+      ...this.#tracing.request(message, request.kind === 'prepare' ? this.#instance.traceOf(id) : undefined),
       arrivedAtMs: this.#instance.clock.nowMs(),
       sentMs: message.type === 'prepare' ? message.sentMs : undefined,
       about: keyOf(message),
       operation: message.type === 'call' ? message.operation : message.type,
-      asker: question.kind === 'prepare' ? undefined : question.asker,
+      replyTo: request.kind === 'prepare' ? undefined : request.replyTo,
       before: this.#waiting.get(id),
     }
     this.#waiting.set(id, waiting)
-    if (this.#waiting.size > maxQuestions) this.#waiting.delete(this.#waiting.keys().next().value ?? id)
+    if (this.#waiting.size > maxWaiting) this.#waiting.delete(this.#waiting.keys().next().value ?? id)
     within(waiting, handle)
   }
 
   /** A message is sent. It may be a reply. */
-  leaving(message: Message, asker?: ReplyAddress): void {
+  leaving(message: Message, replyTo?: ReplyAddress): void {
     if (message.type === 'result') {
       const { id, n, result } = message
-      const call = this.#answered(id, n, asker)
+      const call = this.#answered(id, n, replyTo)
       if (call === undefined) return
       this.#metrics.called(call.operation, this.#sinceMs(call.arrivedAtMs), result)
       if (result.kind === 'refused' && result.reason.message === tooManyWaiting(this.#instance.settings).message) {
@@ -123,19 +123,19 @@ export class Instrumentation {
       this.#metrics.voted(vote.kind)
       // A vote that revokes an earlier one is no reply. A leader that asks at this moment gets its own.
       if (vote.kind === 'refused' && vote.reason === lostBranch) return
-      if (vote.kind === 'busy' && vote.atWork) return // the question that set it to work still waits
-      const question = this.#answered(id, digest)
-      if (question === undefined) return
-      endWith(question.span.setAttribute(labels.vote, vote.kind), vote)
-      if (question.sentMs !== undefined) Object.assign(message, { times: this.#timesOf(id, question.sentMs, question) })
+      if (vote.kind === 'busy' && vote.atWork) return // the request that started the work still waits
+      const request = this.#answered(id, digest)
+      if (request === undefined) return
+      endWith(request.span.setAttribute(labels.vote, vote.kind), vote)
+      if (request.sentMs !== undefined) Object.assign(message, { times: this.#timesOf(id, request.sentMs, request) })
     } else if (message.type === 'loneDecided') {
       const { id, digest, answer } = message
-      const question = this.#answered(id, digest, asker)
-      if (question === undefined) return
-      this.#metrics.onePhase(answer.kind, this.#sinceMs(question.arrivedAtMs))
-      endWith(question.span.setAttributes(onePhaseLabels[answer.kind]), answer)
+      const request = this.#answered(id, digest, replyTo)
+      if (request === undefined) return
+      this.#metrics.onePhase(answer.kind, this.#sinceMs(request.arrivedAtMs))
+      endWith(request.span.setAttributes(onePhaseLabels[answer.kind]), answer)
     } else if (message.type === 'finished') {
-      const span = this.#answered(message.id, message.token, asker)?.span
+      const span = this.#answered(message.id, message.token, replyTo)?.span
       if (span !== undefined) endWith(span, message.answer)
     }
   }
@@ -151,7 +151,7 @@ export class Instrumentation {
     if (effects.length > 0) return
     // Without effects the message waits for its turn, or for the reply to an earlier copy.
     const call = event.kind === 'first-called' || event.kind === 'called' ? event.call : undefined
-    if (call !== undefined && branch.calls[call.n - 1]?.askers[0] !== call.asker) this.#unanswered(branch.id, call)
+    if (call !== undefined && branch.calls[call.n - 1]?.waiters[0] !== call.replyTo) this.#unanswered(branch.id, call)
     else if (call !== undefined || joined.has(event.kind)) this.#join(branch.id)
   }
 
@@ -161,7 +161,7 @@ export class Instrumentation {
   }
 
   /** Opens a branch, or runs an operation of it. */
-  during<T extends Answer>({ nonce }: Branch, effect: Long, run: () => Promise<T>): Promise<T> {
+  during<T extends Answer>({ nonce }: Branch, effect: SlowEffect, run: () => Promise<T>): Promise<T> {
     if (effect.kind === 'open') return this.#tracing.open(run)
     // The span of a call covers the operation already.
     return nonce === undefined ? this.#tracing.operation(effect.operation.name, run) : run()
@@ -172,8 +172,11 @@ export class Instrumentation {
     this.#metrics.attemptFailed(operation, code)
   }
 
-  /** Traces one try of a deferred call, and counts it as a call of its operation. Without a result it is unknown whether that was committed. */
-  async deferred(call: TracedTry, run: () => Promise<TryResult | undefined>): Promise<TryResult | undefined> {
+  /** Traces one attempt of a job, and counts it as a call of its operation. Without a result it is unknown whether that was committed. */
+  async deferred(
+    call: TracedAttempt,
+    run: () => Promise<AttemptResult | undefined>,
+  ): Promise<AttemptResult | undefined> {
     const atMs = this.#instance.clock.nowMs()
     const work = this.#tracing.deferred(call)
     let answer: Answer = { kind: 'busy' }
@@ -189,22 +192,27 @@ export class Instrumentation {
   }
 
   /** Traces one attempt to apply an outcome. */
-  trying(id: TransactionId, pending: PendingOutcome, attempt: number, run: () => Promise<Attempt>): Promise<Attempt> {
+  trying(
+    id: TransactionId,
+    pending: PendingOutcome,
+    attempt: number,
+    run: () => Promise<OutcomeAttempt>,
+  ): Promise<OutcomeAttempt> {
     const work = this.#tracing.outcome(id, pending, attempt, this.#instance.traceOf(id))
     this.#attempts.set(id, work.span)
     return within(work, run)
   }
 
   /** Ends the span of that attempt. */
-  tried(id: TransactionId, { atMs }: PendingOutcome, came: Attempt): void {
+  tried(id: TransactionId, { atMs }: PendingOutcome, result: OutcomeAttempt): void {
     const span = this.#attempts.get(id)
     if (span === undefined) return
     this.#attempts.delete(id)
-    if (typeof came === 'string' || 'busy' in came) markFailed(span, 'busy')
-    else if ('failed' in came) {
-      recordThrown(came.failed, span)
-      markFailed(span, came.failed instanceof Error ? came.failed.name : otherLabel)
-    } else this.#ended(span, came, this.#sinceMs(atMs))
+    if (typeof result === 'string' || 'busy' in result) markFailed(span, 'busy')
+    else if ('failed' in result) {
+      recordThrown(result.failed, span)
+      markFailed(span, result.failed instanceof Error ? result.failed.name : otherLabel)
+    } else this.#ended(span, result, this.#sinceMs(atMs))
     span.end()
   }
 
@@ -229,7 +237,7 @@ export class Instrumentation {
     recordThrown(error)
   }
 
-  /** Counts a refusal or a dropped message, by the limit that was met. */
+  /** Counts a refusal or a dropped message, by the limit that was reached. */
   refused(limit: string): void {
     this.#metrics.refused(limit)
   }
@@ -250,20 +258,20 @@ export class Instrumentation {
   }
 
   /** Finds the waiting message for a reply. Of several copies it is the one that is handled now, or else the first. */
-  #find(id: TransactionId, about: RequestKey, asker?: ReplyAddress): Waiting | undefined {
+  #find(id: TransactionId, about: RequestKey, replyTo?: ReplyAddress): Waiting | undefined {
     const active = context.active()
     let found: Waiting | undefined
-    for (let one = this.#waiting.get(id); one !== undefined; one = one.before) {
-      if (one.about !== about || (asker !== undefined && one.asker !== asker)) continue
-      if (one.context === active) return one
-      found = one
+    for (let entry = this.#waiting.get(id); entry !== undefined; entry = entry.before) {
+      if (entry.about !== about || (replyTo !== undefined && entry.replyTo !== replyTo)) continue
+      if (entry.context === active) return entry
+      found = entry
     }
     return found
   }
 
   /** Finds it, and removes it from the waiting ones. */
-  #answered(id: TransactionId, about: RequestKey, asker?: ReplyAddress): Waiting | undefined {
-    const found = this.#find(id, about, asker)
+  #answered(id: TransactionId, about: RequestKey, replyTo?: ReplyAddress): Waiting | undefined {
+    const found = this.#find(id, about, replyTo)
     return found && this.#forget(id, found)
   }
 
@@ -281,14 +289,14 @@ export class Instrumentation {
     while (first !== undefined && first.about !== latest?.about) first = first.before
     if (latest === undefined || first === undefined) return
     this.#forget(id, latest)
-    first.asker = latest.asker
+    first.replyTo = latest.replyTo
     first.span.addEvent(spanEvents.repeated)
     latest.span.end()
   }
 
   /** Ends the span of a call that gets no reply, since its value was too large to keep. */
-  #unanswered(id: TransactionId, { n, asker }: ArrivedCall): void {
-    const span = this.#answered(id, n, asker)?.span.setAttribute(labels.limit, maxKeptBytes)
+  #unanswered(id: TransactionId, { n, replyTo }: ArrivedCall): void {
+    const span = this.#answered(id, n, replyTo)?.span.setAttribute(labels.limit, maxKeptBytes)
     if (span === undefined) return
     this.refused(maxKeptBytes)
     markFailed(span, maxKeptBytes)
@@ -313,16 +321,20 @@ export class Instrumentation {
 }
 
 /** Requests of which a repetition joins the first one. */
-const joined: ReadonlySet<BranchEvent['kind']> = new Set(['prepare-asked', 'finish-asked', 'alone-asked'])
+const joined: ReadonlySet<BranchEvent['kind']> = new Set([
+  'prepare-requested',
+  'end-read-only-requested',
+  'one-phase-requested',
+])
 
-function keyOf(message: Question['message']): RequestKey {
+function keyOf(message: InboundRequest['message']): RequestKey {
   if (message.type === 'call') return message.n
   return message.type === 'finish' ? message.token : message.digest
 }
 
 /** Removes one from the list of waiting messages. */
-function without(latest: Waiting | undefined, gone: Waiting): Waiting | undefined {
-  if (latest === gone) return gone.before
-  if (latest !== undefined) latest.before = without(latest.before, gone)
+function without(latest: Waiting | undefined, removed: Waiting): Waiting | undefined {
+  if (latest === removed) return removed.before
+  if (latest !== undefined) latest.before = without(latest.before, removed)
   return latest
 }

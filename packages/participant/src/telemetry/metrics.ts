@@ -32,7 +32,7 @@ export interface Gauges {
   readonly inDoubt: () => { readonly count: number; readonly oldestMs: number }
   /** The number of stuck branches. */
   readonly troubles: (kind: TroubleKind) => number
-  /** What the last look for deferred calls has found. Undefined if this instance leaves them to others. */
+  /** What the last poll for jobs has found. Undefined if this instance leaves them to others. */
   readonly calls: () => OutboxBacklog | undefined
 }
 
@@ -134,7 +134,7 @@ export class ParticipantMetrics {
     this.#endings.add(1, { ...this.#here, [labels.ending]: ending })
   }
 
-  /** A request was refused, or a message dropped, because this limit was met. */
+  /** A request was refused, or a message dropped, because this limit was reached. */
   refused(limit: string): void {
     this.#refusals.add(1, { ...this.#here, [labels.limit]: limit })
   }

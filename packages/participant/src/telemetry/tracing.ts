@@ -58,8 +58,8 @@ export interface Answer {
   readonly reason?: Reason
 }
 
-/** One try of a deferred call. */
-export interface TracedTry {
+/** One attempt of a job. */
+export interface TracedAttempt {
   readonly id: TransactionId
   readonly operation: string
   /** The trace of the transaction that has deferred the call. */
@@ -88,7 +88,7 @@ export class Tracing {
   readonly #participant: ParticipantName
   readonly #calls: ReadonlyMap<string, Method>
   readonly #unknownCall: Method
-  readonly #own: Readonly<Record<'prepare' | 'finish' | 'alone' | 'outcome', Method>>
+  readonly #protocolMethods: Readonly<Record<'prepare' | 'finish' | 'alone' | 'outcome', Method>>
   /** Whether the sampler of this process ignores the caller's decision. Known once a span is recorded although the caller's is not. */
   #recordsUnsampled = false
 
@@ -107,16 +107,21 @@ export class Tracing {
     this.#participant = participant
     this.#calls = new Map(Object.keys(operations).map((name) => [name, server(name)]))
     this.#unknownCall = server(otherLabel, otherLabel)
-    this.#own = { prepare: server(prepare), finish: server(finish), alone: server(alone), outcome: server(outcome) }
+    this.#protocolMethods = {
+      prepare: server(prepare),
+      finish: server(finish),
+      alone: server(alone),
+      outcome: server(outcome),
+    }
   }
 
   /** The span of a message, until its reply is sent. `branch`: the trace context in which the branch was opened, for a prepare. */
-  question(message: Call | Prepare | Finish | Alone, branch: TraceContext | undefined): Work {
-    const method = message.type === 'call' ? this.#call(message.operation) : this.#own[message.type]
+  request(message: Call | Prepare | Finish | Alone, branch: TraceContext | undefined): Work {
+    const method = message.type === 'call' ? this.#call(message.operation) : this.#protocolMethods[message.type]
     return this.#unrecorded(message.trace, branch) ?? this.#serve(method, message.id, message.trace)
   }
 
-  /** The span of one attempt to apply an outcome. Each further attempt is a trace of its own. */
+  /** The span of one attempt to apply an outcome. Each further attempt starts a new trace. */
   outcome(
     id: TransactionId,
     { answer, origin: { trace: from, awaited } }: PendingOutcome,
@@ -126,7 +131,7 @@ export class Tracing {
     const isFirst = awaited && attempt === 1
     const unrecorded = isFirst ? this.#unrecorded(from, branch) : undefined
     if (unrecorded !== undefined) return unrecorded
-    const { outcome } = this.#own
+    const { outcome } = this.#protocolMethods
     const method = isFirst ? outcome : { ...outcome, root: true, links: linksTo([from]) }
     const work = this.#serve(method, id, isFirst ? from : undefined)
     if (isOutcome(answer)) work.span.setAttribute(labels.outcome, answer.kind)
@@ -134,8 +139,8 @@ export class Tracing {
     return work
   }
 
-  /** The span of one try of a deferred call. Its transaction waits for none, so each is a trace of its own. */
-  deferred({ id, operation, trace: from, attempt }: TracedTry): Work {
+  /** The span of one attempt of a job. Its transaction does not wait for it, so each attempt starts a new trace. */
+  deferred({ id, operation, trace: from, attempt }: TracedAttempt): Work {
     const work = this.#serve({ ...this.#call(operation), root: true, links: linksTo([from]) }, id, undefined)
     if (attempt > 1) work.span.setAttribute(spanAttributes.attempt, attempt)
     return work
@@ -200,9 +205,9 @@ export class Tracing {
     const span = this.#tracer.startSpan(name)
     return context.with(trace.setSpan(context.active(), span), async () => {
       try {
-        const came = await run()
-        if (came.reason !== undefined) markRefused(span, came.reason)
-        return came
+        const result = await run()
+        if (result.reason !== undefined) markRefused(span, result.reason)
+        return result
       } finally {
         span.end()
       }
@@ -213,12 +218,12 @@ export class Tracing {
 /** Ends a span according to the reply. */
 export function endWith(span: Span, { kind, reason }: Answer): void {
   if (reason !== undefined) markRefused(span, reason)
-  else if (isNone.has(kind)) markFailed(span, kind)
+  else if (inconclusiveReplies.has(kind)) markFailed(span, kind)
   span.end()
 }
 
 /** Replies that do not answer the request. */
-const isNone: ReadonlySet<string> = new Set(['busy', 'expired', 'conflict'])
+const inconclusiveReplies: ReadonlySet<string> = new Set(['busy', 'expired', 'conflict'])
 
 /** Marks a span whose reply is a refusal. */
 function markRefused(span: Span, { code, message }: Reason): void {

@@ -20,19 +20,19 @@ import { CronTimes } from './cron-times.ts'
 export interface Schedule {
   /** A cron expression and its time zone, as `0 3 * * * UTC`. Other releases of the service can read it in the row. */
   readonly text: string
-  /** What is done about times at which no instance was running: the newest one is made up for, or none. */
+  /** What to do about times at which no instance was running: run the newest one, or none. */
   readonly missed: 'newest' | 'none'
 }
 
-/** When an instance looks at a schedule, and what it knows besides the row. */
-export interface ScheduleLook {
+/** The input of one check of a schedule, besides its row. */
+export interface ScheduleCheck {
   /** The earlier one of two clocks, that of the store and that of the instance. */
   readonly nowMs: number
   /** The clock of the store. A schedule that is new, or has a new text, counts from here. */
   readonly storeMs: number
   /** With which rows the instance has compared its texts since its start. */
   readonly compared: 'none' | 'of-another-group' | 'of-this-group'
-  /** The last time that was done for any group: instances may go by different groups while one of these has no leader. */
+  /** The last time that was handled for any group. Instances may use different groups while one group has no leader. */
   readonly doneMs?: number | undefined
   /** The rows that other groups have for this schedule. */
   readonly others?: readonly ScheduleRow[] | undefined
@@ -51,8 +51,8 @@ export interface ScheduleMove {
 export type Period = readonly [afterMs: number, beforeMs: number]
 
 /**
- * Failed calls that a schedule leaves. Each may stand for work of its own, as a day to close, so an operator has a week for a job of each minute, and a year
- * for one of each hour.
+ * How many failed jobs of a schedule are retained. Each may stand for separate work, such as a day to close. The limit gives an operator a week for a job that
+ * runs every minute, and a year for an hourly job.
  */
 export const maxFailedTimes = 10_000
 
@@ -65,7 +65,7 @@ export const maxWaitingRuns = 100
 /** The age at which a time counts as missed. A restart or a failover of the database takes less. */
 export const missedAfterMs: number = 5 * 60_000
 
-/** The longest pause between two looks: wall clocks may be set, and timers do not notice. */
+/** The longest pause between two checks, because timers do not notice when the wall clock is set. */
 const longestPauseMs = 60_000
 
 /**
@@ -75,7 +75,7 @@ const longestPauseMs = 60_000
 export function planMove(
   { text, missed }: Schedule,
   row: ScheduleRow | undefined,
-  { nowMs, storeMs, compared, doneMs, others = [] }: ScheduleLook,
+  { nowMs, storeMs, compared, doneMs, others = [] }: ScheduleCheck,
 ): ScheduleMove | undefined {
   // An instance that changes its group while it runs goes on from where its schedules were.
   const fromMs = (compared === 'of-another-group' ? doneMs : undefined) ?? storeMs
@@ -103,12 +103,12 @@ export function isTooLate(missed: Schedule['missed'], dueMs: number, nowMs: numb
 
 /**
  * Returns the row with the text that applied last. Instances update only the row of the group that they use, so another group may have a later row with
- * another text. A row in the future, such as a paused one, says nothing about when its text applied.
+ * another text. A row in the future, such as a paused one, does not show when its text applied.
  */
-function currentRow(own: ScheduleRow, others: readonly ScheduleRow[], storeMs: number): ScheduleRow {
-  let latest = own
+function currentRow(groupRow: ScheduleRow, others: readonly ScheduleRow[], storeMs: number): ScheduleRow {
+  let latest = groupRow
   for (const row of others) if (row.lastMs > latest.lastMs && row.lastMs <= storeMs) latest = row
-  return latest.text === own.text ? own : latest
+  return latest.text === groupRow.text ? groupRow : latest
 }
 
 /** Parses the text that another release has written. Returns undefined if this release cannot. */
@@ -122,7 +122,7 @@ function parseStoredText(text: string): CronTimes | undefined {
   }
 }
 
-/** How long an instance may wait before it looks at its schedules again, once it has done all that was due. */
+/** How long an instance may wait before it checks its schedules again, once it has done all that was due. */
 export function pauseMs(schedules: Iterable<Schedule>, nowMs: number): number {
   const pauses = [...schedules].map(({ text }) => (new CronTimes(text).next(nowMs) ?? Infinity) - nowMs)
   return Math.min(longestPauseMs, ...pauses)
@@ -132,19 +132,19 @@ export function pauseMs(schedules: Iterable<Schedule>, nowMs: number): number {
 export const noGroup: GroupId = groupId('memory' as GroupName, makeIncarnation(new Uint8Array(8)))
 
 /**
- * Chooses the group whose schedules an instance looks at: the first one by name. Of several incarnations the last counts. So all instances choose the same.
- * @param heard in the order in which the instance has first received something from them
+ * Chooses the group whose schedule rows an instance uses: the first by name, in its last incarnation. All instances therefore choose the same group.
+ * @param groups in the order in which the instance first received a message from them
  */
-export function scheduleGroup(heard: Iterable<GroupId>): GroupId | undefined {
+export function scheduleGroup(groups: Iterable<GroupId>): GroupId | undefined {
   const name = (group: GroupId): GroupName => parseGroupId(group).name
   let chosen: GroupId | undefined
-  for (const group of heard) if (chosen === undefined || name(group) <= name(chosen)) chosen = group
+  for (const group of groups) if (chosen === undefined || name(group) <= name(chosen)) chosen = group
   return chosen
 }
 
 /**
- * The key of the call that a schedule makes for one of its times. It has the form of other keys: an id, though no transaction has it, a dot, and the
- * time where a deferred call has its number. It is the same at each instance.
+ * The key of the job that a schedule creates for one of its times. It is the same at each instance. Like other keys it has an id (of no real transaction) and a
+ * dot, but the time follows instead of a number.
  */
 export function scheduledKey(group: GroupId, participant: ParticipantName, name: string, dueMs: number): CallKey {
   const { name: groupName, incarnation } = parseGroupId(group)
@@ -159,7 +159,7 @@ export function scheduledKey(group: GroupId, participant: ParticipantName, name:
   return `${id}.${new Date(dueMs).toISOString()}` as CallKey
 }
 
-/** The time for which a schedule makes a call. Undefined for any other call: no number or hash has a colon. */
+/** The scheduled time in the key of a job. Undefined for a job that no schedule created, because no number or hash contains a colon. */
 export function dueTimeOf(key: CallKey): Date | undefined {
   const time = key.slice(key.indexOf('.') + 1)
   return time.includes(':') ? new Date(time) : undefined

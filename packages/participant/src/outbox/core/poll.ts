@@ -19,7 +19,7 @@ export function isRunnable({ operation, group }: CallQueue, { operations, groups
 export function readPoll(found: DueCalls, runnable: Runnable, running: ReadonlySet<CallKey>): Poll {
   const { queues, count, hasInterrupted, isEmpty } = found
   if (queues === undefined) {
-    // The store does not say which operation has the jobs, so each one asks.
+    // The store does not report which operation has the jobs, so each operation tries a claim.
     const any: DueJobs = { count, interrupted: hasInterrupted ? 'suspect' : undefined }
     return { isEmpty, due: new Map(count > 0 || hasInterrupted ? runnable.operations.map((name) => [name, any]) : []) }
   }

@@ -1,5 +1,7 @@
 import { backoffMs } from '@verdict/runtime/internal'
-import type { CallState, TryResult } from '../../core/job-types.ts'
+import type { AttemptResult, CallState } from '../../core/job-types.ts'
+
+// The retry policy of jobs. `../attempt.ts` stores the result in the job's row, and `../worker.ts` claims the job again when it is due.
 
 /** The default number of attempts of a job. With the pauses between them they take 13 hours, so an operator is back after a night. */
 export const defaultAttempts = 25
@@ -13,7 +15,7 @@ const longestPauseMs = 3_600_000
  * @param attempt the number of that attempt, from 1
  */
 export function stateAfter(
-  { kind, reason }: Exclude<TryResult, { kind: 'done' }>,
+  { kind, reason }: Exclude<AttemptResult, { kind: 'done' }>,
   attempt: number,
   attempts: number = defaultAttempts,
 ): CallState {

@@ -24,7 +24,7 @@ const suspectHoldMs = 30_000
 const singleAttemptDrainMs = 1_000
 
 /**
- * A job to claim. `fresh`: this instance has committed it. `due`: the earliest due job. `interrupted`: the earliest job whose last attempt never finished.
+ * A job to claim. `fresh`: this instance has committed it. `due`: the earliest due job. `interrupted`: the earliest job whose last attempt never completed.
  * `suspect`: the same, for a job that was attempted more than once, and so may be what crashes its process.
  */
 export type Job =
@@ -141,7 +141,7 @@ export function workerWakeAtMs({ isDraining, isPolling, pollAtMs, limits }: Work
   return isDraining || isPolling || limits.slots === 0 ? undefined : pollAtMs
 }
 
-/** How long the oldest job that was committed here has waited for a slot. A poll cannot tell, because the job's lease hides it. */
+/** How long the oldest job that was committed here has waited for a slot. A poll does not see the job, because its lease hides it. */
 export function freshWaitMs({ queues }: WorkerState, nowMs: number): number {
   return Math.max(0, ...[...queues.values()].map(({ fresh }) => nowMs - (fresh.values().next().value ?? nowMs)))
 }

@@ -15,7 +15,7 @@ async function environment(instances = 1): Promise<TestEnvironment> {
 /** Opens a branch with one call that only reads. */
 async function hasRead(env: TestEnvironment): Promise<Token> {
   env.call({ operation: 'read' }, {})
-  await env.settle()
+  await env.advance()
   const answer = env.answers.at(-1)?.message
   if (answer?.type !== 'result' || answer.token === undefined) throw new Error('no branch was opened')
   return answer.token
@@ -27,48 +27,48 @@ function holderOf(env: TestEnvironment): number {
 }
 
 describe('the reply to a call', () => {
-  test('says whether the branch has written by then', async () => {
+  test('reports whether the branch has written so far', async () => {
     const env = await environment()
     const token = await hasRead(env)
     env.call({ operation: 'write', n: 2, token }, { value: 'a' }, env.instance())
-    await env.settle()
+    await env.advance()
     expect(env.results).toMatchObject([{ written: false }, { written: true }])
   })
 
-  test('says nothing of it if the store cannot end a branch that has only read', async () => {
+  test('does not report writes if the store cannot end a read-only branch', async () => {
     const env = await TestEnvironment.set()
     const token = await hasRead(env)
     expect(env.results[0]).not.toHaveProperty('written')
-    env.finish(token)
-    await env.settle()
-    expect(env.finished).toEqual([{ kind: 'written' }])
+    env.endReadOnly(token)
+    await env.advance()
+    expect(env.endReadOnlyAnswers).toEqual([{ kind: 'written' }])
     expect(env.store.open.size).toBe(1)
   })
 })
 
-describe('a branch that is to end if it has only read', () => {
+describe('a branch that receives a request to end if it has only read', () => {
   test('ends without a row and without a message to a group, and replies so to each request', async () => {
     const env = await environment()
     const token = await hasRead(env)
     for (let times = 0; times < 2; times += 1) {
-      env.finish(token)
-      await env.settle()
+      env.endReadOnly(token)
+      await env.advance()
     }
-    expect(env.finished).toEqual([{ kind: 'read-only' }, { kind: 'read-only' }])
+    expect(env.endReadOnlyAnswers).toEqual([{ kind: 'read-only' }, { kind: 'read-only' }])
     expect(env.store.log).toEqual(['inDoubt', 'open', 'endReadOnly'])
-    expect([env.store.open.size, env.store.rows.size, env.words.length]).toEqual([0, 0, 0])
+    expect([env.store.open.size, env.store.rows.size, env.groupMessages.length]).toEqual([0, 0, 0])
   })
 
-  test('stays open if it has written, whatever its replies said, and is committed afterwards', async () => {
+  test('stays open if it has written, regardless of its earlier replies, and is committed afterwards', async () => {
     const env = await environment()
     const token = await env.opened('a')
     for (let times = 0; times < 2; times += 1) {
-      env.finish(token)
-      await env.settle()
+      env.endReadOnly(token)
+      await env.advance()
     }
-    expect(env.finished).toEqual([{ kind: 'written' }, { kind: 'written' }])
-    env.alone(loneList(env.instance(), token, 1), { to: env.instance() })
-    await env.settle()
+    expect(env.endReadOnlyAnswers).toEqual([{ kind: 'written' }, { kind: 'written' }])
+    env.commitOnePhase(loneList(env.instance(), token, 1), { to: env.instance() })
+    await env.advance()
     expect(env.decided).toEqual([{ kind: 'committed' }])
     expect(env.store.effects).toEqual(['a'])
   })
@@ -76,12 +76,12 @@ describe('a branch that is to end if it has only read', () => {
   test('runs no call any more', async () => {
     const env = await environment()
     const token = await env.opened('a')
-    env.finish(token)
+    env.endReadOnly(token)
     env.call({ operation: 'write', n: 2, token }, { value: 'late' }, env.instance())
-    await env.settle()
+    await env.advance()
     expect(env.results.at(-1)).toMatchObject(refused('unknown-branch'))
-    env.alone(loneList(env.instance(), token, 1), { to: env.instance() })
-    await env.settle()
+    env.commitOnePhase(loneList(env.instance(), token, 1), { to: env.instance() })
+    await env.advance()
     expect(env.store.effects).toEqual(['a'])
   })
 
@@ -90,34 +90,38 @@ describe('a branch that is to end if it has only read', () => {
     const env = await environment(2)
     const token = await hasRead(env)
     const holder = holderOf(env)
-    env.finish(tokenOf(9), 1, env.instance(holder))
-    env.finish(token, 2, env.instance(holder))
-    env.finish(token, 1, env.instance(3 - holder))
-    await env.settle()
-    expect(env.finished).toEqual([refused('unknown-branch'), refused('unknown-branch'), refused('unknown-branch')])
+    env.endReadOnly(tokenOf(9), 1, env.instance(holder))
+    env.endReadOnly(token, 2, env.instance(holder))
+    env.endReadOnly(token, 1, env.instance(3 - holder))
+    await env.advance()
+    expect(env.endReadOnlyAnswers).toEqual([
+      refused('unknown-branch'),
+      refused('unknown-branch'),
+      refused('unknown-branch'),
+    ])
     expect(env.store.open.size).toBe(1)
   })
 
-  test('is refused once its time was over: its locks were free meanwhile', async () => {
+  test('is refused after its time limit, because its locks have been released', async () => {
     const env = await environment()
     const token = await hasRead(env)
-    await env.settle(40_000)
-    env.finish(token)
-    await env.settle()
-    expect(env.finished).toEqual([refused('budget-spent')])
+    await env.advance(40_000)
+    env.endReadOnly(token)
+    await env.advance()
+    expect(env.endReadOnlyAnswers).toEqual([refused('budget-spent')])
   })
 
-  test('is rolled back if it is released while the store looks, and replies that', async () => {
+  test('is rolled back if it is released while the store checks it, and replies with a refusal', async () => {
     const env = await environment()
     const token = await env.opened('a')
     const look = env.store.hold('endReadOnly')
-    env.finish(token)
-    await env.settle()
+    env.endReadOnly(token)
+    await env.advance()
     env.release(env.answers[0]?.message.type === 'result' ? env.answers[0].message.id : expect.fail(), token)
-    await env.settle()
+    await env.advance()
     look()
-    await env.settle()
-    expect(env.finished).toEqual([refused('client-aborted')])
+    await env.advance()
+    expect(env.endReadOnlyAnswers).toEqual([refused('client-aborted')])
     expect([env.store.open.size, env.store.effects.length]).toEqual([0, 0])
   })
 
@@ -125,9 +129,9 @@ describe('a branch that is to end if it has only read', () => {
     const env = await environment()
     const token = await hasRead(env)
     env.store.script('endReadOnly', new Error('the connection broke'))
-    env.finish(token)
-    await env.settle()
-    expect(env.finished).toEqual([refused('resource-refused')])
+    env.endReadOnly(token)
+    await env.advance()
+    expect(env.endReadOnlyAnswers).toEqual([refused('resource-refused')])
     expect(env.store.open.size).toBe(0)
   })
 })

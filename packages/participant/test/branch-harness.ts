@@ -22,7 +22,7 @@ export const value = (of: unknown) => ({ kind: 'value', value: payloadOf(of) }) 
 export const failed: Reason = { code: 'insufficient-funds', message: 'no', retryable: false }
 
 /** A branch under test: `on` sends it an event, and returns the effects. */
-export class Life {
+export class Harness {
   nowMs = 0
   readonly branch: Branch
   readonly effects: BranchEffect[]
@@ -33,7 +33,7 @@ export class Life {
     this.effects = begun.effects
   }
 
-  /** The effects of one event. Where a kind says enough, without their data. */
+  /** The effects of one event. Their data is left out where the kind is enough. */
   on(event: BranchEvent): BranchEffect[] {
     return advanceBranch(this.branch, event, this.nowMs, limits)
   }
@@ -43,7 +43,7 @@ export class Life {
     return this.on({
       kind: 'called',
       token: by,
-      call: { n, operation: debit, leftMs, asker: { inbox, request: this.#request } },
+      call: { n, operation: debit, leftMs, replyTo: { inbox, request: this.#request } },
     })
   }
 
@@ -52,7 +52,7 @@ export class Life {
     return this.on({
       kind: 'first-called',
       nonce: by,
-      call: { n: 1, operation: debit, leftMs, asker: { inbox, request: this.#request } },
+      call: { n: 1, operation: debit, leftMs, replyTo: { inbox, request: this.#request } },
     })
   }
 
@@ -64,7 +64,7 @@ export class Life {
     const [listed] = list
     if (listed === undefined) throw new Error('the list is empty')
     const named = listed.kind === 'called' && listed.instance === at
-    return this.on({ kind: 'prepare-asked', sealed: seal(list), listed, named })
+    return this.on({ kind: 'prepare-requested', sealed: seal(list), listed, named })
   }
 
   prepared(kind: Exclude<PrepareResult['kind'], 'refused'> = 'prepared'): BranchEffect[] {
@@ -74,24 +74,24 @@ export class Life {
 
 export const seal = (list: BranchList): SealedList => ({ list, digest: digestOf(id, list) })
 
-export function called(): Life {
-  const asker = { inbox, request: 1 }
-  return new Life(
-    newBranch({ id, token, nonce, trace: undefined }, { n: 1, operation: debit, leftMs, asker }, 0, limits),
+export function called(): Harness {
+  const replyTo = { inbox, request: 1 }
+  return new Harness(
+    newBranch({ id, token, nonce, trace: undefined }, { n: 1, operation: debit, leftMs, replyTo }, 0, limits),
   )
 }
 
-export function openWithOneCall(): Life {
-  const life = called()
-  life.on({ kind: 'opened' })
-  life.ran(1)
-  return life
+export function openWithOneCall(): Harness {
+  const harness = called()
+  harness.on({ kind: 'opened' })
+  harness.ran(1)
+  return harness
 }
 
-export function oneShot(count: number): Life {
+export function oneShot(count: number): Harness {
   const operations = Array.from({ length: count }, () => debit)
   const opening = { id, token, trace: undefined, readOnly: false, onePhase: undefined }
-  return new Life(newOneShot(opening, seal(oneShotList(operations)), operations, leftMs, 0))
+  return new Harness(newOneShot(opening, seal(oneShotList(operations)), operations, leftMs, 0))
 }
 
 export const answers = (effects: readonly BranchEffect[]) =>

@@ -1,11 +1,11 @@
 import { digestOf, type TransactionId } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
-import { calledList, idOf, instanceOf, keptIdOf, payloadOf, tokenOf } from './names.ts'
+import { calledList, idempotencyKeyOf, idOf, instanceOf, payloadOf, tokenOf } from './names.ts'
 import { TestEnvironment } from './test-environment.ts'
 
 const busy = { kind: 'busy' }
 const value = { kind: 'value', value: payloadOf({ wrote: 'b' }) }
-const id = keptIdOf(1)
+const id = idempotencyKeyOf(1)
 const list = calledList(instanceOf(1), tokenOf(7), 1)
 
 /** Leaves a branch that another instance prepared. */
@@ -15,7 +15,7 @@ function leavePrepared({ store }: TestEnvironment, of: TransactionId): void {
 
 async function call(env: TestEnvironment, of: TransactionId): Promise<void> {
   env.call({ operation: 'write', id: of }, { value: 'b' })
-  await env.settle()
+  await env.advance()
 }
 
 describe('a first call with an idempotency key (rule R17)', () => {
@@ -33,7 +33,7 @@ describe('a first call with an idempotency key (rule R17)', () => {
     expect(env.store.log).not.toContain('open')
   })
 
-  test.each(['committed', 'aborted'] as const)('is told busy when another run of it is %s', async (state) => {
+  test.each(['committed', 'aborted'] as const)('gets busy when another run of it is %s', async (state) => {
     const env = await TestEnvironment.set()
     const row = { mode: 'logged', digest: digestOf(id, list), token: tokenOf(7) } as const
     env.store.rows.set(id, state === 'committed' ? { state, ...row } : { state })
@@ -50,7 +50,7 @@ describe('a first call with an idempotency key (rule R17)', () => {
     expect(env.store.open.size).toBe(env.store.capacity)
   })
 
-  test('is refused as retryable when the resource cannot tell', async () => {
+  test('is refused as retryable when the journal cannot be read', async () => {
     const env = await TestEnvironment.set()
     env.store.script('look', new Error('no connection'))
     await call(env, id)
@@ -58,20 +58,20 @@ describe('a first call with an idempotency key (rule R17)', () => {
     expect(env.store.open.size).toBe(0)
   })
 
-  test('opens nothing if its branch was cancelled during the look', async () => {
+  test('opens nothing if its branch was cancelled while the journal was read', async () => {
     const env = await TestEnvironment.set({ drainMs: 100 })
     const look = env.store.hold('look')
     await call(env, id)
     void env.servings[0]?.stop()
-    await env.settle(200)
+    await env.advance(200)
     look()
-    await env.settle()
+    await env.advance()
     expect(env.results).toMatchObject([{ kind: 'refused', reason: { code: 'draining' } }])
     expect(env.store.log).not.toContain('open')
   })
 })
 
-test('a first call under an id of one run does not look first', async () => {
+test('a first call without an idempotency key does not read the journal first', async () => {
   const env = await TestEnvironment.set()
   leavePrepared(env, idOf(1))
   await call(env, idOf(1))
