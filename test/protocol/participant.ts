@@ -221,7 +221,7 @@ class InstanceShell {
     const named = listed.kind === 'called' && listed.instance === instance.name
     const isAnew = branch === undefined || canRunAgain(branch, digest)
     if (listed.kind === 'oneShot' && operations !== undefined && isAnew && !instance.ended) {
-      // As where there is no room: its first copy may be prepared already.
+      // As for a one-shot beyond the capacity: its first copy may already be prepared.
       if (!this.#mayOpen) {
         this.#voteFromJournal({ kind: 'vote-from-journal', sealed, otherwise: refusedVote(refusal) })
         return
@@ -334,7 +334,7 @@ class InstanceShell {
     else if (branch.running) this.#apply(branch, this.#ran(branch))
   }
 
-  /** Under an id of the caller's, another run may have prepared it here (rule R17). */
+  /** With an idempotency key, another run may have prepared the branch here (rule R17). */
   #opened(branch: Branch): BranchEvent {
     const isRerun = branch.nonce !== undefined && parseId(branch.id).mark === 'kept'
     return isRerun && this.#look().state !== 'nothing' ? { kind: 'journal-row-found' } : { kind: 'opened' }
@@ -357,7 +357,7 @@ class InstanceShell {
     return { kind: 'ran', n, result: { ...value, written: does === 'writes' } }
   }
 
-  /** What preparing a branch comes to, or committing it alone: `write` writes its row. */
+  /** The result of preparing a branch, or of committing it in one phase. `write` writes its row. */
   #stored<Result>(branch: Branch, write: (resource: Resource, row: Executed) => Result) {
     const { participant, behavior, choose } = this.#at
     const done = (): Result => write(participant.resource, executed(branch))

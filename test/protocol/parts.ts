@@ -134,7 +134,7 @@ export class Parts {
     return this.allCircumstances.at(at(state, 0))
   }
 
-  /** What stands in the log. */
+  /** The record in the log. */
   record(state: State): DecisionRecord | undefined {
     const number = at(state, logSlot)
     if (!this.records.has(number)) this.records.set(number, recordIn(this.spaces.at(number), this.id))
@@ -153,7 +153,7 @@ export class Parts {
     return this.mails.at(number)
   }
 
-  /** What was numbered before need not be written out again, to find its number. */
+  /** Caches the number of an event, so that the event need not be built and serialized again. */
   protected numbered(one: number, other: number, number: () => number): number {
     const key = one * 2 ** 20 + other
     const known = this.numbers.get(key)

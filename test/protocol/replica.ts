@@ -144,12 +144,12 @@ export function advanceReplica(
 /** Removes the fields that only operators read, so that decisions that differ in nothing else are equal. */
 function bare(decision: Extract<CommitEffect, { kind: 'propose' }>['decision']): Decision {
   const reason = { code: 'aborted', message: '', retryable: false }
-  // That a holder whose list was lost caused it, the log has to know (rule R1).
+  // The log has to record that the inquiry of a holder without a list caused the abort (rule R1).
   const actor = isOnePhase(decision.id, decision.branches) ? decision.actor : ({ kind: 'owner' } as const)
   return { ...decision, actor, decidedAtMs: 0, ...(decision.reason && { reason }) }
 }
 
-/** What is committed under a lease is decided with that (rule R20). */
+/** The decision of a transaction under a lease includes the lease's log operations (rule R20). */
 function deciding(decision: Decision, steps: readonly Operation[] | undefined): Command {
   return steps === undefined || decision.outcome === 'aborted'
     ? { kind: 'decide', decision }
@@ -299,7 +299,7 @@ class Leader {
       case 'propose':
         this.#propose(deciding(bare(effect.decision), commit.sealed?.steps))
         this.#leading.results = commit.branches.map(({ results }) => results)
-        // What else it knew is in the proposal; from now on it only waits for what the log makes of that.
+        // The rest of its state is in the proposal. From now on it only waits for the result of applying that entry.
         this.#leading.commit = { ...newCommit(commit.id, commit.kept), stage: commit.stage }
         return
       case 'readOnly': {
@@ -355,7 +355,7 @@ class Leader {
     if (result.kind !== 'recorded') throw new Error(`The search proposes nothing that is applied as ${result.kind}.`)
     const { record } = result
     this.begin(record, results)
-    // Its hazards may be others now.
+    // The hazards of the record may have changed.
     this.#deliver({ kind: 'marked', record })
     for (const waiter of waiters) this.#replyFromRecord(record, waiter)
   }

@@ -96,7 +96,7 @@ export interface Run {
   busy: boolean
   sealed: { readonly list: BranchList; readonly digest: Digest } | undefined
   resending: Resending | undefined
-  /** Good enough if nothing better comes. */
+  /** The result to return if no final one arrives. */
   partial: TransactionResult | undefined
   finalResult: FinalResult | undefined
 }
@@ -106,7 +106,7 @@ export type RunEvent =
   /** `resent`: the request is sent once more, and to another instance if that can help. */
   | { readonly kind: 'began' | 'resent' | 'abort requested' | 'ran out of time' }
 
-// Time stands still until it is over; that the same question is sent again is what the set of messages is for.
+// Time stands still until the budget expires. Resending needs no timer, because any message in the set may be delivered again.
 const timing: ResendTiming = {
   resendMs: 1,
   maxResendMs: 1,
@@ -141,7 +141,7 @@ export function runIdles({ stage, sealed }: Run, { mayAbort, timesOut, participa
   ]
 }
 
-/** Changes the run in place; the product's cores read answers and keep the branches, and the way between them is the client's. */
+/** Advances the run in place. The product's cores read the replies and track the branches, and this file connects them as the client does. */
 export function advanceRun(
   run: Run,
   event: RunEvent,

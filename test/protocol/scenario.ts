@@ -20,7 +20,7 @@ export interface Scenario {
   readonly name: string
   /** What happens in it that does not happen elsewhere. */
   readonly shows: string
-  /** What comes about in some of its states: without that the search would show nothing. */
+  /** Labels that some of its states must have, because the search would otherwise prove nothing. */
   readonly reaches: readonly string[]
   readonly mark: IdKind
   readonly participants: readonly (Behavior & { readonly name: ParticipantName; readonly instances: number })[]
@@ -36,8 +36,8 @@ export interface Scenario {
   /** Messages are sent again to other addresses. */
   readonly resends: boolean
   /**
-   * Whether from every state one must be reachable without faults in which nothing is in doubt and nothing unsettled; without its
-   * clients: though nothing of theirs arrives any more (rule R6).
+   * Whether every state must be able to reach, without further faults, a state in which nothing is in doubt or unsettled. `without its clients`: even if no
+   * further message of a client arrives (rule R6).
    */
   readonly mustEnd: 'never' | 'with its clients' | 'without its clients'
 }

@@ -7,7 +7,7 @@ export interface Found {
   readonly states: number
   readonly transitions: number
   readonly seconds: number
-  /** What came about in some state. */
+  /** The labels that were reached in some state. */
   readonly reached: readonly string[]
   /** What broke an invariant, with the shortest way there; undefined when nothing did. */
   readonly counterexample: Counterexample | undefined
@@ -91,7 +91,7 @@ class Search {
     return undefined
   }
 
-  /** Whether it can be relied on that such a step happens in the end. */
+  /** Whether such a step is guaranteed to happen eventually. */
   #counts(step: Successor, before: State): boolean {
     const { mustEnd } = this.#world.scenario
     if (mustEnd === 'never' || step.isFault) return false

@@ -21,7 +21,7 @@ export class SessionWork {
   }
 
   /**
-   * The reason why the branch must be refused. Undefined if every request has finished and the operation has seen every
+   * The reason why the branch must be refused. Undefined if every request has completed and the operation has seen every
    * failure.
    */
   get left(): Reason | undefined {

@@ -701,7 +701,7 @@ function prepareEnded(branch: Branch, result: PrepareResult, nowMs: number, limi
       const declared = branch.readOnly ? { declared: true } : {}
       const votes = cast('read-only', { kind: 'read-only', ...details, ...declared })
       branch.calls.length = 0
-      // A repeated vote may omit the results. Thousands of finished branches with results would take too much memory.
+      // A repeated vote may omit the results. Thousands of ended branches with results would take too much memory.
       branch.vote = { kind: 'read-only', token: branch.token, ...declared }
       return votes
     }

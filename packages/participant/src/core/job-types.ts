@@ -17,7 +17,7 @@ export type CallState =
 export interface DueCalls {
   /** The number of calls that may run concurrently with other calls, at most `maxFound`. */
   readonly count: number
-  /** Whether the last attempt of some call started but never finished. That call may have crashed its process. */
+  /** Whether the last attempt of some call started but never completed. That call may have crashed its process. */
   readonly hasInterrupted: boolean
   /** Whether the store has no deferred call of the participant at all, due or not. */
   readonly isEmpty: boolean
@@ -36,12 +36,12 @@ export interface DueCalls {
 export interface CallQueue {
   readonly operation: string
   readonly group: GroupId
-  /** The number of due calls that have no unfinished attempt, up to the limit of the poll. It is 0 if the poll did not ask for this operation and group. */
+  /** The number of due calls that have no incomplete attempt, up to the limit of the poll. It is 0 if the poll did not ask for this operation and group. */
   readonly count: number
-  /** The earliest call that has no unfinished attempt, and how long it has been due, in ms. The time is negative if the call is not due yet. */
+  /** The earliest call that has no incomplete attempt, and how long it has been due, in ms. The time is negative if the call is not due yet. */
   readonly first?: { readonly key: CallKey; readonly dueForMs: number }
   /**
-   * The earliest due call whose last attempt started but never finished, and its attempts since an operator last retried it. A store that cannot see row locks
+   * The earliest due call whose last attempt started but never completed, and its attempts since an operator last retried it. A store that cannot see row locks
    * may also return a call that is still running after its lease has ended.
    */
   readonly interrupted?: { readonly key: CallKey; readonly tries: number }

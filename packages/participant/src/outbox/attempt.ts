@@ -80,6 +80,7 @@ export class Attempt {
       const error = this.#thrown === undefined ? this.#errorFor(result.reason) : this.#thrown.error
       this.#report(result.reason.code, error, { ...(retryInMs !== undefined && { retryInMs }) })
     }
+    // `settle` is the store's public name for recording the state of a job.
     if (!(await this.#store.settle(claim, nextState))) return undefined
     if (nextState.state === 'failed') this.#reportPermanentFailure(nextState.reason)
     return retryInMs
