@@ -11,10 +11,7 @@ export interface EventLogger {
   error(fields: object, message: string): void
 }
 
-/**
- * A logger whose methods take the message first, such as `console`, winston, log4js, loglevel, consola or the NestJS
- * logger.
- */
+/** A logger whose methods take the message first, such as `console`, winston, log4js, loglevel, consola or the NestJS logger. */
 export interface MessageLogger {
   info?: ((message: string, fields: object) => unknown) | undefined
   log?: ((message: string, fields: object) => unknown) | undefined
@@ -56,10 +53,9 @@ const maxCounted = 10_000
 const maxNamed = 10
 
 /**
- * Creates an `onEvent` callback that logs the events that matter to an operator: hazards, quarantined branches,
- * failures, branches that stay in doubt, deferred calls that an operator has resolved, and senders of invalid messages.
- * It does not log each call or transaction. A repeated event is logged the 1st, 2nd, 4th, 8th … time. It works with all
- * common loggers.
+ * Creates an `onEvent` callback that logs the events that matter to an operator: hazards, quarantined branches, failures, branches that stay in doubt, deferred
+ * calls that an operator has resolved, and senders of invalid messages. It does not log each call or transaction. A repeated event is logged the 1st, 2nd, 4th,
+ * 8th … time. It works with all common loggers.
  */
 export function logEvents(log: EventLogger | MessageLogger): Observer {
   const eventLog = new EventLog(fieldsFirst(log))

@@ -22,8 +22,7 @@ const othersMs = 10_000
 const repeatedMs = 1_000
 
 /**
- * Shuts the process down in order: it answers its HTTP requests, which may still need the instances, then stops the instances, then sends
- * the last telemetry.
+ * Shuts the process down in order: it answers its HTTP requests, which may still need the instances, then stops the instances, then sends the last telemetry.
  */
 class GracefulShutdown {
   readonly #requests = new OpenRequests()

@@ -6,9 +6,8 @@ import { requestingOperation, type SurroundingWork, workOfAnother } from './surr
 // that is still pending then makes the branch roll back. `operation-run.ts` has the state of the operation, and the errors.
 
 /**
- * For custom resources: tracks the requests that operations make to the session of one branch. Pass each statement
- * through `ask`, and refuse to prepare or commit while `left` is set. A branch with a failed statement that was never
- * awaited then cannot commit.
+ * For custom resources: tracks the requests that operations make to the session of one branch. Pass each statement through `ask`, and refuse to prepare or
+ * commit while `left` is set. A branch with a failed statement that was never awaited then cannot commit.
  */
 export class SessionWork {
   readonly #id: TransactionId | undefined
@@ -20,19 +19,15 @@ export class SessionWork {
     this.#id = id
   }
 
-  /**
-   * The reason why the branch must be refused. Undefined if every request has completed and the operation has seen every
-   * failure.
-   */
+  /** The reason why the branch must be refused. Undefined if every request has completed and the operation has seen every failure. */
   get left(): Reason | undefined {
     const error = unawaitedError(this.#pendingRequests)
     return error && { code: reasonCodes.operationFailed, message: error.message, retryable: false }
   }
 
   /**
-   * Runs `work` and passes its result to the operation. If the operation ignores a failure, the branch is refused, but
-   * the process does not crash. Once the operation has returned, its pending requests reject, which releases any mutex
-   * or queue that waits for them.
+   * Runs `work` and passes its result to the operation. If the operation ignores a failure, the branch is refused, but the process does not crash. Once the
+   * operation has returned, its pending requests reject, which releases any mutex or queue that waits for them.
    * @param what names the request in error messages. It must not contain user data.
    */
   ask<T>(what: string, work: () => Promise<T>): Promise<T> {

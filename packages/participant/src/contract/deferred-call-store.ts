@@ -24,10 +24,7 @@ export interface NewCall {
   readonly at?: Date
   /** The delay before an instance may run the call, in ms. */
   readonly delayMs?: number
-  /**
-   * How long the call is hidden from other instances, in ms, so that the instance that stores it can run it
-   * immediately.
-   */
+  /** How long the call is hidden from other instances, in ms, so that the instance that stores it can run it immediately. */
   readonly leaseMs?: number
   /**
    * The participant that runs the call, if it is not the one that stores it. Such a call is forwarded immediately, and
@@ -63,10 +60,7 @@ export interface CallTry {
   readonly tries: number
   /** The number of attempts before an operator retried the call. These attempts do not count toward the limit. */
   readonly forgiven: number
-  /**
-   * Whether the store has already counted this attempt. False for the first attempt by the instance that stored the
-   * call, if the store has no `claimNew`.
-   */
+  /** Whether the store has already counted this attempt. False for the first attempt by the instance that stored the call, if the store has no `claimNew`. */
   readonly isCounted: boolean
   /** Whether the call has failed permanently. Only an operator can resolve such a call. */
   readonly hasFailed?: boolean
@@ -103,23 +97,20 @@ export interface ClaimOptions extends DueOptions {
 /**
  * The outbox of a resource, which stores its deferred calls.
  *
- * Each call is a row. `prepare` or `commit` of a branch writes the calls in its note, and the local transaction that
- * runs a call deletes its row. There is no other record that a call is done. A row is `waiting`, `failed` or
- * `discarded`. If a row with the key of a new call already exists, the existing row is kept. This happens only after
- * the store was restored from a backup.
+ * Each call is a row. `prepare` or `commit` of a branch writes the calls in its note, and the local transaction that runs a call deletes its row. There is no
+ * other record that a call is done. A row is `waiting`, `failed` or `discarded`. If a row with the key of a new call already exists, the existing row is kept.
+ * This happens only after the store was restored from a backup.
  */
 export interface DeferredCallStore {
   /**
-   * Counts the calls that are due now, up to `limit`, and reports whether an interrupted call is due. It changes
-   * nothing. Its cost, and that of `claim`, must not grow with the number of calls that are not due, have failed, or
-   * belong to other operations or groups.
+   * Counts the calls that are due now, up to `limit`, and reports whether an interrupted call is due. It changes nothing. Its cost, and that of `claim`, must
+   * not grow with the number of calls that are not due, have failed, or belong to other operations or groups.
    */
   look(options: DueOptions, limit: number): Promise<DueCalls & CallBacklog>
 
   /**
-   * Claims the first call that is due by the clock of the store, or returns undefined if none is due. Only one instance
-   * gets each call. The attempt is counted before this resolves, so a call that crashes its process is not retried
-   * forever.
+   * Claims the first call that is due by the clock of the store, or returns undefined if none is due. Only one instance gets each call. The attempt is counted
+   * before this resolves, so a call that crashes its process is not retried forever.
    */
   claim(options: ClaimOptions): Promise<CallTry | undefined>
 
@@ -142,9 +133,8 @@ export interface DeferredCallStore {
   destinations(groups: readonly GroupId[], limit: number): Promise<readonly FoundDestination[]>
 
   /**
-   * Deletes calls to another participant inside an open branch, and returns them. A rollback of the branch restores
-   * them. A call that another branch has deleted is skipped until that branch has its outcome, even while it is
-   * prepared, so two branches never take the same call (rule R31).
+   * Deletes calls to another participant inside an open branch, and returns them. A rollback of the branch restores them. A call that another branch has
+   * deleted is skipped until that branch has its outcome, even while it is prepared, so two branches never take the same call (rule R31).
    * @param session the session of the branch
    */
   take(session: object, options: TakeOptions): Promise<readonly PassedCall[]>
@@ -159,16 +149,12 @@ export interface DeferredCallStore {
   receive?(calls: readonly NewCall[], group: GroupId): Promise<readonly CallKey[]>
 
   /**
-   * Sets the state of a call after a failed attempt, or when an operator stops or discards it. Returns false and
-   * changes nothing if a newer attempt has started or has locked the row, because that attempt then decides the state.
-   * Discarding a call also deletes its `input` and its `undo`.
+   * Sets the state of a call after a failed attempt, or when an operator stops or discards it. Returns false and changes nothing if a newer attempt has started
+   * or has locked the row, because that attempt then decides the state. Discarding a call also deletes its `input` and its `undo`.
    */
   settle(of: CallTry, state: CallState): Promise<boolean>
 
-  /**
-   * Returns the call with this key, even if it was discarded or is running, or undefined if there is none. It takes no
-   * locks.
-   */
+  /** Returns the call with this key, even if it was discarded or is running, or undefined if there is none. It takes no locks. */
   find(key: CallKey): Promise<FoundCall | undefined>
 
   /**
@@ -191,9 +177,7 @@ export interface DeferredCallStore {
    */
   readonly bulk?: BulkCallStore
 
-  /**
-   * For tests: makes the calls of these groups due now if they wait until `upTo` or earlier. Running calls are skipped.
-   */
+  /** For tests: makes the calls of these groups due now if they wait until `upTo` or earlier. Running calls are skipped. */
   advance(groups: readonly GroupId[], upTo: Date): Promise<void>
 
   /** For tests: deletes the calls of groups that no longer exist, if the calls have been due for `dueForMs`. */
@@ -242,15 +226,12 @@ export interface OpenCall {
   /**
    * Atomically commits the work of the operation, deletes the row, and writes the calls that the operation deferred.
    * `refused`: none of this happened.
-   * `busy`: the result is unknown. If the commit failed, the call is still `waiting`, and is found when its lease
-   * expires.
+   * `busy`: the result is unknown. If the commit failed, the call is still `waiting`, and is found when its lease expires.
    * @param deferred the new calls, which inherit the group and the trace of this call
    */
   commit(
     deferred?: readonly NewCall[],
   ): Promise<{ readonly kind: 'committed' | 'busy' } | { readonly kind: 'refused'; readonly reason: Reason }>
-  /**
-   * Rolls the transaction back, and leaves the call `waiting`. Idempotent, never rejects, and harmless after `commit`.
-   */
+  /** Rolls the transaction back, and leaves the call `waiting`. Idempotent, never rejects, and harmless after `commit`. */
   rollback(): Promise<void>
 }

@@ -53,9 +53,8 @@ export interface ScheduleStore {
   read(group: GroupId): Promise<StoredSchedules>
 
   /**
-   * Changes a row and writes a call in one local transaction. It does neither, and returns false, if another instance
-   * is changing the row or has changed it since it was read, or if this time or a later one was already handled for
-   * another group.
+   * Changes a row and writes a call in one local transaction. It does neither, and returns false, if another instance is changing the row or has changed it
+   * since it was read, or if this time or a later one was already handled for another group.
    */
   move(change: ScheduleChange): Promise<boolean>
 }

@@ -54,10 +54,9 @@ export interface BranchCall {
 
 /**
  * The stages of a branch: `opening` → `open` → `preparing` → `prepared`, until an outcome ends it. A one-phase commit goes `opening` → `open` → `committing`.
- * `opening`: the branch may still wait in the admission queue. `uncertain`: it is not known whether preparing succeeded.
- * `read-only`, `rolled-back` and `released` are final, and the first two can repeat their reply. A one-phase commit with an unknown result also counts as
- * `rolled-back`, so the reply to its client always depends on the journal. `released`: the instance has forgotten the branch, and only the journal knows its
- * state.
+ * `opening`: the branch may still wait in the admission queue. `uncertain`: it is not known whether preparing succeeded. `read-only`, `rolled-back` and
+ * `released` are final, and the first two can repeat their reply. A one-phase commit with an unknown result also counts as `rolled-back`, so the reply to its
+ * client always depends on the journal. `released`: the instance has forgotten the branch, and only the journal knows its state.
  */
 export type Stage =
   | 'opening'
@@ -263,10 +262,7 @@ export function newBranch(
   return { branch, effects: [{ kind: 'open', endsAtMs: nowMs + call.leftMs }] }
 }
 
-/**
- * Makes a branch that is opened, run and ended without further messages. It ends prepared, or committed if a one-phase commit was
- * requested.
- */
+/** Makes a branch that is opened, run and ended without further messages. It ends prepared, or committed if a one-phase commit was requested. */
 export function newOneShot(
   opening: {
     readonly id: TransactionId

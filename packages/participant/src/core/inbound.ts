@@ -125,13 +125,8 @@ function readOnePhase(
   if (listed === undefined) return withReplyTo(notListed(participant), replyTo)
   if (audience === 'all')
     return listed.kind === 'oneShot' ? { kind: 'locate-one-phase', message, listed, replyTo } : notForAll
-  return {
-    kind: 'one-phase',
-    message,
-    listed,
-    replyTo,
-    named: listed.kind === 'called' && listed.instance === instance,
-  }
+  const named = listed.kind === 'called' && listed.instance === instance
+  return { kind: 'one-phase', message, listed, replyTo, named }
 }
 
 // The list names the instance that has the branch.

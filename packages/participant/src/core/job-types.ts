@@ -5,10 +5,7 @@ import type { CallKey, GroupId, ParticipantName, Reason } from '@verdict/protoco
 /** The new state of a deferred call after an unsuccessful attempt. */
 export type CallState =
   | { readonly state: 'waiting'; readonly pauseMs: number; readonly reason: Reason }
-  /**
-   * The call is not retried until an operator retries it. `isStopped`: an operator stopped it, which does not count as
-   * an attempt.
-   */
+  /** The call is not retried until an operator retries it. `isStopped`: an operator stopped it, which does not count as an attempt. */
   | { readonly state: 'failed'; readonly reason: Reason; readonly isStopped?: true }
   /** The call never runs. The reason records which operator discarded it, and why. */
   | { readonly state: 'discarded'; readonly reason: Reason }
@@ -52,8 +49,7 @@ export interface CallBacklog {
   /** The number of calls that have failed permanently. Counting may stop at the limit of the poll. */
   readonly failed: number
   /**
-   * How long the oldest call that no instance is running has been due, in ms, or 0 if there is none. Calls to
-   * operations that this instance lacks are included.
+   * How long the oldest call that no instance is running has been due, in ms, or 0 if there is none. Calls to operations that this instance lacks are included.
    */
   readonly dueForMs: number
 }

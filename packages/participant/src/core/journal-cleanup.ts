@@ -121,10 +121,7 @@ const blank = {
   forgotten: [],
 } as const
 
-/**
- * A random delay before a round. Of all instances that receive a horizon, the first one deletes the rows, and the others find the floor
- * raised.
- */
+/** A random delay before a round. Of all instances that receive a horizon, the first one deletes the rows, and the others find the floor raised. */
 function soon({ nowMs, fraction }: EventTime, { collectSpreadMs }: CleanupLimits): { readonly atMs: number } {
   return { atMs: nowMs + fraction * collectSpreadMs }
 }
@@ -231,10 +228,7 @@ function perform(
   }
 }
 
-/**
- * The pause before a retry: between half and all of the doubled pause, so that the instances of a participant do not retry at the same
- * moment.
- */
+/** The pause before a retry: between half and all of the doubled pause, so that the instances of a participant do not retry at the same moment. */
 function pauseMs(times: number, maxMs: number, { fraction }: EventTime, { inquiryPauseMs }: CleanupLimits): number {
   return backoffMs(inquiryPauseMs, times - 1, maxMs) * (0.5 + fraction / 2)
 }

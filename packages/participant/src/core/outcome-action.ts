@@ -11,18 +11,13 @@ export type GroupAnswer =
     }
   | WithoutOutcome
 
-/**
- * The transaction has no outcome for this branch. `released`: an operator confirmed that, even if the store has another history (rule R13).
- */
+/** The transaction has no outcome for this branch. `released`: an operator confirmed that, even if the store has another history (rule R13). */
 interface WithoutOutcome {
   readonly kind: 'discard' | 'expired' | 'released'
   readonly digest: Digest
   /** The only opening that is meant. Another one of the id may be committed. */
   readonly token?: Token
-  /**
-   * The group may have deleted the record of a commit. If the store was restored since, a prepared branch may be one that was committed
-   * (rule R13).
-   */
+  /** The group may have deleted the record of a commit. If the store was restored since, a prepared branch may be one that was committed (rule R13). */
   readonly mayHaveCommitted?: true
 }
 
@@ -98,10 +93,7 @@ export type OutcomeAction =
   | { readonly kind: 'later' }
   | { readonly kind: 'ignore' }
 
-/**
- * The result of one attempt. `again`: retry later. `changed`: the row was not the remembered one, so retry. `busy`: as `again`, with the resource's
- * error.
- */
+/** The result of one attempt. `again`: retry later. `changed`: the row was not the remembered one, so retry. `busy`: as `again`, with the resource's error. */
 export type OutcomeAttempt =
   | OutcomeAction
   | 'again'
@@ -109,10 +101,7 @@ export type OutcomeAttempt =
   | { readonly busy: Error }
   | { readonly failed: unknown }
 
-/**
- * The table of rule R8: the action for a row and an answer. An open branch counts as `nothing`, and is rolled back before a tombstone is
- * written.
- */
+/** The table of rule R8: the action for a row and an answer. An open branch counts as `nothing`, and is rolled back before a tombstone is written. */
 export function actionFor(row: Row, answer: GroupAnswer): OutcomeAction {
   switch (answer.kind) {
     case 'committed':

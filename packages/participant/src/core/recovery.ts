@@ -214,10 +214,7 @@ function reconnected(recovery: Recovery, fraction: number, nowMs: number, { inqu
   }
 }
 
-/**
- * Makes one wave of inquiries: as many as one message carries. The rest follows in later waves, so that a group is not flooded after an
- * outage.
- */
+/** Makes one wave of inquiries: as many as one message carries. The rest follows in later waves, so that a group is not flooded after an outage. */
 function nextInquiries(
   recovery: Recovery,
   fraction: number,

@@ -168,7 +168,7 @@ export class Branches {
   }
 
   /** Does the same for a client of this process, without a message. */
-  #endReadOnlyLocally(runner: BranchRunner, request: Parameters<LocalBranch['finish']>[0]): Promise<EndReadOnlyAnswer> {
+  #endReadOnlyHere(runner: BranchRunner, request: Parameters<LocalBranch['finish']>[0]): Promise<EndReadOnlyAnswer> {
     const { promise, resolve } = Promise.withResolvers<EndReadOnlyAnswer>()
     const replyTo: ReplyAddress = { inbox: '', request: 0 }
     this.#localReplyHandlers.set(replyTo, resolve)
@@ -362,7 +362,7 @@ export class Branches {
   }
 
   #begin({ branch, effects }: ReturnType<typeof newBranch>): void {
-    const runner = new BranchRunner(this.#context, branch, (request) => this.#endReadOnlyLocally(runner, request))
+    const runner = new BranchRunner(this.#context, branch, (request) => this.#endReadOnlyHere(runner, request))
     this.#table.add(runner)
     for (const effect of effects) this.#perform(runner, effect)
     this.#wakeTimers.set(runner)

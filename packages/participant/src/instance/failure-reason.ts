@@ -78,10 +78,7 @@ function explain(error: unknown, failing: Pick<Failing, 'explain'>): Reason | un
   return undefined
 }
 
-/**
- * Adds advice to a lock time-out. If the transaction itself holds the lock, through another participant on the same store, retrying is
- * useless.
- */
+/** Adds advice to a lock time-out. If the transaction itself holds the lock, through another participant on the same store, retrying is useless. */
 function withLockAdvice(reason: Reason, { id, lockTimeoutMs }: Pick<Failing, 'id' | 'lockTimeoutMs'>): Reason {
   if (reason.heldBy?.some(({ transaction }) => transaction === id) !== true) {
     if (reason.code !== reasonCodes.lockTimeout) return reason

@@ -14,8 +14,7 @@ import {
 import type { InstanceContext } from './instance-context.ts'
 
 /**
- * The branches in doubt of one instance. Drives `core/recovery.ts`: sends inquiries, and looks in the resource for prepared branches that
- * are not in memory.
+ * The branches in doubt of one instance. Drives `core/recovery.ts`: sends inquiries, and looks in the resource for prepared branches that are not in memory.
  */
 export class InDoubtBranches {
   readonly #context: InstanceContext
@@ -25,10 +24,7 @@ export class InDoubtBranches {
   #sweep: Timer | undefined
   #stopped = false
 
-  /**
-   * @param missed handles a branch that was prepared and that the resource does not list. It returns false if that is not possible now, and
-   * never rejects.
-   */
+  /** @param missed handles a branch that was prepared and that the resource does not list. It returns false if that is not possible now, and never rejects. */
   constructor(context: InstanceContext, missed: (doubt: InDoubtBranch) => Promise<boolean>) {
     this.#context = context
     this.#missed = missed

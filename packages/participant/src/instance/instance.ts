@@ -60,8 +60,7 @@ export interface InstanceOptions {
   readonly settings: CompleteSettings
   readonly observer: Observer | undefined
   /**
-   * Runs before the first call is accepted. Meanwhile branches that earlier runs left prepared are ended, since they may hold locks that
-   * the migration needs.
+   * Runs before the first call is accepted. Meanwhile branches that earlier runs left prepared are ended, since they may hold locks that the migration needs.
    */
   readonly migrate: (() => unknown) | undefined
 }

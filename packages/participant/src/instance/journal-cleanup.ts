@@ -12,8 +12,7 @@ import { WakeTimer } from '../wake-timer.ts'
 import type { InstanceContext } from './instance-context.ts'
 
 /**
- * Deletes old rows of the journal. Drives `core/journal-cleanup.ts`: raises the floors of the resource to the groups' horizons, and deletes
- * rows below them.
+ * Deletes old rows of the journal. Drives `core/journal-cleanup.ts`: raises the floors of the resource to the groups' horizons, and deletes rows below them.
  */
 export class JournalCleanup {
   readonly #context: InstanceContext

@@ -63,10 +63,7 @@ export class PhaseTwo {
     return this.#pending.size === 0
   }
 
-  /**
-   * Applies a group's answer. At most one answer of an id is applied at a time. An outcome replaces an answer without an outcome, never the
-   * reverse.
-   */
+  /** Applies a group's answer. At most one answer of an id is applied at a time. An outcome replaces an answer without an outcome, never the reverse. */
   apply(id: TransactionId, answer: GroupAnswer, origin: Origin): void {
     const pending: PendingOutcome = { answer, origin, atMs: this.#context.world.clock.nowMs() }
     const before = this.#pending.get(id)

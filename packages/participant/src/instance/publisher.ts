@@ -91,10 +91,7 @@ export class Publisher {
     this.#send(id, { type: 'vote', id, digest, vote: this.#sign(vote) })
   }
 
-  /**
-   * Acknowledges an outcome that is final and durable, and no other (rule R13). If the group does not wait for it, it is sent together with
-   * the next vote.
-   */
+  /** Acknowledges an outcome that is final and durable, and no other (rule R13). If the group does not wait for it, it is sent together with the next vote. */
   acknowledge(
     id: TransactionId,
     digest: Digest,

@@ -15,9 +15,8 @@ interface Use {
 const uses = new WeakMap<Resource<object>, Use>()
 
 /**
- * Starts a resource for an instance, unless another instance of the same participant has started it. One resource serves one participant,
- * since it names prepared branches after it. Under another name a committed branch would be rolled back: that participant asks its group,
- * which does not know the branch.
+ * Starts a resource for an instance, unless another instance of the same participant has started it. One resource serves one participant, since it names
+ * prepared branches after it. Under another name a committed branch would be rolled back: that participant asks its group, which does not know the branch.
  * @throws ParticipantError `already-serving` if another participant uses the resource
  */
 export async function startResource(resource: Resource<object>, context: ResourceContext): Promise<ResourceFacts> {

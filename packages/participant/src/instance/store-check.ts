@@ -266,11 +266,7 @@ function readMessage(payload: Uint8Array): Message | undefined {
 
 /** Asks whether a group remembers this store for a participant, without making it remember one. False if no group replies in time. */
 export async function isStoreRemembered(
-  {
-    world,
-    subjects,
-    participant,
-  }: { readonly world: World; readonly subjects: Subjects; readonly participant: ParticipantName },
+  { world, subjects, participant }: Pick<StoreCheckPorts, 'world' | 'subjects' | 'participant'>,
   { lineage, text }: { readonly lineage: string; readonly text: string },
 ): Promise<boolean> {
   const instance = makeInstanceId(world.random.bytes(12), undefined)

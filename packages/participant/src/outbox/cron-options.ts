@@ -14,9 +14,8 @@ export interface CronSchedule {
    */
   readonly cron: string
   /**
-   * A time zone, such as `Europe/Berlin`. If daylight saving time skips an hour, a fixed time in that hour runs right
-   * after the gap. If an hour occurs twice, a fixed time runs only the first time. A time is fixed if neither its
-   * minute nor its hour contains `*` or `/`.
+   * A time zone, such as `Europe/Berlin`. If daylight saving time skips an hour, a fixed time in that hour runs right after the gap. If an hour occurs twice, a
+   * fixed time runs only the first time. A time is fixed if neither its minute nor its hour contains `*` or `/`.
    * @default 'UTC'
    */
   readonly zone?: string

@@ -68,9 +68,8 @@ const maxWaiting = 10_000
 const maxKeptBytes = 'maxKeptBytes'
 
 /**
- * Spans and metrics of one instance. It is called for each message in and out, each step of a branch, each observer event, and around long
- * work. It never changes the behaviour, and adds nothing to messages but the `times` of a vote. Where nothing is recorded, it adds no turn of the event
- * loop.
+ * Spans and metrics of one instance. It is called for each message in and out, each step of a branch, each observer event, and around long work. It never
+ * changes the behaviour, and adds nothing to messages but the `times` of a vote. Where nothing is recorded, it adds no turn of the event loop.
  */
 export class Instrumentation {
   readonly #instance: InstrumentedInstance
