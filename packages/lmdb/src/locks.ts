@@ -62,7 +62,7 @@ export class LockAbandonedError extends Error {
 interface Waiter<Owner> {
   readonly owner: Owner
   readonly mode: LockMode
-  readonly endWait: (error?: Error) => void
+  readonly end: (error?: Error) => void
 }
 
 interface Lock<Owner> {
@@ -144,7 +144,7 @@ export class LockTable<Owner extends LockOwner> {
       const lock = this.#lockOf(key)
       lock.holders.delete(owner)
       for (const waiter of lock.waiters.filter((other) => other.owner === owner))
-        waiter.endWait(new LockAbandonedError(key))
+        waiter.end(new LockAbandonedError(key))
       this.#grant(key, lock)
     }
   }
@@ -169,7 +169,7 @@ export class LockTable<Owner extends LockOwner> {
     const waiter: Waiter<Owner> = {
       owner: want.owner,
       mode: want.mode,
-      endWait: (error) => {
+      end: (error) => {
         timer.cancel()
         lock.waiters = lock.waiters.filter((other) => other !== waiter)
         if (error) reject(error)
@@ -177,7 +177,7 @@ export class LockTable<Owner extends LockOwner> {
       },
     }
     const timer = this.#clock.after(want.timeoutMs, () => {
-      waiter.endWait(new LockTimeoutError(want.key, want.timeoutMs, holdersOf(lock, want.owner, want.key)))
+      waiter.end(new LockTimeoutError(want.key, want.timeoutMs, holdersOf(lock, want.owner, want.key)))
       this.#grant(want.key, lock)
     })
     lock.waiters.push(waiter)
@@ -190,7 +190,7 @@ export class LockTable<Owner extends LockOwner> {
       const both = joined(lock.holders.get(next.owner), next.mode)
       if (!fits(lock, next.owner, both)) break
       lock.holders.set(next.owner, both)
-      next.endWait()
+      next.end()
     }
     if (lock.holders.size === 0 && lock.waiters.length === 0) this.#locks.delete(key)
   }

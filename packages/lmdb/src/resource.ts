@@ -348,12 +348,8 @@ function cannotOpen(path: string, error: unknown): ResourceUnfitError {
     cause instanceof DamagedFileError
       ? 'Restore the directory from a backup. Everything that was committed after the backup will be lost.'
       : 'Check that this process may write to the directory and its files, and that the disk has free space. Then start the service again.'
-  return new ResourceUnfitError(
-    `The LMDB store ${path} cannot be opened: ${describeDiskError(cause, path)}. ${remedy}`,
-    {
-      cause,
-    },
-  )
+  const message = `The LMDB store ${path} cannot be opened: ${describeDiskError(cause, path)}. ${remedy}`
+  return new ResourceUnfitError(message, { cause })
 }
 
 function noRoom(capacity: number): Reason {

@@ -33,10 +33,9 @@ export async function idle({ bus }: World, { upTo }: IdleOptions = {}): Promise<
 async function waitForInstances(bus: object, upTo?: Date): Promise<void> {
   const served = [...localInstances].filter((instance) => instance.bus === bus)
   const waitUntilIdle = async (instance: LocalInstance): Promise<boolean> => instance.calls.settle(upTo)
-  let hasRunCalls = (await Promise.all(served.map(waitUntilIdle))).includes(true)
+  let hasRun = (await Promise.all(served.map(waitUntilIdle))).includes(true)
   // A call may have deferred other calls at a participant that was idle before.
-  while (hasRunCalls)
-    hasRunCalls = (await Promise.all(served.map((instance) => instance.calls.settle()))).includes(true)
+  while (hasRun) hasRun = (await Promise.all(served.map((instance) => instance.calls.settle()))).includes(true)
 }
 
 const tooLong =

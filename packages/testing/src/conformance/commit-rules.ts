@@ -106,13 +106,13 @@ export const commitRules: readonly Rule[] = [
     async check(fixture, resource) {
       const branch = await fixture.written(resource, 'a', 'new')
       const note = fixture.note()
-      const [{ kind }, tombstoneResult] = await Promise.all([
+      const [{ kind }, tombstone] = await Promise.all([
         branch.commit({ ...note, rowAlways: false }),
         resource.tombstone(note.id, note.digest),
       ])
       const { state } = await fixture.look(resource, note.id)
       assert.equal(state === 'committed', kind === 'committed', `the branch returned ${kind}, but its row is ${state}`)
-      assert.ok(tombstoneResult !== 'done' || state === 'aborted', `the tombstone was written, but the row is ${state}`)
+      assert.ok(tombstone !== 'done' || state === 'aborted', `the tombstone was written, but the row is ${state}`)
       await fixture.assertFree(resource, 'a')
       await fixture.assertCommitted('a', kind === 'committed' ? 'new' : undefined)
     },
@@ -125,13 +125,13 @@ export const commitRules: readonly Rule[] = [
       const note = fixture.note()
       fixture.store.loseCommitAnswer?.()
       assert.deepEqual(await branch.commit({ ...note, rowAlways: false }), { kind: 'busy' })
-      const tombstoneResult = await until(
+      const tombstone = await until(
         () => resource.tombstone(note.id, note.digest),
         (answer) => answer !== 'busy',
         'the tombstone never knows',
       )
       const { state } = await fixture.look(resource, note.id)
-      assert.equal(state, tombstoneResult === 'done' ? 'aborted' : 'committed')
+      assert.equal(state, tombstone === 'done' ? 'aborted' : 'committed')
       await fixture.assertCommitted('a', state === 'committed' ? 'new' : undefined)
     },
   },

@@ -140,17 +140,14 @@ export const finishRules: readonly Rule[] = [
     async check(fixture, resource) {
       const branch = await fixture.written(resource, 'a', 'new')
       const note = fixture.note()
-      const [{ kind }, tombstoneResult] = await Promise.all([
-        branch.prepare(note),
-        resource.tombstone(note.id, note.digest),
-      ])
+      const [{ kind }, tombstone] = await Promise.all([branch.prepare(note), resource.tombstone(note.id, note.digest)])
       const { state } = await fixture.look(resource, note.id)
       if (kind === 'prepared') {
-        assert.notEqual(tombstoneResult, 'done')
+        assert.notEqual(tombstone, 'done')
         assert.equal(state, 'prepared')
       } else {
         assert.ok(kind === 'exists' || kind === 'busy', `the branch is ${kind}`)
-        if (tombstoneResult === 'done') assert.equal(state, 'aborted')
+        if (tombstone === 'done') assert.equal(state, 'aborted')
         await fixture.assertFree(resource, 'a')
       }
       assert.notEqual(state, 'committed')

@@ -98,10 +98,7 @@ export class StoreFixture<Session extends object> {
     let after: TransactionId | undefined
     do {
       const { deleted, logged, last } = await resource.collect(this.group, limit, after)
-      assert.ok(
-        deleted + logged.length <= limit,
-        `a page of ${limit} has ${deleted} deleted and ${logged.length} retained`,
-      )
+      assert.ok(deleted + logged.length <= limit, `a page of ${limit} has ${deleted} deleted, ${logged.length} logged`)
       all.deleted += deleted
       all.logged.push(...logged.map(({ id }) => id))
       after = last
@@ -221,16 +218,12 @@ function makeDigest(): Digest {
 }
 
 /** Repeats a request until it has the expected result. */
-export async function until<T>(
-  request: () => Promise<T>,
-  isExpected: (answer: T) => boolean,
-  failureMessage: string,
-): Promise<T> {
+export async function until<T>(request: () => Promise<T>, isDone: (answer: T) => boolean, message: string): Promise<T> {
   const endMs = timers.nowMs() + patienceMs
   for (;;) {
     const answer = await request()
-    if (isExpected(answer)) return answer
-    assert.ok(timers.nowMs() < endMs, failureMessage)
+    if (isDone(answer)) return answer
+    assert.ok(timers.nowMs() < endMs, message)
     await new Promise((resolve) => timers.setTimeout(resolve, 5))
   }
 }

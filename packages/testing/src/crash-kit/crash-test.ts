@@ -43,7 +43,7 @@ export async function crashTest<P extends TestedParticipant>(test: CrashTest<P>)
   if (trialFault !== undefined && !(trialFault.kind === 'unseen' && accepted.includes('unseen'))) {
     return reportOnly(trialFault)
   }
-  return new CrashReport(name, operation, await runAllPoints(environment, trials, test), accepted)
+  return new CrashReport(name, operation, await runAll(environment, trials, test), accepted)
 }
 
 /** The example without a crash. */
@@ -67,11 +67,7 @@ async function runTrial(environment: TestEnvironment, test: Example): Promise<Tr
   return { subject, budgetMs: environment.budgetMs, before, seen }
 }
 
-async function runAllPoints(
-  environment: TestEnvironment,
-  trials: Trials,
-  test: Example,
-): Promise<readonly CrashLine[]> {
+async function runAll(environment: TestEnvironment, trials: Trials, test: Example): Promise<readonly CrashLine[]> {
   const baseline = baselineOf(trials)
   const { seen } = trials
   const first = trialOf(test)

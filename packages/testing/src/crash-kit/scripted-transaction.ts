@@ -77,8 +77,8 @@ export class ScriptedTransaction {
   }
 
   async answer(withinMs: number, signal?: AbortSignal): Promise<CallResult | undefined> {
-    const matches = (message: Message): message is CallResult => message.type === 'result' && message.id === this.#id
-    const result = await this.#context.clientInbox.take(matches, withinMs, signal)
+    const fits = (message: Message): message is CallResult => message.type === 'result' && message.id === this.#id
+    const result = await this.#context.clientInbox.take(fits, withinMs, signal)
     if (result?.token !== undefined) this.#opening ??= { instance: result.instance, token: result.token }
     return result
   }
@@ -98,8 +98,8 @@ export class ScriptedTransaction {
   }
 
   endReadOnlyReply(withinMs: number, signal?: AbortSignal): Promise<Finished | undefined> {
-    const matches = (message: Message): message is Finished => message.type === 'finished' && message.id === this.#id
-    return this.#context.clientInbox.take(matches, withinMs, signal)
+    const fits = (message: Message): message is Finished => message.type === 'finished' && message.id === this.#id
+    return this.#context.clientInbox.take(fits, withinMs, signal)
   }
 
   /** Sends the request for a one-phase commit: first to the instance with the branch, then to any. */
@@ -112,9 +112,8 @@ export class ScriptedTransaction {
   }
 
   decision(withinMs: number, signal?: AbortSignal): Promise<LoneDecided | undefined> {
-    const matches = (message: Message): message is LoneDecided =>
-      message.type === 'loneDecided' && message.id === this.#id
-    return this.#context.clientInbox.take(matches, withinMs, signal)
+    const fits = (message: Message): message is LoneDecided => message.type === 'loneDecided' && message.id === this.#id
+    return this.#context.clientInbox.take(fits, withinMs, signal)
   }
 
   /** Sends the group's prepare: first to the instance with the branch, then to any. */
@@ -135,8 +134,8 @@ export class ScriptedTransaction {
   }
 
   vote(withinMs: number, signal?: AbortSignal): Promise<VoteMessage | undefined> {
-    const matches = (message: Message): message is VoteMessage => message.type === 'vote' && message.id === this.#id
-    return this.#context.groupInbox.take(matches, withinMs, signal)
+    const fits = (message: Message): message is VoteMessage => message.type === 'vote' && message.id === this.#id
+    return this.#context.groupInbox.take(fits, withinMs, signal)
   }
 
   /** Sends the outcome of the group. */
@@ -147,15 +146,15 @@ export class ScriptedTransaction {
   }
 
   acknowledgement(withinMs: number, signal?: AbortSignal): Promise<Ack | undefined> {
-    const matches = (message: Message): message is Ack => message.type === 'ack' && message.id === this.#id
-    return this.#context.groupInbox.take(matches, withinMs, signal)
+    const fits = (message: Message): message is Ack => message.type === 'ack' && message.id === this.#id
+    return this.#context.groupInbox.take(fits, withinMs, signal)
   }
 
   /** Waits for the inquiry of an instance about this branch, and returns its token. */
   async inquiry(by: InstanceId, withinMs: number): Promise<Token | undefined> {
-    const matches = (message: Message): message is Inquiry =>
+    const fits = (message: Message): message is Inquiry =>
       message.type === 'inquiry' && message.instance === by && message.branches.some(({ id }) => id === this.#id)
-    const inquiry = await this.#context.groupInbox.take(matches, withinMs)
+    const inquiry = await this.#context.groupInbox.take(fits, withinMs)
     return inquiry?.branches.find(({ id }) => id === this.#id)?.token
   }
 

@@ -174,12 +174,11 @@ class SimulatedResource implements Resource<SimulatedSession> {
   }
 
   async tombstone(id: TransactionId, digest: Digest): Promise<TombstoneResult> {
-    return this.#withConnection((connection) => this.#writeTombstone(connection, id, digest)).catch(
-      (error: unknown) => {
-        if (error instanceof ConnectionLostError) return 'busy'
-        throw error
-      },
-    )
+    const written = this.#withConnection((connection) => this.#writeTombstone(connection, id, digest))
+    return written.catch((error: unknown) => {
+      if (error instanceof ConnectionLostError) return 'busy'
+      throw error
+    })
   }
 
   async raiseFloor(group: GroupId, floor: Epoch): Promise<'raised' | 'stood'> {
