@@ -26,10 +26,11 @@ import {
   type CallOrigin,
   checkDifference,
   type DeletedCall,
-  endTimeoutMs,
+  type Ended,
   type LockInspector,
   LockMonitor,
   type PoolDifference,
+  type Refused,
   reason,
   within,
 } from '@verdict/sql'
@@ -91,14 +92,6 @@ export interface BranchContext {
    */
   release(connection: Connection, xa: string | undefined): void
 }
-
-interface Refused {
-  readonly kind: 'refused'
-  readonly reason: Reason
-}
-
-/** How a branch may end: as requested (`K`), or otherwise. */
-type Ended<K extends string> = { readonly kind: K | 'read-only' | 'exists' | 'busy' | 'expired' } | Refused
 
 /** How a transaction ends in which all is written that has to be. */
 type Completed<K extends string> = { readonly kind: K | 'busy' } | Refused
@@ -182,15 +175,10 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     return this.#endBy(note, { mode: 'lone', isKept, last: 'commit' }, 'committed')
   }
 
-  async takeCall(of: CallTry, withinMs: number = endTimeoutMs): Promise<DeletedCall | undefined> {
+  async takeCall(of: CallTry, withinMs: number): Promise<DeletedCall | undefined> {
     const connection = this.#connection
     this.#gapGuard = gapGuardOf(connection, this.#xa, of.key)
-    const found = await attempt(
-      within(withinMs, connection, () => deleteCall(connection, this.#context.participant, of, this.#gapGuard)),
-    )
-    if (found === undefined || found instanceof Error) await this.rollback()
-    if (found instanceof Error) throw found
-    return found
+    return within(withinMs, connection, () => deleteCall(connection, this.#context.participant, of, this.#gapGuard))
   }
 
   async commitCall(origin: CallOrigin, deferred: readonly NewCall[] = []): Promise<Completed<'committed'>> {

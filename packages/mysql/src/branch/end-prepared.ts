@@ -1,6 +1,6 @@
 import type { BranchKey } from '@verdict/participant'
-import type { Digest, Outcome, TransactionId } from '@verdict/protocol'
-import { throwStoreError } from '@verdict/sql'
+import type { Digest, TransactionId } from '@verdict/protocol'
+import { afterTombstone, type Ending, type FinishResult, type TombstoneResult, throwStoreError } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { isExpired } from '../journal/floor.ts'
@@ -8,16 +8,13 @@ import { findRow, flush, historyOf } from '../journal/row-lookup.ts'
 import { operations } from '../tracing.ts'
 import type { PreparedBranches } from './prepared-branches.ts'
 
-export type Finish = 'done' | 'absent' | 'busy'
-export type Ending = Outcome | 'discarded'
-
 /** Ends a prepared branch (rule R14), whichever instance has prepared it. */
 export async function finish(
   connection: Connection,
   branches: PreparedBranches,
   key: BranchKey,
   ending: Ending,
-): Promise<Finish> {
+): Promise<FinishResult> {
   const { id, digest } = key
   const known = ending === 'discarded' ? undefined : branches.takeName(key)
   const xa = known ?? (await findName(connection, branches, key, ending))
@@ -33,8 +30,7 @@ export async function finish(
   }
   if (ending === 'discarded' && connection.kind === 'MariaDB') await flush(connection) // a crash would undo the rollback
   if (ending !== 'aborted') return 'done'
-  const buried = await tombstone(connection, branches, id, digest)
-  return buried === 'exists' ? 'busy' : buried === 'expired' ? 'done' : buried
+  return afterTombstone(await tombstone(connection, branches, id, digest))
 }
 
 /** Finds the name of a branch's XA transaction at the server. */
@@ -72,7 +68,7 @@ export async function tombstone(
   branches: PreparedBranches,
   id: TransactionId,
   digest: Digest,
-): Promise<'done' | 'exists' | 'busy' | 'expired'> {
+): Promise<TombstoneResult> {
   const { participant } = branches
   const found = await findRow(connection, branches, id) // the insertion would wait for a prepared row until its time-out
   if (found.kind !== 'nothing') return found.kind === 'underway' ? 'busy' : 'exists'

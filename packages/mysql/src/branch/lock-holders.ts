@@ -1,5 +1,5 @@
 import { type LockHolder, maxLockHolders } from '@verdict/protocol'
-import { type LockInspector, nameSession, type SessionOwners } from '@verdict/sql'
+import { type LockInspector, nameSession, type SessionOwners, type SessionPools } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import type { ServerKind } from '../server/server-kind.ts'
@@ -40,11 +40,12 @@ interface FoundHolder extends FoundSession {
   readonly mode: string
 }
 
-/** Asks the server on another session. Empty if it does not reply soon, or does not say it to this user. */
-export type AskForHolders = <T>(look: (looker: Connection) => Promise<readonly T[]>) => Promise<readonly T[]>
-
 /** What the server tells of the locks that the session of a branch waits for. */
-export function lockInspector({ id }: Connection, owners: SessionOwners, ask: AskForHolders): LockInspector {
+export function lockInspector(
+  { id }: Connection,
+  owners: SessionOwners,
+  ask: SessionPools<Connection>['explain'],
+): LockInspector {
   return {
     holdersNow: () =>
       ask(async (looker) => {

@@ -1,6 +1,7 @@
 import {
   bindDriverCallbacks,
   checkOutsideQuery,
+  findDefiningPrototype,
   type GuardedDatabase,
   guardDatabase,
   isProduction,
@@ -37,13 +38,7 @@ export function checkOutsideQueries(database: GuardedDatabase): () => void {
 /** The prototypes that have the methods, of all loaded copies of `mysql2`. The service or its library may have another copy than this package. */
 function connectionPrototypes(): ReadonlySet<object> {
   const copies = loadedModules<{ readonly prototype?: object }>('mysql2/lib/connection.js')
-  return new Set([Connection, ...copies].flatMap(({ prototype }) => ownerOf(prototype) ?? []))
-}
-
-/** The prototype that has the method itself: versions of `mysql2` differ in that. */
-function ownerOf(prototype: object | null | undefined): object | undefined {
-  if (!prototype) return undefined
-  return Object.hasOwn(prototype, 'query') ? prototype : ownerOf(Object.getPrototypeOf(prototype) as object | null)
+  return new Set([Connection, ...copies].flatMap(({ prototype }) => findDefiningPrototype(prototype, 'query') ?? []))
 }
 
 /** Replaces a method, since `mysql2` has no hook that can refuse a statement. Its OpenTelemetry instrumentation does the same. */

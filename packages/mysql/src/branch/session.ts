@@ -9,8 +9,10 @@ import {
   isStoreError,
   type LockMonitor,
   type PoolDifference,
+  Savepoints,
   SharedSession,
   type SharingOptions,
+  statementAfterEnd,
   transactionLeftOpen,
   unseen,
 } from '@verdict/sql'
@@ -113,6 +115,7 @@ export class BranchSession implements Sql, ClientSession {
   readonly #connection: Connection
   readonly #work: SessionWork
   readonly #lockMonitor: LockMonitor
+  readonly #savepoints: Savepoints
   readonly #inner: Subtransactions
   readonly #shared: SharedSession
   readonly #lastInsertIds: LastInsertIds
@@ -137,8 +140,9 @@ export class BranchSession implements Sql, ClientSession {
     this.#lockMonitor = lockMonitor
     this.#restart = restart
     this.#work = new SessionWork(id)
-    this.#shared = new SharedSession(sharing, (client) => this.#inner.isOf(client))
-    this.#inner = new Subtransactions(connection.isolation, this.#shared)
+    this.#shared = new SharedSession(sharing, (client) => this.#savepoints.isInTransaction(client))
+    this.#savepoints = new Savepoints(this.#shared)
+    this.#inner = new Subtransactions(connection.isolation, this.#shared, this.#savepoints)
     this.#lastInsertIds = new LastInsertIds((client) => this.#shared.isReleased(client))
     this.#snapshot = connection.isolation === 'REPEATABLE-READ' ? new Snapshot() : undefined
   }
@@ -191,7 +195,7 @@ export class BranchSession implements Sql, ClientSession {
   /** Why the branch must be refused. */
   get left(): Reason | undefined {
     const left = this.#shared.refusal ?? this.#work.left ?? (this.#failure && reasonOf(this.#failure))
-    return left ?? (this.#inner.isOpen ? transactionLeftOpen : undefined)
+    return left ?? (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
   }
 
   /** Resolves once a library has sent the statements that its operation started without waiting, which takes some promises. */
@@ -295,7 +299,7 @@ export class BranchSession implements Sql, ClientSession {
         )
       }
       // A connection of a pool has `autocommit` on already, and the server would refuse the change.
-      if (client && enablesAutocommit(text) && !this.#inner.isOf(client)) return done
+      if (client && enablesAutocommit(text) && !this.#savepoints.isInTransaction(client)) return done
       this.#checkSharing(turnOf, text, call, isRead)
       const snapshot = this.#snapshot?.noteStatement(client, text)
       if (snapshot === 'stale') this.#shared.check(oldSnapshot)
@@ -310,7 +314,7 @@ export class BranchSession implements Sql, ClientSession {
       if (client && error instanceof BranchMisuseError) this.#shared.refuse(error)
       throw error
     }
-    this.#inner.use(client)
+    this.#savepoints.use(client)
     this.#hasRead = true
     if (takesSharedLock(text)) this.#sharesLocks = true
     if (this.#connection.locksReads || !isRead) this.#keepsLocks = true
@@ -329,7 +333,7 @@ export class BranchSession implements Sql, ClientSession {
     if (client === undefined && !this.#shared.isHeld) return
     const isLasting = isSetting(text) || leavesValue(text)
     // Outside of transactions, a procedure may be a hook that chooses the tenant.
-    const maySet = isLasting || (firstWord(text) === 'call' && !this.#inner.isOf(client))
+    const maySet = isLasting || (firstWord(text) === 'call' && !this.#savepoints.isInTransaction(client))
     const statement = { text: options.sql, values: values ?? options.values, setters: maySet ? ['set'] : [], isLasting }
     const overlap = this.#shared.note(client, statement)
     if (overlap.isInsideTransaction && !isRead && !isSetting(text)) this.#shared.check(differences.guestWrite)
@@ -341,7 +345,7 @@ export class BranchSession implements Sql, ClientSession {
     this.#running += 1
     try {
       if ((await hasTriedToWrite(this.#connection)) || this.#ended) return
-      await this.#connection.begin([...this.#restart, ...this.#inner.ids.map((id) => `savepoint ${id}`)])
+      await this.#connection.begin([...this.#restart, ...this.#savepoints.ids.map((id) => `savepoint ${id}`)])
       this.#snapshot?.renewed(client)
     } catch {
       // A failed restart has closed the session, which the next statement reports. After a failed question the snapshot stays.
@@ -393,10 +397,7 @@ export class BranchSession implements Sql, ClientSession {
   }
 
   #refuseIfUnfit(text: string): void {
-    if (this.#ended)
-      throw new BranchMisuseError(
-        `The branch has ended, so this statement was not run: ${labelOf(text)}. The transaction timed out, or the operation had already returned. Remember to await every query inside the operation.`,
-      )
+    if (this.#ended) throw statementAfterEnd(labelOf(text))
     if (takesNamedLock(text))
       throw new BranchMisuseError(
         'GET_LOCK belongs to the session, and would be gone before the transaction has its outcome. Lock a row: SELECT … FOR UPDATE.',

@@ -1,14 +1,15 @@
 import {
   BranchMisuseError,
   begunTwice,
+  endsTransaction,
+  isolationLevels,
+  rollBackToSavepoint,
+  rollBackTransaction,
   type Savepoint,
-  Savepoints,
+  type Savepoints,
   type SharedSession,
-  takesOthersBack,
 } from '@verdict/sql'
 import type { TransactionCommand } from './statement.ts'
-
-const levels = ['read uncommitted', 'read committed', 'repeatable read', 'serializable']
 
 /** The transactions and savepoints of libraries on clients of the branch's pool. In the branch all of them are savepoints (see `Savepoints`). */
 export class Subtransactions {
@@ -17,30 +18,10 @@ export class Subtransactions {
   readonly #savepoints: Savepoints
 
   /** @param isolation that of the branch, in the form of the server: `REPEATABLE-READ` */
-  constructor(isolation: string, shared: SharedSession) {
+  constructor(isolation: string, shared: SharedSession, savepoints: Savepoints) {
     this.#isolation = isolation
     this.#shared = shared
-    this.#savepoints = new Savepoints(shared)
-  }
-
-  /** The names of the savepoints at the server, from the outermost to the innermost. */
-  get ids(): readonly string[] {
-    return this.#savepoints.ids
-  }
-
-  /** Whether a transaction is open. */
-  get isOpen(): boolean {
-    return this.#savepoints.hasTransaction
-  }
-
-  /** Whether this client has an open transaction. */
-  isOf(client: object | undefined): client is object {
-    return client !== undefined && this.#savepoints.find(client) !== undefined
-  }
-
-  /** Records a statement before it is sent. */
-  use(client: object | undefined): void {
-    this.#savepoints.use(client)
+    this.#savepoints = savepoints
   }
 
   /**
@@ -98,12 +79,7 @@ export class Subtransactions {
       if (error instanceof BranchMisuseError) this.#shared.refuse(error)
       throw error
     }
-    if (client) this.#shared.noteRollback(client)
-    const commands = this.#savepoints.takeBack(own)
-    if (commands !== undefined) return commands
-    this.#savepoints.release(own) // its state at the server does not matter any more
-    this.#shared.refuse(new BranchMisuseError(takesOthersBack))
-    return []
+    return rollBackTransaction(this.#savepoints, this.#shared, own)
   }
 
   #runSavepoint(
@@ -115,11 +91,7 @@ export class Subtransactions {
     const known = this.#savepoints.find(client, name)
     if (known === undefined) return undefined // the server reports the error
     if (kind === 'release') return this.#savepoints.release(known)
-    const commands = this.#savepoints.takeBack(known)
-    if (commands !== undefined) return commands
-    const why = new BranchMisuseError(takesOthersBack)
-    this.#shared.refuse(why) // otherwise an operation that ignores the error would commit what it wanted to roll back
-    throw why
+    return rollBackToSavepoint(this.#savepoints, this.#shared, known)
   }
 
   #set(client: object | undefined, name?: string): readonly string[] {
@@ -129,15 +101,9 @@ export class Subtransactions {
   /** The server chooses the isolation of a transaction when that begins. */
   #isolate(asked: string): readonly string[] {
     const found = this.#isolation.replace('-', ' ').toLowerCase()
-    if (levels.indexOf(found) >= levels.indexOf(asked)) return []
+    if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(asked)) return []
     throw new BranchMisuseError(
       `A transaction inside the branch asks for the isolation ${asked}, but the branch has ${found}, and both are one transaction in the database. Set the level for each connection of the pool: pool.on('connection', (one) => one.query('set session transaction isolation level ${asked}')).`,
     )
   }
-}
-
-function endsTransaction(command: string): BranchMisuseError {
-  return new BranchMisuseError(
-    `${command} is not allowed in an operation, because Verdict commits or rolls back all participants together. Throw an error to abort, or use SAVEPOINT to roll back a part.`,
-  )
 }

@@ -1,9 +1,6 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { errorsWithin, kindOf } from '@verdict/protocol'
-import { messageOf } from '@verdict/protocol/internal'
-import { envText } from '@verdict/runtime'
-import { looksSecret } from '@verdict/runtime/internal'
-import { isBrokenUrl, urlEncoding } from '@verdict/sql'
+import { kindOf } from '@verdict/protocol'
+import { connectionMessage, isBrokenUrl, isUrl, trimPart, urlEncoding } from '@verdict/sql'
 import type { ConnectionOptions } from 'mysql2'
 import { errorNumber, errorNumbers } from './server-error.ts'
 
@@ -49,9 +46,15 @@ export interface Address {
 
 /** The address without its surrounding options, and without the white space of a file or variable. The password is unchanged. */
 export function addressOf({ uri, host, port, user, password, database, ssl }: Address): Address {
-  const text = (value: string | undefined): string | undefined =>
-    typeof value === 'string' ? envText(value) || undefined : value
-  return { uri: text(uri), host: text(host), port, user: text(user), password, database: text(database), ssl }
+  return {
+    uri: trimPart(uri),
+    host: trimPart(host),
+    port,
+    user: trimPart(user),
+    password,
+    database: trimPart(database),
+    ssl,
+  }
 }
 
 /** Whether options have any part of an address. */
@@ -71,9 +74,7 @@ export function faultInAddress(given: Address): string | undefined {
     return `No database is named: ${named} is ${given[named] === undefined ? 'undefined' : 'empty'}. Is ${named === 'uri' ? 'DATABASE_URL' : 'its variable'} set for this process?`
   }
   if (password !== undefined && typeof password !== 'string') return `password is ${kindOf(password)}: expected a text.`
-  // The host's name appears in errors, and a URL may contain a password.
-  if (host !== undefined && (/:\/\/|@|%[2-4]/.test(host) || looksSecret(host)))
-    return 'host is a URL: expected only the host name. Pass a URL as uri.'
+  if (isUrl(host)) return 'host is a URL: expected only the host name. Pass a URL as uri.'
   if (uri === undefined) return undefined
   if (!/^[a-z][\w+.-]*:\/\//i.test(uri)) return 'uri is not a URL: expected mysql://user:password@host:port/database.'
   return isBrokenUrl(uri) || !URL.canParse(uri)
@@ -99,8 +100,7 @@ const remedies: ReadonlyMap<number | string, string> = new Map<number | string, 
 /** The error for an unreachable database, with advice about its address. */
 export function unreached(error: unknown, place: string | undefined): ResourceUnfitError {
   const cause = withoutSecrets(error)
-  const texts = new Set(errorsWithin(cause).map((one) => messageOf(one)))
-  const said = [...texts].filter((text) => text !== '').join(', ') || String(cause)
+  const said = connectionMessage(cause)
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   const remedy =
     remedies.get(errorNumber(error) ?? code) ??

@@ -15,6 +15,7 @@ import {
   StatementTracing,
   type TracedStatement,
   throwStoreError,
+  unfitServer,
   unseen,
   warnOfLoss,
   within,
@@ -22,7 +23,7 @@ import {
 import { type Connection as Client, format, type SqlValue } from 'mysql2'
 import { type Answer, type ClientCall, sendCall } from '../branch/client-call.ts'
 import { isCommand } from '../branch/statement.ts'
-import { type FlushSettings, flushSettings, unfit, unflushed } from '../server/flush-settings.ts'
+import { type FlushSettings, flushSettings, unflushed } from '../server/flush-settings.ts'
 import { faultInVersion, kindOfServer, type ServerKind } from '../server/server-kind.ts'
 import { version } from '../version.ts'
 import type { ClientFactory } from './client-factory.ts'
@@ -171,7 +172,7 @@ export class Connection implements PooledConnection {
     const version = about?.version ?? ''
     const kind = kindOfServer(version)
     const fault = faultInVersion(version)
-    if (fault !== undefined) throw unfit(kind, fault)
+    if (fault !== undefined) throw unfitServer(kind, fault)
     const query = (text: string): Promise<Answer> => sendCall(client, ownCall(text))
     const reset = promisify(resetConnection.bind(undefined, client))
     const initial = isForService ? await readInitialState({ kind, query, reset }) : undefined
@@ -179,9 +180,9 @@ export class Connection implements PooledConnection {
     const setup = { initial, ofListeners: isForService ? await clients.runConnectionListeners(client) : [] }
     const greeted = await ask<Greeting>(greeting(kind))
     if (greeted === undefined) throw new Error('broken invariant: a greeting has one row')
-    if (greeted.id !== client.threadId) throw unfit(kind, behindProxy)
+    if (greeted.id !== client.threadId) throw unfitServer(kind, behindProxy)
     if (greeted.database === null)
-      throw unfit(kind, "The connection has no default database. Add the service's database to the address.")
+      throw unfitServer(kind, "The connection has no default database. Add the service's database to the address.")
     const weakness = isDurable ? unflushed(kind, greeted) : []
     if (weakness.length > 0)
       throw new ResourceUnfitError(

@@ -1,10 +1,11 @@
-import { type Collected, ResourceUnfitError } from '@verdict/participant'
+import { ResourceUnfitError } from '@verdict/participant'
 import { type Epoch, type GroupId, groupOf, type ParticipantName, parseId, type TransactionId } from '@verdict/protocol'
 import {
-  collectPassed,
+  type DeletePage,
   expectedJournal,
   type PassedRow,
   replacedJournal,
+  type StoreRequest,
   throwStoreError,
   warnOfLoss,
 } from '@verdict/sql'
@@ -15,12 +16,7 @@ import { rowsByKey } from './rows-by-key.ts'
 // gaps, in which branches write their rows.
 
 /** Raises the floor of a group. Returns whether it was lower before. */
-export async function raiseFloor(
-  connection: Connection,
-  participant: ParticipantName,
-  group: GroupId,
-  floor: Epoch,
-): Promise<'raised' | 'stood'> {
+export const raiseFloor: StoreRequest<Connection, 'raiseFloor'> = async (connection, participant, group, floor) => {
   const key = [participant, group]
   await connection.query('insert ignore into verdict_floor (participant, group_id, epoch) values (?, ?, 0)', key)
   const text = 'update verdict_floor set epoch = ? where participant = ? and group_id = ? and epoch < ?'
@@ -33,10 +29,7 @@ interface Floor {
   readonly epoch: Epoch
 }
 
-export async function readFloors(
-  connection: Connection,
-  participant: ParticipantName,
-): Promise<ReadonlyMap<GroupId, Epoch>> {
+export const readFloors: StoreRequest<Connection, 'floors'> = async (connection, participant) => {
   const text = `select group_id as \`group\`, epoch from ${connection.database}.verdict_floor where participant = ? and epoch > 0`
   const rows = await connection.query<Floor>(text, [participant])
   return new Map(rows.map(({ group, epoch }) => [group, epoch]))
@@ -67,46 +60,31 @@ export async function isExpired(
   return floor !== undefined && parseId(id).epoch <= floor
 }
 
-/** One step through the rows at or below the floor. Rows of prepared branches are not seen. */
-export async function collect(
-  connection: Connection,
-  participant: ParticipantName,
-  step: { readonly group: GroupId; readonly limit: number; readonly after: TransactionId | undefined },
-): Promise<Collected> {
-  const floor = (await readFloors(connection, participant)).get(step.group)
-  return collectPassed({ ...step, floor }, async ({ after, before }, limit) => {
-    const text = `select id, digest, token, state = 'committed' and mode = 'logged' as isLogged from verdict_branch
+/** It does not see the rows of prepared branches. */
+export const deletePage: DeletePage<Connection> = async (connection, participant, { after, before }, limit) => {
+  const text = `select id, digest, token, state = 'committed' and mode = 'logged' as isLogged from verdict_branch
       where participant = ? and id > ? and id < ? order by id limit ?`
-    const rows = await connection.query<Omit<PassedRow, 'isLogged'> & { isLogged: number }>(text, [
-      participant,
-      after,
-      before,
-      limit,
-    ])
-    const gone = rows.filter(({ isLogged }) => isLogged === 0).map(({ id }) => id)
-    if (gone.length > 0) await deleteRows(connection, participant, gone)
-    return rows.map((row) => ({ ...row, isLogged: row.isLogged === 1 }))
-  })
+  const rows = await connection.query<Omit<PassedRow, 'isLogged'> & { isLogged: number }>(text, [
+    participant,
+    after,
+    before,
+    limit,
+  ])
+  const gone = rows.filter(({ isLogged }) => isLogged === 0).map(({ id }) => id)
+  if (gone.length > 0) await deleteRows(connection, participant, gone)
+  return rows.map((row) => ({ ...row, isLogged: row.isLogged === 1 }))
 }
 
 /** Deletes rows of which their groups have no record any more. */
-export async function forgetRows(
-  connection: Connection,
-  participant: ParticipantName,
-  ids: readonly TransactionId[],
-): Promise<void> {
+export const forgetRows: StoreRequest<Connection, 'forget'> = async (connection, participant, ids) => {
   const floors = await readFloors(connection, participant)
   const old = ids.filter((id) => parseId(id).epoch <= (floors.get(groupOf(id)) ?? -1))
   if (old.length === 0) return
   // Only rows that are committed: a deletion would wait for that of a prepared branch.
   const text = `select id from verdict_branch where participant = ? and id in (?) and state = 'committed' and mode = 'logged'`
   const rows = await connection.query<{ id: TransactionId }>(text, [participant, old])
-  if (rows.length > 0)
-    await deleteRows(
-      connection,
-      participant,
-      rows.map(({ id }) => id),
-    )
+  const committed = rows.map(({ id }) => id)
+  if (committed.length > 0) await deleteRows(connection, participant, committed)
 }
 
 async function deleteRows(

@@ -106,7 +106,8 @@ interface HeldJournalRow {
 export async function listInDoubt(
   connection: Connection,
   branches: PreparedBranches,
-  { minAgeMs, limit }: { readonly minAgeMs: number; readonly limit: number },
+  minAgeMs: number,
+  limit: number,
 ): Promise<readonly HeldRow[]> {
   const { participant } = branches
   const prepared = await listPrepared(connection)

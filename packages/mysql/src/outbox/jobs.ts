@@ -1,6 +1,14 @@
 import type { CallState, CallTry, ClaimOptions, NewCall } from '@verdict/participant'
 import type { CallKey, GroupId, ParticipantName, TraceContext } from '@verdict/protocol'
-import { type CallOrigin, type DeletedCall, shownTry, storableReason, type TakenRow } from '@verdict/sql'
+import {
+  type CallOrigin,
+  type DeletedCall,
+  type StoreRequest,
+  shownTry,
+  storableReason,
+  type TakenRow,
+  triesAfter,
+} from '@verdict/sql'
 import type { Connection, OwnValue } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
@@ -88,12 +96,7 @@ export async function claimCall(
 }
 
 /** Claims the first attempt of a call with a single statement, because this runs before almost every call. */
-export async function claimNewCall(
-  connection: Connection,
-  participant: ParticipantName,
-  key: CallKey,
-  leaseMs: number,
-): Promise<CallTry | undefined> {
+export const claimNewCall: StoreRequest<Connection, 'claimNew'> = async (connection, participant, key, leaseMs) => {
   const changed = await connection
     .change(
       `update verdict_call force index (primary) set tries = 1, begun = true, due = ${now} + interval ? microsecond
@@ -204,12 +207,7 @@ export function readTrace(trace: string | null): TraceContext | null {
   return trace === null ? null : (JSON.parse(trace) as TraceContext)
 }
 
-export async function settleCall(
-  connection: Connection,
-  participant: ParticipantName,
-  of: CallTry,
-  to: CallState,
-): Promise<boolean> {
+export const settleCall: StoreRequest<Connection, 'settle'> = async (connection, participant, of, to) => {
   for (let retries = 0; ; retries += 1) {
     if (await settleUnlessLocked(connection, participant, of, to)) return true
     if (retries === maxLockRetries || !(await waitForRow(connection, participant, of))) return false
@@ -222,7 +220,6 @@ async function settleUnlessLocked(
   of: CallTry,
   to: CallState,
 ): Promise<boolean> {
-  const isTry = to.state !== 'discarded' && !('isStopped' in to)
   return await connection.transaction(async () => {
     const { text, values } = rowOfAttempt(participant, of, '1')
     if ((await connection.query(`${text} for update skip locked`, values)).length === 0) return false
@@ -232,7 +229,7 @@ async function settleUnlessLocked(
         ${to.state === 'discarded' ? `, input = '', otherwise = null` : ''}
         where participant = ? and call_key = ?`,
       [
-        ...[isTry ? of.tries : shownTry(of).tries, to.state, bytes(storableReason(to.reason)), microseconds(pauseMs)],
+        ...[triesAfter(of, to), to.state, bytes(storableReason(to.reason)), microseconds(pauseMs)],
         ...[participant, of.key],
       ],
     )
@@ -273,12 +270,7 @@ export async function changeCalls(
   }
 }
 
-export async function advanceCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  groups: readonly GroupId[],
-  upTo: Date,
-): Promise<void> {
+export const advanceCalls: StoreRequest<Connection, 'advance'> = async (connection, participant, groups, upTo) => {
   const condition = {
     text: `state = 'waiting' and begun = false and group_id in (?) and due > ${now} and due <= ?`,
     values: [['', ...groups], timestamp(upTo)],
@@ -289,12 +281,7 @@ export async function advanceCalls(
   }))
 }
 
-export async function dropCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  isGone: (group: GroupId) => boolean,
-  dueForMs: number,
-): Promise<void> {
+export const dropCalls: StoreRequest<Connection, 'drop'> = async (connection, participant, isGone, dueForMs) => {
   const rows = await connection.query<{ group: GroupId }>(
     'select distinct group_id as `group` from verdict_call where participant = ?',
     [participant],

@@ -13,7 +13,7 @@ import {
   type RetriedCalls,
 } from '@verdict/protocol'
 import { shareReport, statesOf } from '@verdict/protocol/internal'
-import { type CallRow, foundCall, storableReason } from '@verdict/sql'
+import { type CallRow, foundCall, type StoreRequest, storableReason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
 import { changeCalls, lockFreeCalls, readTrace } from './jobs.ts'
@@ -56,11 +56,7 @@ function listedCall(participant: ParticipantName, row: ListedRow): MatchingCall 
   }
 }
 
-export async function listCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  group: GroupId,
-): Promise<CallReport> {
+export const listCalls: StoreRequest<Connection, 'list'> = async (connection, participant, group) => {
   const [counts] = await connection.query<Omit<CallReport, 'calls'>>(
     `select count(case when state = 'waiting' then 1 end) as waiting, count(case when state = 'failed' then 1 end) as failed,
         count(case when group_id <> ? then 1 end) as \`foreign\`
@@ -78,11 +74,7 @@ export async function listCalls(
   return { ...(counts ?? { waiting: 0, failed: 0, foreign: 0 }), calls }
 }
 
-export async function findCall(
-  connection: Connection,
-  participant: ParticipantName,
-  key: CallKey,
-): Promise<FoundCall | undefined> {
+export const findCall: StoreRequest<Connection, 'find'> = async (connection, participant, key) => {
   const [row] = await connection.query<ListedRow & Pick<CallRow, 'undo'> & { trace: string | null }>(
     `select ${listedColumns}, trace, otherwise as \`undo\` from verdict_call where participant = ? and call_key = ?`,
     [participant, key],
@@ -101,12 +93,7 @@ function retriedBy(calls: RetriedCalls, group: GroupId): SqlPart {
   return { text: calls === 'failed' ? `state = 'failed' and group_id = ?` : 'group_id = ?', values: [group] }
 }
 
-export async function retryCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  calls: RetriedCalls,
-  group: GroupId,
-): Promise<number> {
+export const retryCalls: StoreRequest<Connection, 'retry'> = async (connection, participant, calls, group) => {
   const { text, values } = retriedBy(calls, group)
   const condition = { text: `state <> 'discarded' and ${text}`, values }
   return await changeCalls(connection, participant, condition, (rows) => ({
@@ -130,14 +117,14 @@ function matching(participant: ParticipantName, filter: CallFilter, group: Group
   return { text: parts.map(({ text }) => text).join(' and '), values: parts.flatMap(({ values }) => values) }
 }
 
-export async function searchCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  filter: CallFilter,
-  group: GroupId,
-  limit: number,
-  after?: CallKey,
-): Promise<readonly MatchingCall[]> {
+export const searchCalls: StoreRequest<Connection, 'search'> = async (
+  connection,
+  participant,
+  filter,
+  group,
+  limit,
+  after,
+) => {
   const { text, values } = matching(participant, filter, group)
   const rows = await connection.query<ListedRow>(
     `select ${listedColumns} from verdict_call force index (primary) where ${text} and call_key > ? order by call_key limit ?`,
@@ -146,12 +133,7 @@ export async function searchCalls(
   return rows.map((row) => listedCall(participant, row))
 }
 
-export async function countCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  filter: CallFilter,
-  group: GroupId,
-): Promise<number> {
+export const countCalls: StoreRequest<Connection, 'count'> = async (connection, participant, filter, group) => {
   const { text, values } = matching(participant, filter, group)
   const [found] = await connection.query<{ count: number }>(
     `select count(*) as count from verdict_call where ${text}`,
@@ -175,12 +157,7 @@ async function changeFree(
   return free
 }
 
-export function stopCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  keys: readonly CallKey[],
-  reason: Reason,
-): Promise<readonly CallKey[]> {
+export const stopCalls: StoreRequest<Connection, 'stop'> = (connection, participant, keys, reason) => {
   return connection.transaction(() =>
     changeFree(connection, participant, keys, `state = 'waiting'`, {
       text: `state = 'failed', begun = false, reason = ?, due = least(due, ${now})`,
@@ -189,12 +166,7 @@ export function stopCalls(
   )
 }
 
-export function discardCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  keys: readonly CallKey[],
-  reason: Reason,
-): Promise<readonly CallKey[]> {
+export const discardCalls: StoreRequest<Connection, 'discard'> = (connection, participant, keys, reason) => {
   const erase = `input = '', otherwise = null`
   return connection.transaction(async () => [
     ...(await changeFree(connection, participant, keys, `state = 'discarded' and length(input) > 0`, {

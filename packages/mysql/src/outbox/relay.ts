@@ -1,6 +1,6 @@
-import type { FoundDestination, TakeOptions } from '@verdict/participant'
-import type { CallKey, GroupId, ParticipantName, PassedCall } from '@verdict/protocol'
-import { passedCall, type TakenRow } from '@verdict/sql'
+import type { TakeOptions } from '@verdict/participant'
+import type { CallKey, ParticipantName, PassedCall } from '@verdict/protocol'
+import { passedCall, type StoreRequest, type TakenRow } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import type { SqlPart } from '../journal/rows-by-key.ts'
 import { deleteCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts'
@@ -10,12 +10,12 @@ import { msOf, now } from './time.ts'
 // Rows of `verdict_call` that this participant keeps for others. A branch deletes them, and the called participant writes them in the same transaction.
 
 /** The participants that due calls wait for. */
-export async function findDestinations(
-  connection: Connection,
-  participant: ParticipantName,
-  groups: readonly GroupId[],
-  limit: number,
-): Promise<readonly FoundDestination[]> {
+export const findDestinations: StoreRequest<Connection, 'destinations'> = async (
+  connection,
+  participant,
+  groups,
+  limit,
+) => {
   const first = await listFirstCalls(connection, participant)
   return first.filter(({ called, group }) => called !== participant && groups.includes(group)).slice(0, limit)
 }

@@ -1,5 +1,6 @@
-import type { ScheduleChange, ScheduleRow, ScheduleStore } from '@verdict/participant'
-import type { CallKey, GroupId, ParticipantName } from '@verdict/protocol'
+import type { ScheduleChange } from '@verdict/participant'
+import type { CallKey, ParticipantName } from '@verdict/protocol'
+import { groupSchedules, type SelectedSchedule, type StoreRequest } from '@verdict/sql'
 import type { Connection, OwnValue } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { deleteCalls, insertCalls, lockFreeCalls } from './jobs.ts'
@@ -7,45 +8,19 @@ import { msOf, now, timestamp } from './time.ts'
 
 // The table `verdict_schedule` has the last time of each schedule. One transaction moves it and writes the call that is due.
 
-/** A schedule of a participant. Without any there is one row that has only the time. */
-interface Found {
-  readonly nowMs: number
-  readonly name: string | null
-  readonly group: GroupId | ''
-  readonly text: string
-  readonly lastMs: number
-}
-
-export async function readSchedules(
-  connection: Connection,
-  participant: ParticipantName,
-  group: GroupId,
-): ReturnType<ScheduleStore['read']> {
-  const found = await connection.query<Found>(
+export const readSchedules: StoreRequest<Connection, 'read'> = async (connection, participant, group) => {
+  const rows = await connection.query<SelectedSchedule>(
     `select ${msOf(now)} as nowMs, name, group_id as \`group\`, text, ${msOf('last')} as lastMs
       from (select 1) store left join verdict_schedule on participant = ?`,
     [participant],
   )
-  const rows = new Map<string, ScheduleRow>()
-  const doneMs = new Map<string, number>()
-  const others = new Map<string, ScheduleRow[]>()
-  for (const { name, group: rowGroup, text, lastMs } of found) {
-    if (name === null) continue
-    if (rowGroup === '') doneMs.set(name, lastMs)
-    else if (rowGroup === group) rows.set(name, { text, lastMs })
-    else others.set(name, [...(others.get(name) ?? []), { text, lastMs }])
-  }
-  return { nowMs: found[0]?.nowMs ?? 0, rows, doneMs, others }
+  return groupSchedules(rows, group)
 }
 
 /** Errors by which another instance shows that it is changing the row. */
 const contended: ReadonlySet<number | undefined> = new Set([errorNumbers.lockTimeout, errorNumbers.deadlock])
 
-export async function moveSchedule(
-  connection: Connection,
-  participant: ParticipantName,
-  change: ScheduleChange,
-): Promise<boolean> {
+export const moveSchedule: StoreRequest<Connection, 'move'> = async (connection, participant, change) => {
   try {
     return await connection.transaction(() => move(connection, participant, change))
   } catch (error) {

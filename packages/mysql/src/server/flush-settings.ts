@@ -1,4 +1,3 @@
-import { ResourceUnfitError } from '@verdict/participant'
 import type { Fault } from '@verdict/sql'
 import type { ServerKind } from './server-kind.ts'
 
@@ -39,11 +38,4 @@ export function unflushed(
       cure: changing(kind, 'sync_binlog', '1'),
     })
   return found
-}
-
-export function unfit(kind: ServerKind, message: string, cause?: unknown): ResourceUnfitError {
-  return new ResourceUnfitError(
-    `This ${kind} server is not configured for durable two-phase commit. ${message}`,
-    cause === undefined ? {} : { cause },
-  )
 }

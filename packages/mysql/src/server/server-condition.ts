@@ -1,9 +1,9 @@
-import type { StoreCondition, StoreFinding, TransactionId } from '@verdict/protocol'
+import type { StoreCondition, TransactionId } from '@verdict/protocol'
 import {
   type AllowedDurability,
   countByGroup,
-  type Fault,
   findingsOfLoss,
+  findingsOfSettings,
   findScarceConnections,
   type OldBranch,
 } from '@verdict/sql'
@@ -30,12 +30,10 @@ export async function examineServer(
   const missing = await findMissing(connection)
   const old = missing.includes('verdict_branch') ? [] : countByGroup(await listOld(connection))
   const obstacle = obstacleIn(kind, variables)
-  const as = (severity: StoreFinding['severity']) => (fault: Fault) => ({ severity, ...fault })
   return {
     findings: [
       ...findingsOfLoss(missing),
-      ...(obstacle ? [as('error')(obstacle)] : []),
-      ...weaknessesIn(kind, variables, durability).map(as(durability === 'weak' ? 'warning' : 'error')),
+      ...findingsOfSettings(obstacle, weaknessesIn(kind, variables, durability), durability),
       ...findScarceConnections([limit]),
       ...(missing.includes('verdict_call') ? [] : await findMissingIndex(connection)),
     ],

@@ -1,17 +1,19 @@
 import type { Durability } from '@verdict/protocol'
 import {
   type AllowedDurability,
+  connectionsForBranches,
+  defaultCapacity,
   describeFault,
+  durabilityDespite,
   type Fault,
-  finishConnections,
   isStoreError,
-  lookConnections,
   orTrustStorage,
+  unfitServer,
 } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { quotedUser } from '../journal/schema.ts'
-import { changing, unfit, unflushed } from './flush-settings.ts'
+import { changing, unflushed } from './flush-settings.ts'
 import type { ServerKind } from './server-kind.ts'
 
 /** Server variables by name, in the form of SHOW VARIABLES. Some exist in one kind of server only. */
@@ -95,12 +97,10 @@ export async function checkServer(
   const { kind } = connection
   const variables = await readVariables(connection)
   const obstacle = obstacleIn(kind, variables)
-  if (obstacle !== undefined) throw unfit(kind, describeFault(obstacle))
+  if (obstacle !== undefined) throw unfitServer(kind, describeFault(obstacle))
   await checkRights(connection)
-  const found = weaknessesIn(kind, variables, allowed)
-  if (found.length > 0 && allowed !== 'weak')
-    throw unfit(kind, `${found.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak'.`)
-  return { durability: found.length === 0 ? 'full' : 'weak', capacity: capacityOf(kind, variables, capacity) }
+  const durability = durabilityDespite(kind, weaknessesIn(kind, variables, allowed), allowed)
+  return { durability, capacity: capacityOf(kind, variables, capacity) }
 }
 
 async function checkRights(connection: Connection): Promise<void> {
@@ -108,7 +108,7 @@ async function checkRights(connection: Connection): Promise<void> {
     await connection.query('xa recover')
   } catch (error) {
     if (!isStoreError(error) || errorNumber(error) !== errorNumbers.noPrivilege) throw error
-    throw unfit(
+    throw unfitServer(
       connection.kind,
       `The user ${connection.user} may not see prepared transactions. Run GRANT XA_RECOVER_ADMIN ON *.* TO ${quotedUser(connection.user)} as an administrator.`,
       error,
@@ -116,18 +116,13 @@ async function checkRights(connection: Connection): Promise<void> {
   }
 }
 
-/** The default limit on the open branches of one instance. */
-const defaultCapacity = 64
-
-const reservedConnections = 10 // migrations, and people who diagnose a full server
-
 function capacityOf(kind: ServerKind, variables: Variables, configured: number | undefined): number {
   const maxConnections = Number(variables.get('max_connections'))
-  const room = maxConnections - finishConnections - lookConnections - reservedConnections
+  const room = connectionsForBranches(maxConnections)
   const wanted = configured ?? Math.min(defaultCapacity, room)
   if (wanted <= room && wanted >= 1) return wanted
   const enough = Math.max(1, wanted) + maxConnections - room
-  throw unfit(
+  throw unfitServer(
     kind,
     `max_connections is ${maxConnections}, expected at least ${enough} for a capacity of ${Math.max(1, wanted)}. ${changing(kind, 'max_connections', String(enough))} Or set the option capacity to a lower number.`,
   )

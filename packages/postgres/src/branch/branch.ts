@@ -24,9 +24,10 @@ import {
   type CallBranch,
   type CallOrigin,
   type DeletedCall,
-  endTimeoutMs,
+  type Ended,
   type LockInspector,
   LockMonitor,
+  type Refused,
   reason,
   SessionTag,
   type SharingOptions,
@@ -83,16 +84,8 @@ export interface BranchContext extends BranchStart {
   release(connection: Connection): void
 }
 
-interface Refused {
-  readonly kind: 'refused'
-  readonly reason: Reason
-}
-
 /** How a branch ends in which nothing has to become final. */
 type ReadOnly = { readonly kind: 'read-only' } | Refused
-
-/** How a branch may end: as requested (`K`), or otherwise. */
-type Ended<K extends string> = { readonly kind: K | 'read-only' | 'exists' | 'busy' | 'expired' } | Refused
 
 /** A local transaction with running operations, and its end. */
 export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBranch {
@@ -168,13 +161,9 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
     })
   }
 
-  async takeCall(of: CallTry, withinMs: number = endTimeoutMs): Promise<DeletedCall | undefined> {
+  async takeCall(of: CallTry, withinMs: number): Promise<DeletedCall | undefined> {
     const { participant, locateCall } = this.#context
-    const remove = (): Promise<DeletedCall | undefined> => deleteCall(this.#connection, participant, of, locateCall)
-    const call = await attempt(within(withinMs, this.#connection, remove))
-    if (call === undefined || call instanceof Error) await this.rollback()
-    if (call instanceof Error) throw call
-    return call
+    return within(withinMs, this.#connection, () => deleteCall(this.#connection, participant, of, locateCall))
   }
 
   /**

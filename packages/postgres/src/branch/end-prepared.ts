@@ -1,6 +1,6 @@
 import { type BranchKey, ResourceUnfitError } from '@verdict/participant'
-import type { Digest, Outcome, ParticipantName, TransactionId } from '@verdict/protocol'
-import { describeFault } from '@verdict/sql'
+import type { Digest, ParticipantName, TransactionId } from '@verdict/protocol'
+import { afterTombstone, describeFault, type Ending, type FinishResult, type TombstoneResult } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
@@ -10,20 +10,18 @@ import { mayTake, notTheOwner, preparedBy, quoted } from '../server/roles.ts'
 import { operations } from '../tracing.ts'
 import { type Gid, makeGid } from './gid.ts'
 
-export type Finish = 'done' | 'absent' | 'busy'
-export type Ending = Outcome | 'discarded'
-
 /** Ends a prepared branch (rule R14). A commit takes one round trip. */
 export async function finish(
   connection: Connection,
   participant: ParticipantName,
   key: BranchKey,
   ending: Ending,
-): Promise<Finish> {
+): Promise<FinishResult> {
   const named = makeGid(participant, { ...key, history: connection.history })
   const ended = await endPrepared(connection, named, ending)
   const final = ended === 'absent' ? await finishOlder(connection, participant, key, ending) : ended
-  return final === 'done' && ending === 'aborted' ? writeTombstone(connection, participant, key) : final
+  if (final !== 'done' || ending !== 'aborted') return final
+  return afterTombstone(await tombstone(connection, participant, key.id, key.digest))
 }
 
 /** Handles a branch that does not exist on this server's timeline: it was prepared before a failover, has ended, or is lost. */
@@ -32,7 +30,7 @@ async function finishOlder(
   participant: ParticipantName,
   key: BranchKey,
   ending: Ending,
-): Promise<Finish> {
+): Promise<FinishResult> {
   const found = await findPrepared(connection, participant, key.id)
   if (!found || found.digest !== key.digest || found.token !== key.token) return 'absent'
   // The branch was prepared this moment, or on an earlier timeline. Only an outcome may end the latter (rule R13).
@@ -40,7 +38,7 @@ async function finishOlder(
   return endPrepared(connection, makeGid(participant, found), ending)
 }
 
-async function endPrepared(connection: Connection, gid: Gid, ending: Ending): Promise<Finish> {
+async function endPrepared(connection: Connection, gid: Gid, ending: Ending): Promise<FinishResult> {
   const end = (): Promise<string> =>
     ending === 'committed'
       ? connection.command(`commit prepared '${gid}'`, operations.commitPrepared)
@@ -74,23 +72,6 @@ async function asOwner(connection: Connection, gid: Gid, end: () => Promise<stri
   }
 }
 
-/** Writes the row `aborted` after an abort, unless the floor makes it needless. If another opening came in between, the retry finds it. */
-async function writeTombstone(
-  connection: Connection,
-  participant: ParticipantName,
-  { id, digest }: BranchKey,
-): Promise<Finish> {
-  const buried = await tombstone(connection, participant, id, digest)
-  switch (buried) {
-    case 'exists':
-      return 'busy'
-    case 'expired':
-      return 'done'
-    default:
-      return buried
-  }
-}
-
 /**
  * Writes a row `aborted`, unless there is a row or a prepared branch, or the id is at or below the floor.
  * @throws the error of the server (`lockNotAvailable`) while another session writes a row
@@ -100,7 +81,7 @@ export async function tombstone(
   participant: ParticipantName,
   id: TransactionId,
   digest: Digest,
-): Promise<'done' | 'exists' | 'busy' | 'expired'> {
+): Promise<TombstoneResult> {
   try {
     const { rowCount } = await connection.query(tombstoneOf(participant, id, digest, connection), operations.insertRow)
     if (connection.unconfirmed) return 'busy'

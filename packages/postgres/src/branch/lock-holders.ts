@@ -1,6 +1,12 @@
 import { createHash } from 'node:crypto'
 import { type LockHolder, maxLockHolders, type ParticipantName, type TransactionId } from '@verdict/protocol'
-import { type DescribedSession, type LockInspector, nameSession, type SessionOwners } from '@verdict/sql'
+import {
+  type DescribedSession,
+  type LockInspector,
+  nameSession,
+  type SessionOwners,
+  type SessionPools,
+} from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
@@ -66,15 +72,12 @@ interface Found extends DescribedSession {
   readonly relation: string | null
 }
 
-/** Asks the server on another session. Empty if it does not reply soon. */
-export type AskForHolders = <T>(look: (looker: Connection) => Promise<readonly T[]>) => Promise<readonly T[]>
-
 /** What PostgreSQL tells of the locks that the session of a branch waits for. */
 export function lockInspector(
   { pid }: Connection,
   participant: ParticipantName,
   owners: SessionOwners,
-  ask: AskForHolders,
+  ask: SessionPools<Connection>['explain'],
 ): LockInspector {
   return {
     holdersNow: () => ask((looker) => holdersFor(looker, pid, participant, owners)),

@@ -2,6 +2,7 @@ import { subscribe } from 'node:diagnostics_channel'
 import {
   bindDriverCallbacks,
   checkOutsideQuery,
+  findDefiningPrototype,
   type GuardedDatabase,
   guardDatabase,
   isProduction,
@@ -36,17 +37,13 @@ export function checkOutsideQueries(database: GuardedDatabase, sample?: pg.Clien
   }
   bindDriverCallbacks({ 'pg/lib/client.js': pg.Client, 'pg-pool/index.js': pg.Pool })
   for (const prototype of clientPrototypes()) patchQuery(prototype)
-  if (sample) patchQuery(prototypeOf(sample))
+  // A copy of `pg` that is bundled into the service can only be found through its clients.
+  if (sample) patchQuery(findDefiningPrototype(sample, 'query') as ClientPrototype)
   return guardDatabase(database)
 }
 
 interface ClientPrototype {
   query: (...call: readonly unknown[]) => unknown
-}
-
-/** The prototype that has the method of a client. A copy of `pg` that is bundled into the service is known only by its clients. */
-function prototypeOf(client: object): ClientPrototype {
-  return Object.hasOwn(client, 'query') ? (client as ClientPrototype) : prototypeOf(Object.getPrototypeOf(client))
 }
 
 /** The prototypes of all loaded copies of `pg`. The service or its library may have another copy than this package. */

@@ -8,11 +8,14 @@ import {
   attachContext,
   BranchMisuseError,
   copyValues,
+  endsTransaction,
   isStoreError,
   type LockMonitor,
+  Savepoints,
   type SessionTag,
   SharedSession,
   type SharingOptions,
+  statementAfterEnd,
   transactionLeftOpen,
   unseen,
 } from '@verdict/sql'
@@ -99,6 +102,7 @@ export class BranchSession implements Sql, ClientSession {
   readonly #tag: SessionTag | undefined
   readonly #id: TransactionId | undefined
   readonly #work: SessionWork
+  readonly #savepoints: Savepoints
   readonly #inner: Subtransactions
   readonly #called = new Set<string>()
   readonly #checks: SharingChecks
@@ -123,12 +127,13 @@ export class BranchSession implements Sql, ClientSession {
     id: TransactionId | undefined,
   ) {
     this.#connection = connection
-    this.#shared = new SharedSession(sharing, (client) => this.#inner.isOf(client))
+    this.#shared = new SharedSession(sharing, (client) => this.#savepoints.isInTransaction(client))
     this.#checks = new SharingChecks(this.#shared)
     this.#lockMonitor = lockMonitor
     this.#tag = tag
     this.#id = id
     this.#work = new SessionWork(id)
+    this.#savepoints = new Savepoints(this.#shared)
     this.#inner = new Subtransactions(
       {
         isFresh: () => !this.#hasSnapshot && this.#running === 0,
@@ -136,6 +141,7 @@ export class BranchSession implements Sql, ClientSession {
         send: (text) => unseen(() => this.#send({ text }, text)),
       },
       this.#shared,
+      this.#savepoints,
     )
   }
 
@@ -166,7 +172,9 @@ export class BranchSession implements Sql, ClientSession {
 
   /** Why the branch must be refused: the operation did not wait for a statement, or for the end of an inner transaction. */
   get left(): SessionWork['left'] {
-    return this.#shared.refusal ?? this.#work.left ?? (this.#inner.isOpen ? transactionLeftOpen : undefined)
+    return (
+      this.#shared.refusal ?? this.#work.left ?? (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
+    )
   }
 
   /** The connection, for the parameters that a client is told. */
@@ -350,15 +358,12 @@ export class BranchSession implements Sql, ClientSession {
 
   /** The transaction status that a server would report to this client. It covers only transactions that the client has begun here. */
   statusFor(client: object): 'I' | 'T' | 'E' {
-    if (!this.#inner.isOf(client)) return 'I'
+    if (!this.#savepoints.isInTransaction(client)) return 'I'
     return this.#failure === undefined ? 'T' : 'E'
   }
 
   #refuseIfEnded(text: string): void {
-    if (!this.#ended) return
-    throw new BranchMisuseError(
-      `The branch has ended, so this statement was not run: ${labelOf(text)}. The transaction timed out, or the operation had already returned. Remember to await every query inside the operation.`,
-    )
+    if (this.#ended) throw statementAfterEnd(labelOf(text))
   }
 
   async #query(
@@ -399,7 +404,7 @@ export class BranchSession implements Sql, ClientSession {
     send: () => Promise<QueryResult<object>>,
   ): Promise<QueryResult<object>> {
     const control = transactionCommand(text)
-    const setsIsolation = this.#inner.isOf(client) && choosesIsolation(text)
+    const setsIsolation = this.#savepoints.isInTransaction(client) && choosesIsolation(text)
     // The branch handles these commands itself, and would lose the rest of the text.
     if (client && (control !== undefined || setsIsolation) && hasSeveralStatements(text)) {
       throw new BranchMisuseError(severalStatements)
@@ -407,9 +412,7 @@ export class BranchSession implements Sql, ClientSession {
     if (control !== undefined) {
       const inner = client && (await this.#inner.run(control, text, client))
       if (inner) return inner
-      const error = new BranchMisuseError(
-        `${control} is not allowed in an operation, because Verdict commits or rolls back all participants together. Throw an error to abort, or use SAVEPOINT to roll back a part.`,
-      )
+      const error = endsTransaction(control)
       // If the operation ignored the error, it would commit what it wanted to roll back.
       if (control === 'ROLLBACK' || control === 'ABORT') this.noteRefused(error)
       throw error
@@ -435,7 +438,7 @@ export class BranchSession implements Sql, ClientSession {
     this.#checks.check(turnOf, text, values, this.#wrote)
     if (client !== undefined && setsLocalRole(text)) this.#inner.noteRole(client)
     if (client !== undefined && setsRole(text)) this.#hasClientRole = true
-    this.#inner.use(client)
+    this.#savepoints.use(client)
     return send()
   }
 
@@ -541,6 +544,6 @@ function warnOfUnsentQuery({ operation, line }: Borrower): void {
 /** The first line of a stack that is not in the folder of this package, as `at place (shop.ts:7:9)`. */
 function callingLine(): string | undefined {
   const [own = '', ...callers] = (new Error('for its stack').stack ?? '').split('\n').slice(1)
-  const folder = dirname(own.replace(/^.*?\(|^\s*at /, ''))
+  const folder = dirname(own.replace(/^.*?\(|^\s*at /, '')).replace(/branch$/, '') // unless it is bundled, this file is in a subfolder
   return callers.find((line) => !line.includes(folder))?.trim()
 }

@@ -1,10 +1,12 @@
 import {
   BranchMisuseError,
   begunTwice,
+  isolationLevels,
+  rollBackToSavepoint,
+  rollBackTransaction,
   type Savepoint,
-  Savepoints,
+  type Savepoints,
   type SharedSession,
-  takesOthersBack,
 } from '@verdict/sql'
 import type { QueryResult } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
@@ -12,8 +14,7 @@ import { sqlState } from '../connection/server-error.ts'
 import { quoted } from '../server/roles.ts'
 import type { SavepointCommand } from './statement.ts'
 
-const levels = ['read uncommitted', 'read committed', 'repeatable read', 'serializable']
-const levelIn = new RegExp(`isolation\\s+level\\s+(${levels.join('|').replaceAll(' ', '\\s+')})`, 'i')
+const levelIn = new RegExp(`isolation\\s+level\\s+(${isolationLevels.join('|').replaceAll(' ', '\\s+')})`, 'i')
 const readOnly = /\bread\s+only\b/i
 
 /** What subtransactions need from their branch. */
@@ -41,30 +42,15 @@ export class Subtransactions {
   /** The role before a transaction set another one for itself. */
   readonly #roles = new WeakMap<Savepoint, Promise<string>>()
 
-  constructor(outer: OuterTransaction, shared: SharedSession) {
+  constructor(outer: OuterTransaction, shared: SharedSession, savepoints: Savepoints) {
     this.#outer = outer
     this.#shared = shared
-    this.#savepoints = new Savepoints(shared)
-  }
-
-  /** Whether a transaction is open. */
-  get isOpen(): boolean {
-    return this.#savepoints.hasTransaction
-  }
-
-  /** Whether this client has an open transaction. */
-  isOf(client: object | undefined): client is object {
-    return client !== undefined && this.#savepoints.find(client) !== undefined
+    this.#savepoints = savepoints
   }
 
   /** Whether a statement of this client would be committed although its transaction was rolled back. */
   isClosedTo(client: object | undefined): boolean {
     return client !== undefined && (this.#closed.has(client) || this.#shared.isAfterRollback(client))
-  }
-
-  /** Records a statement before it is sent. */
-  use(client: object | undefined): void {
-    this.#savepoints.use(client)
   }
 
   /**
@@ -81,7 +67,7 @@ export class Subtransactions {
       return done('ROLLBACK')
     }
     if (own === undefined || /\band\s+chain\b/i.test(text)) return undefined
-    if (takesBack) return this.#takeBack(own, client)
+    if (takesBack) return this.#takeBack(own)
     return command === 'COMMIT' || command === 'END' ? this.#commit(own, client) : undefined
   }
 
@@ -103,11 +89,7 @@ export class Subtransactions {
       await this.#check()
       return this.#send(this.#savepoints.release(known), 'RELEASE')
     }
-    const commands = this.#savepoints.takeBack(known)
-    if (commands) return this.#send(commands, 'ROLLBACK')
-    const why = new BranchMisuseError(takesOthersBack)
-    this.#shared.refuse(why) // otherwise an operation that ignores the error would commit what it wanted to roll back
-    throw why
+    return this.#send(rollBackToSavepoint(this.#savepoints, this.#shared, known), 'ROLLBACK')
   }
 
   /**
@@ -119,7 +101,7 @@ export class Subtransactions {
     if (asked === undefined) return
     const { rows } = await this.#outer.send('show transaction_isolation')
     const [found = ''] = rows.flatMap((row) => Object.values(row).map(String))
-    if (levels.indexOf(found) >= levels.indexOf(asked)) return
+    if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(asked)) return
     if (!this.#outer.isFresh()) {
       throw new BranchMisuseError(
         `A transaction inside the branch asks for the isolation ${asked}, but the branch has ${found}, and both are one transaction in the database. Begin the operation with sql.query('set transaction isolation level ${asked}').`,
@@ -140,7 +122,7 @@ export class Subtransactions {
   }
 
   async #begin(text: string, client: object): Promise<QueryResult<object>> {
-    if (this.isOf(client)) throw new BranchMisuseError(begunTwice)
+    if (this.#savepoints.isInTransaction(client)) throw new BranchMisuseError(begunTwice)
     if (levelIn.test(text)) {
       this.#closed.add(client)
       await this.isolate(text)
@@ -158,7 +140,7 @@ export class Subtransactions {
       await this.#check()
     } catch (error) {
       // After a failed statement PostgreSQL answers COMMIT with ROLLBACK, which most libraries take for success.
-      if (sqlState(error) === sqlStates.failedTransaction) await this.#takeBack(own, client)
+      if (sqlState(error) === sqlStates.failedTransaction) await this.#takeBack(own)
       throw error
     }
     this.#shared.noteCommit(client)
@@ -168,13 +150,8 @@ export class Subtransactions {
   }
 
   /** Never fails, since libraries do not expect a ROLLBACK to fail. */
-  async #takeBack(own: Savepoint, client: object): Promise<QueryResult<object>> {
-    this.#shared.noteRollback(client)
-    const commands = this.#savepoints.takeBack(own)
-    if (commands) return this.#send(commands, 'ROLLBACK')
-    this.#savepoints.release(own) // its state at the server does not matter any more
-    this.#shared.refuse(new BranchMisuseError(takesOthersBack))
-    return done('ROLLBACK')
+  async #takeBack(own: Savepoint): Promise<QueryResult<object>> {
+    return this.#send(rollBackTransaction(this.#savepoints, this.#shared, own), 'ROLLBACK')
   }
 
   async #set(client: object | undefined, name?: string): Promise<void> {

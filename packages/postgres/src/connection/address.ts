@@ -1,9 +1,7 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { errorsWithin, kindOf } from '@verdict/protocol'
-import { messageOf } from '@verdict/protocol/internal'
-import { envText } from '@verdict/runtime'
-import { looksSecret, whyUnread } from '@verdict/runtime/internal'
-import { isBrokenUrl, urlEncoding } from '@verdict/sql'
+import { kindOf } from '@verdict/protocol'
+import { whyUnread } from '@verdict/runtime/internal'
+import { connectionMessage, isBrokenUrl, isUrl, trimPart, urlEncoding } from '@verdict/sql'
 import type pg from 'pg'
 
 /** Where a database is, and who asks: what `pg.Pool` takes for that, under the same names. Where both are given, `connectionString` goes first. */
@@ -102,15 +100,13 @@ export function withOptions(options: object, others: object): pg.PoolConfig {
 /** The address without its surrounding options, and without the white space of a file or variable. The password is unchanged. */
 function addressOf(options: Address): Address {
   const { connectionString, host, port, user, password, database, ssl } = options
-  const text = (value: string | undefined): string | undefined =>
-    typeof value === 'string' ? envText(value) || undefined : value
   return {
-    connectionString: text(connectionString),
-    host: text(host),
+    connectionString: trimPart(connectionString),
+    host: trimPart(host),
     port,
-    user: text(user),
+    user: trimPart(user),
     password,
-    database: text(database),
+    database: trimPart(database),
     ssl,
   }
 }
@@ -132,9 +128,7 @@ export function faultInAddress(given: Address, address: Address): string | undef
     return `No database is named: ${named} is ${given[named] === undefined ? 'undefined' : 'empty'}, and none of PGHOST, PGDATABASE and PGUSER is set. Is ${named === 'connectionString' ? 'DATABASE_URL' : 'its variable'} set for this process?`
   if (password !== undefined && !['string', 'function'].includes(typeof password))
     return `password is ${kindOf(password)}: expected a string, or a function that returns one.`
-  // The host's name appears in errors, and a URL may contain a password.
-  if (host !== undefined && (/:\/\/|@|%[2-4]/.test(host) || looksSecret(host)))
-    return 'host is a URL: expected only the host name. Pass a URL as connectionString.'
+  if (isUrl(host)) return 'host is a URL: expected only the host name. Pass a URL as connectionString.'
   return unreadable(connectionString)
 }
 
@@ -216,7 +210,7 @@ export function noteTried(error: unknown, { host, port }: { readonly host: strin
 export function unreached(error: unknown, address: Address): ResourceUnfitError {
   const { connectionString, host, user, password, database } = address
   const cause = withoutSecrets(error, address)
-  const said = saidBy(cause)
+  const said = connectionMessage(cause)
   const code = codeOf(error)
   const isApart = connectionString === undefined && [host, user, password, database].some((part) => part !== undefined)
   const place = error instanceof Error ? tried.get(error) : undefined
@@ -248,12 +242,6 @@ function tellable(error: unknown, address: Address): string | undefined {
 function hasPassword({ connectionString = '', password }: Address): boolean {
   const isInUrl = /^[^/]*\/\/[^/?#]*:[^/?#]+@|[?&]password=./s.test(connectionString)
   return isInUrl || (password ?? process.env['PGPASSWORD'] ?? '') !== ''
-}
-
-/** The message of a connection error. If a host has several addresses, each may have an error, and the outer one has no message. */
-export function saidBy(error: unknown): string {
-  const texts = errorsWithin(error).map((one) => messageOf(one))
-  return [...new Set(texts)].filter((text) => text !== '').join(', ') || String(error)
 }
 
 function remedyFor(code: unknown, said: string, wording: Wording): string {

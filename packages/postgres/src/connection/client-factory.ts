@@ -1,10 +1,10 @@
 import { ResourceUnfitError, SessionWork } from '@verdict/participant'
 import { timers } from '@verdict/runtime'
-import { computed, type ListenersOf } from '@verdict/sql'
+import { computed, connectionMessage, type ListenersOf } from '@verdict/sql'
 import pg from 'pg'
 import { readCall } from '../branch/client-call.ts'
 import { labelOf } from '../branch/statement.ts'
-import { type ClientSource, saidBy, withOptions } from './address.ts'
+import { type ClientSource, withOptions } from './address.ts'
 import { isServerError, withoutInput } from './server-error.ts'
 
 type Listener = (...given: readonly unknown[]) => unknown
@@ -82,7 +82,7 @@ export class ClientFactory {
       return await record.end()
     } catch (cause) {
       throw new ResourceUnfitError(
-        `A connect hook of the service's pool failed on one of Verdict's connections: ${isServerError(cause) ? withoutInput(cause) : saidBy(cause)}.`,
+        `A connect hook of the service's pool failed on one of Verdict's connections: ${isServerError(cause) ? withoutInput(cause) : connectionMessage(cause)}.`,
         { cause },
       )
     }

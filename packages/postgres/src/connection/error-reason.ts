@@ -1,8 +1,15 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import { errorsWithin, type Reason, reasonCodes, type TroubleCode } from '@verdict/protocol'
-import { contextOf, findReason, isStoreError, lockReason, reason, ScarceConnectionsError } from '@verdict/sql'
+import {
+  connectionMessage,
+  contextOf,
+  findReason,
+  isStoreError,
+  lockReason,
+  reason,
+  ScarceConnectionsError,
+} from '@verdict/sql'
 import type pg from 'pg'
-import { saidBy } from './address.ts'
 import { isServerError, lossBehind, quotesInput, sqlState, withoutInput } from './server-error.ts'
 
 /** The SQLSTATEs that Verdict treats specially (PostgreSQL's manual, appendix A). */
@@ -99,7 +106,7 @@ export function reasonOf(error: Error): Reason {
   if (error instanceof ResourceUnfitError) return reason(reasonCodes.resourceRefused, error.message, true)
   if (error instanceof ScarceConnectionsError) return reason(reasonCodes.overloaded, `${error.message}.`, true)
   if (!isServerError(error) || isProxyFailure(error)) {
-    const text = `The connection to PostgreSQL was lost, or could not be opened: ${saidBy(error)}.`
+    const text = `The connection to PostgreSQL was lost, or could not be opened: ${connectionMessage(error)}.`
     return reason(reasonCodes.resourceRefused, text, true)
   }
   const loss = lossBehind(error)

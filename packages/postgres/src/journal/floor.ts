@@ -1,6 +1,5 @@
-import type { Collected } from '@verdict/participant'
-import type { Epoch, GroupId, IdRange, ParticipantName, TransactionId } from '@verdict/protocol'
-import { collectPassed, type PassedRow } from '@verdict/sql'
+import type { Epoch, GroupId, ParticipantName, TransactionId } from '@verdict/protocol'
+import type { DeletePage, PassedRow, StoreRequest } from '@verdict/sql'
 import type { Connection, Statement } from '../connection/connection.ts'
 
 // Floors, and the deletion of rows below them (rule R12).
@@ -66,12 +65,7 @@ export const floorMigration: string = `${floorTable};\n  ${floorTrigger}`
 const digits = 7 // 32 bits in base 32
 
 /** Raises the floor of a group. Returns whether it was lower before. */
-export async function raiseFloor(
-  connection: Connection,
-  participant: ParticipantName,
-  group: GroupId,
-  floor: Epoch,
-): Promise<'raised' | 'stood'> {
+export const raiseFloor: StoreRequest<Connection, 'raiseFloor'> = async (connection, participant, group, floor) => {
   const { rowCount } = await connection.query({
     text: `insert into verdict.floor as known (participant, group_id, epoch) values ($1, $2, $3)
       on conflict (participant, group_id) do update set epoch = excluded.epoch where known.epoch < excluded.epoch`,
@@ -80,10 +74,7 @@ export async function raiseFloor(
   return rowCount === 1 ? 'raised' : 'stood'
 }
 
-export async function readFloors(
-  connection: Connection,
-  participant: ParticipantName,
-): Promise<ReadonlyMap<GroupId, Epoch>> {
+export const readFloors: StoreRequest<Connection, 'floors'> = async (connection, participant) => {
   const { rows } = await connection.query<{ group_id: GroupId; epoch: string }>({
     text: 'select group_id, epoch from verdict.floor where participant = $1',
     values: [participant],
@@ -105,20 +96,8 @@ export async function isExpired(
   return rows[0]?.expired === true
 }
 
-/** One step through the rows at or below the floor. */
-export async function collect(
-  connection: Connection,
-  participant: ParticipantName,
-  step: { readonly group: GroupId; readonly limit: number; readonly after: TransactionId | undefined },
-): Promise<Collected> {
-  const floor = (await readFloors(connection, participant)).get(step.group)
-  return collectPassed({ ...step, floor }, async (range, limit) => {
-    return (await connection.query<PassedRow>(pageOf(participant, range, limit))).rows
-  })
-}
-
-function pageOf(participant: ParticipantName, { after, before }: IdRange, limit: number): Statement {
-  return {
+export const deletePage: DeletePage<Connection> = async (connection, participant, { after, before }, limit) => {
+  const { rows } = await connection.query<PassedRow>({
     name: 'verdict_collect',
     text: `with page as materialized (
         select ctid, id, digest, token, state = 'committed' and mode = 'logged' as logged from verdict.branch
@@ -128,15 +107,12 @@ function pageOf(participant: ParticipantName, { after, before }: IdRange, limit:
       )
       select id, digest, token, logged as "isLogged" from page order by id`,
     values: [participant, after, before, limit],
-  }
+  })
+  return rows
 }
 
 /** Deletes rows of which their groups have no record any more. */
-export async function forgetRows(
-  connection: Connection,
-  participant: ParticipantName,
-  ids: readonly TransactionId[],
-): Promise<void> {
+export const forgetRows: StoreRequest<Connection, 'forget'> = async (connection, participant, ids) => {
   await connection.query({
     name: 'verdict_forget',
     text: `delete from verdict.branch

@@ -1,6 +1,5 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { droppedTables, warnOfLoss } from '@verdict/sql'
-import { saidBy } from '../connection/address.ts'
+import { connectionMessage, droppedTables, warnOfLoss } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { isServerError, sqlState } from '../connection/server-error.ts'
@@ -41,7 +40,7 @@ export async function migrate(connection: Connection, wasUsed: () => Promise<boo
     }
   } catch (cause) {
     if (sqlState(cause) !== sqlStates.insufficientPrivilege) throw cause
-    throw new ResourceUnfitError(whatToRun(connection.role, found, saidBy(cause)), { cause })
+    throw new ResourceUnfitError(whatToRun(connection.role, found, connectionMessage(cause)), { cause })
   }
 }
 

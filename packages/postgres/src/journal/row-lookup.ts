@@ -63,7 +63,8 @@ export async function lookUp(connection: Connection, participant: ParticipantNam
 export async function listInDoubt(
   connection: Connection,
   participant: ParticipantName,
-  { minAgeMs, limit }: { readonly minAgeMs: number; readonly limit: number },
+  minAgeMs: number,
+  limit: number,
 ): Promise<readonly HeldRow[]> {
   const values = [gidPrefix(participant), minAgeMs, limit]
   const { rows } = await connection.query<Listed>({ text: selectInDoubt, values })

@@ -1,6 +1,13 @@
-import type { CallState, CallTry, NewCall } from '@verdict/participant'
+import type { CallTry, NewCall } from '@verdict/participant'
 import type { CallKey, GroupId, ParticipantName, TraceContext } from '@verdict/protocol'
-import { type CallOrigin, type DeletedCall, shownTry, storableReason } from '@verdict/sql'
+import {
+  type CallOrigin,
+  type DeletedCall,
+  type StoreRequest,
+  shownTry,
+  storableReason,
+  triesAfter,
+} from '@verdict/sql'
 import type { Connection, Statement } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
@@ -68,12 +75,7 @@ function storableTrace(trace: TraceContext | null | undefined): string | null {
   return trace ? JSON.stringify(trace) : null
 }
 
-export async function claimNewCall(
-  connection: Connection,
-  participant: ParticipantName,
-  key: CallKey,
-  leaseMs: number,
-): Promise<CallTry | undefined> {
+export const claimNewCall: StoreRequest<Connection, 'claimNew'> = async (connection, participant, key, leaseMs) => {
   const { rowCount } = await connection.query({
     name: 'verdict_claim_new',
     text: `update verdict.call set tries = 1, begun = true, due = now() + $3 * interval '1 millisecond'
@@ -147,14 +149,8 @@ export async function deleteCall(
   }
 }
 
-export async function settleCall(
-  connection: Connection,
-  participant: ParticipantName,
-  of: CallTry,
-  to: CallState,
-): Promise<boolean> {
+export const settleCall: StoreRequest<Connection, 'settle'> = async (connection, participant, of, to) => {
   const { state, tries, isBegun } = shownTry(of)
-  const isTry = to.state !== 'discarded' && !('isStopped' in to)
   const { rowCount } = await connection.query({
     name: 'verdict_settle',
     text: `update verdict.call set tries = $5, begun = false, state = $6, reason = $7, due = now() + $8 * interval '1 millisecond',
@@ -164,19 +160,14 @@ export async function settleCall(
         for no key update skip locked
       )`,
     values: [
-      ...[participant, of.key, tries, isBegun, isTry ? of.tries : tries],
+      ...[participant, of.key, tries, isBegun, triesAfter(of, to)],
       ...[to.state, storableReason(to.reason), to.state === 'waiting' ? to.pauseMs : 0, state],
     ],
   })
   return rowCount === 1
 }
 
-export async function advanceCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  groups: readonly GroupId[],
-  upTo: Date,
-): Promise<void> {
+export const advanceCalls: StoreRequest<Connection, 'advance'> = async (connection, participant, groups, upTo) => {
   await connection.query({
     text: `update verdict.call set due = now()
       where participant = $1 and state = 'waiting' and not begun and group_id = any ($2) and due > now() and due <= $3`,
@@ -184,12 +175,7 @@ export async function advanceCalls(
   })
 }
 
-export async function dropCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  isGone: (group: GroupId) => boolean,
-  dueForMs: number,
-): Promise<void> {
+export const dropCalls: StoreRequest<Connection, 'drop'> = async (connection, participant, isGone, dueForMs) => {
   const { rows } = await connection.query<{ group: GroupId }>({
     text: 'select distinct group_id as "group" from verdict.call where participant = $1',
     values: [participant],

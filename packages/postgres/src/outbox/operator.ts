@@ -1,4 +1,3 @@
-import type { FoundCall } from '@verdict/participant'
 import {
   type CallFilter,
   type CallKey,
@@ -9,11 +8,9 @@ import {
   maxReportedCalls,
   maxReportedReason,
   type ParticipantName,
-  type Reason,
-  type RetriedCalls,
 } from '@verdict/protocol'
 import { shareReport, statesOf } from '@verdict/protocol/internal'
-import { type CallRow, foundCall, storableReason } from '@verdict/sql'
+import { type CallRow, foundCall, type StoreRequest, storableReason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 
 // The queries with which an operator lists, finds, retries, stops and discards jobs.
@@ -45,11 +42,7 @@ function listedCall<State>({
   }
 }
 
-export async function listCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  group: GroupId,
-): Promise<CallReport> {
+export const listCalls: StoreRequest<Connection, 'list'> = async (connection, participant, group) => {
   const counted = connection.query<Omit<CallReport, 'calls'>>({
     text: `select count(*) filter (where state = 'waiting')::integer as waiting, count(*) filter (where state = 'failed')::integer as failed,
         count(*) filter (where group_id <> $2)::integer as foreign
@@ -68,11 +61,7 @@ export async function listCalls(
   return { ...(counts[0] ?? { waiting: 0, failed: 0, foreign: 0 }), calls }
 }
 
-export async function findCall(
-  connection: Connection,
-  participant: ParticipantName,
-  key: CallKey,
-): Promise<FoundCall | undefined> {
+export const findCall: StoreRequest<Connection, 'find'> = async (connection, participant, key) => {
   const { rows } = await connection.query<CallRow>({
     text: `select key, ${shownOperation} as operation, state, tries, forgiven, begun, due, group_id as group, reason ->> 'message' as reason, trace, otherwise as undo
       from verdict.call where participant = $1 and key = $2`,
@@ -81,12 +70,7 @@ export async function findCall(
   return rows[0] && foundCall(rows[0])
 }
 
-export async function retryCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  calls: RetriedCalls,
-  group: GroupId,
-): Promise<number> {
+export const retryCalls: StoreRequest<Connection, 'retry'> = async (connection, participant, calls, group) => {
   const named = Array.isArray(calls) ? calls : null
   // The row of a call that is being made is locked.
   const { rowCount } = await connection.query({
@@ -116,14 +100,14 @@ function valuesOfFilter(participant: ParticipantName, filter: CallFilter, group:
   return [participant, statesOf(filter), state === 'started', operation, isForeign, group, dueForMs]
 }
 
-export async function searchCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  filter: CallFilter,
-  group: GroupId,
-  limit: number,
-  after?: CallKey,
-): Promise<readonly MatchingCall[]> {
+export const searchCalls: StoreRequest<Connection, 'search'> = async (
+  connection,
+  participant,
+  filter,
+  group,
+  limit,
+  after,
+) => {
   const { rows } = await connection.query<ListedRow<MatchingCall['state']>>({
     text: `select ${listedColumns} ${matching} and key > $8 order by key limit $9`,
     values: [...valuesOfFilter(participant, filter, group), after ?? '', limit],
@@ -131,12 +115,7 @@ export async function searchCalls(
   return rows.map(listedCall)
 }
 
-export async function countCalls(
-  connection: Connection,
-  participant: ParticipantName,
-  filter: CallFilter,
-  group: GroupId,
-): Promise<number> {
+export const countCalls: StoreRequest<Connection, 'count'> = async (connection, participant, filter, group) => {
   const { rows } = await connection.query<{ count: number }>({
     text: `select count(*)::integer as count ${matching}`,
     values: [...valuesOfFilter(participant, filter, group)],
@@ -145,13 +124,8 @@ export async function countCalls(
 }
 
 /** Returns a function that changes those of the given jobs that meet a condition and are not locked. In `change`, `$3` is the operator's reason. */
-function changing(condition: string, change: string) {
-  return async (
-    connection: Connection,
-    participant: ParticipantName,
-    keys: readonly CallKey[],
-    reason: Reason,
-  ): Promise<readonly CallKey[]> => {
+function changing(condition: string, change: string): StoreRequest<Connection, 'stop' | 'discard'> {
+  return async (connection, participant, keys, reason) => {
     const { rows } = await connection.query<{ key: CallKey }>({
       text: `update verdict.call set ${change} where participant = $1 and key = any (array(
           select key from verdict.call where participant = $1 and key = any ($2) and (${condition}) for update skip locked
@@ -162,12 +136,12 @@ function changing(condition: string, change: string) {
   }
 }
 
-export const stopCalls: ReturnType<typeof changing> = changing(
+export const stopCalls: StoreRequest<Connection, 'stop'> = changing(
   `state = 'waiting'`,
   `state = 'failed', begun = false, reason = $3, due = least(due, now())`,
 )
 
-export const discardCalls: ReturnType<typeof changing> = changing(
+export const discardCalls: StoreRequest<Connection, 'discard'> = changing(
   `state = 'failed' or (state = 'discarded' and length(input) > 0)`,
   `reason = case state when 'failed' then $3::jsonb else reason end, state = 'discarded', input = '', otherwise = null`,
 )

@@ -1,6 +1,6 @@
 import type { FoundDestination, TakeOptions } from '@verdict/participant'
-import type { GroupId, ParticipantName, PassedCall } from '@verdict/protocol'
-import { passedCall, type TakenRow } from '@verdict/sql'
+import type { ParticipantName, PassedCall } from '@verdict/protocol'
+import { passedCall, type StoreRequest, type TakenRow } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { withIndexScans } from './planner.ts'
 
@@ -10,12 +10,12 @@ import { withIndexScans } from './planner.ts'
  * The participants that due calls wait for. Each step reads the next pair of participant and group from the index, so a million calls for one of them cost no
  * more than one.
  */
-export async function findDestinations(
-  connection: Connection,
-  participant: ParticipantName,
-  groups: readonly GroupId[],
-  limit: number,
-): Promise<readonly FoundDestination[]> {
+export const findDestinations: StoreRequest<Connection, 'destinations'> = async (
+  connection,
+  participant,
+  groups,
+  limit,
+) => {
   const next = (after: string): string => `(
       select called, group_id, due from verdict.call
       where participant = $1 and state = 'waiting' and not begun ${after}

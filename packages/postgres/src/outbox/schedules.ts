@@ -1,5 +1,4 @@
-import type { ScheduleChange, ScheduleRow, ScheduleStore } from '@verdict/participant'
-import type { GroupId, ParticipantName } from '@verdict/protocol'
+import { groupSchedules, type SelectedSchedule, type StoreRequest } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
@@ -13,36 +12,14 @@ export async function keepsSchedules(connection: Connection): Promise<boolean> {
   return (await connection.query({ text })).rowCount === 1
 }
 
-export async function readSchedules(
-  connection: Connection,
-  participant: ParticipantName,
-  group: GroupId,
-): ReturnType<ScheduleStore['read']> {
-  const { rows: found } = await connection.query<Found>({
+export const readSchedules: StoreRequest<Connection, 'read'> = async (connection, participant, group) => {
+  const { rows } = await connection.query<SelectedSchedule>({
     name: 'verdict_schedules',
     text: `select ${inMs('clock_timestamp()')} as "nowMs", name, group_id as "group", text, ${inMs('last')} as "lastMs"
       from (select) store left join verdict.schedule on participant = $1`,
     values: [participant],
   })
-  const rows = new Map<string, ScheduleRow>()
-  const doneMs = new Map<string, number>()
-  const others = new Map<string, ScheduleRow[]>()
-  for (const { name, group: rowGroup, text, lastMs } of found) {
-    if (name === null) continue
-    if (rowGroup === '') doneMs.set(name, lastMs)
-    else if (rowGroup === group) rows.set(name, { text, lastMs })
-    else others.set(name, [...(others.get(name) ?? []), { text, lastMs }])
-  }
-  return { nowMs: found[0]?.nowMs ?? 0, rows, doneMs, others }
-}
-
-/** A schedule of a participant. Without any there is one row that has only the time. */
-interface Found {
-  readonly nowMs: number
-  readonly name: string | null
-  readonly group: GroupId | ''
-  readonly text: string
-  readonly lastMs: number
+  return groupSchedules(rows, group)
 }
 
 /** A time in whole milliseconds. That of `infinity`, by which a person may have paused a schedule, is `Infinity`. */
@@ -89,11 +66,11 @@ const move = `with own as (
   )
   select name from changed union all select name from created where group_id <> ''`
 
-export async function moveSchedule(
-  connection: Connection,
-  participant: ParticipantName,
-  { group, name, from, to, due }: ScheduleChange,
-): Promise<boolean> {
+export const moveSchedule: StoreRequest<Connection, 'move'> = async (
+  connection,
+  participant,
+  { group, name, from, to, due },
+) => {
   const values = [
     ...[participant, group, name, to.text, timestamp(to.lastMs)],
     ...[from?.text ?? null, from ? timestamp(from.lastMs) : null],

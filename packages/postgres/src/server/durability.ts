@@ -1,12 +1,14 @@
-import { ResourceUnfitError } from '@verdict/participant'
+import type { ResourceUnfitError } from '@verdict/participant'
 import type { Durability } from '@verdict/protocol'
 import {
   type AllowedDurability,
+  connectionsForBranches,
+  defaultCapacity,
   describeFault,
+  durabilityDespite,
   type Fault,
-  finishConnections,
-  lookConnections,
   orTrustStorage,
+  unfitServer,
 } from '@verdict/sql'
 import { notTheOwner } from './roles.ts'
 
@@ -105,27 +107,16 @@ export function weaknesses(settings: ServerSettings, allowed: AllowedDurability)
 export function durabilityOf(settings: ServerSettings, allowed: AllowedDurability): Durability {
   const blocked = obstacle(settings)
   if (blocked !== undefined) throw unfit(describeFault(blocked))
-  const found = weaknesses(settings, allowed)
-  if (found.length === 0) return 'full'
-  if (allowed === 'weak') return 'weak'
-  throw unfit(`${found.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak'.`)
+  return durabilityDespite('PostgreSQL', weaknesses(settings, allowed), allowed)
 }
 
 export function unfit(message: string, cause?: unknown): ResourceUnfitError {
-  return new ResourceUnfitError(
-    `This PostgreSQL server is not configured for durable two-phase commit. ${message}`,
-    cause === undefined ? {} : { cause },
-  )
+  return unfitServer('PostgreSQL', message, cause)
 }
-
-/** The default limit on the open and prepared branches of one instance. */
-const defaultCapacity = 64
 
 // An instance uses at most three quarters of the server's prepared transactions. The rest is for branches in doubt of dead instances, which
 // keep their slots until they are ended.
 const slotShare = 0.75
-
-const reservedConnections = 10 // superuser_reserved_connections (3), migrations, and people who diagnose a full server
 
 /**
  * The limit on the branches of an instance: the configured number, or what the server has room for.
@@ -135,7 +126,7 @@ export function capacityOf(settings: ServerSettings, configured: number | undefi
   const { maxPreparedTransactions, maxConnections } = settings
   const bySlots =
     settings.mayPrepare === false ? Infinity : Math.max(1, Math.floor(maxPreparedTransactions * slotShare))
-  const byConnections = maxConnections - finishConnections - lookConnections - reservedConnections
+  const byConnections = connectionsForBranches(maxConnections)
   const wanted = configured ?? Math.min(defaultCapacity, bySlots, byConnections)
   if (wanted > bySlots) {
     throw unfit(

@@ -3,8 +3,8 @@ import {
   type AllowedDurability,
   type ConnectionLimit,
   countByGroup,
-  type Fault,
   findingsOfLoss,
+  findingsOfSettings,
   findScarceConnections,
 } from '@verdict/sql'
 import { transactionOf } from '../branch/gid.ts'
@@ -86,7 +86,6 @@ export function conditionOf(
 ): StoreCondition {
   const { maxPreparedTransactions } = settings
   const preparedLeft = Math.max(0, maxPreparedTransactions - prepared)
-  const as = (severity: StoreFinding['severity']) => (fault: Fault) => ({ severity, ...fault })
   // Without the tables no role has rights on them.
   const blocked = obstacle(tables === 0 ? { ...settings, mayWrite: true } : settings)
   const oldBranches = countByGroup(
@@ -98,8 +97,7 @@ export function conditionOf(
   return {
     findings: [
       ...(isStandby ? [standby] : []),
-      ...(blocked ? [as('error')(blocked)] : []),
-      ...weaknesses(settings, durability).map(as(durability === 'weak' ? 'warning' : 'error')),
+      ...findingsOfSettings(blocked, weaknesses(settings, durability), durability),
       ...findingOfTables(tables),
       ...(maxPreparedTransactions > 0 && preparedLeft < maxPreparedTransactions / 4
         ? [fullOfPrepared(prepared, maxPreparedTransactions)]

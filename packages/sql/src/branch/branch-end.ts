@@ -1,6 +1,18 @@
+import type { Reason } from '@verdict/protocol'
 import { within } from '../connection/deadline.ts'
 
 export const endTimeoutMs = 30_000 // if server and standby take longer, recovery finds the result later
+
+/** How long after its budget the server ends a branch, in case the instance is paused or its host has vanished. Usually the participant ends it in time. */
+export const silenceGraceMs = 1_000
+
+export interface Refused {
+  readonly kind: 'refused'
+  readonly reason: Reason
+}
+
+/** How a branch may end: as requested (`K`), or otherwise. */
+export type Ended<K extends string> = { readonly kind: K | 'read-only' | 'exists' | 'busy' | 'expired' } | Refused
 
 /** The session of a branch that ends. */
 export interface EndingSession {

@@ -25,3 +25,15 @@ export const transactionLeftOpen: Reason = {
     'The operation returned while a transaction that it had begun was neither committed nor rolled back. Await that transaction before returning.',
   retryable: false,
 }
+
+export function endsTransaction(command: string): BranchMisuseError {
+  return new BranchMisuseError(
+    `${command} is not allowed in an operation, because Verdict commits or rolls back all participants together. Throw an error to abort, or use SAVEPOINT to roll back a part.`,
+  )
+}
+
+export function statementAfterEnd(label: string): BranchMisuseError {
+  return new BranchMisuseError(
+    `The branch has ended, so this statement was not run: ${label}. The transaction timed out, or the operation had already returned. Remember to await every query inside the operation.`,
+  )
+}

@@ -1,6 +1,6 @@
 import { type CallbackSavepoint, currentCallbacks } from '@verdict/protocol/internal'
 import type { SharedSession } from '../clients/shared-session.ts'
-import { BranchMisuseError, parallelTransactions } from './branch-misuse.ts'
+import { BranchMisuseError, parallelTransactions, takesOthersBack } from './branch-misuse.ts'
 import { differences } from './pool-differences.ts'
 
 /** Drizzle names savepoints by their depth alone. So the same name twice means two parallel transactions. */
@@ -50,6 +50,11 @@ export class Savepoints {
   /** Whether a client has an open transaction. */
   get hasTransaction(): boolean {
     return this.#open.some(({ client, name, isReleased }) => client && name === undefined && !isReleased)
+  }
+
+  /** Whether this client has an open transaction. */
+  isInTransaction(client: object | undefined): client is object {
+    return client !== undefined && this.find(client) !== undefined
   }
 
   /** The savepoint that a client has set under a name, and not released. Undefined if there is none. */
@@ -151,4 +156,42 @@ function present(savepoint: Savepoint | undefined): Savepoint | undefined {
   let one = savepoint
   while (one?.isReleased) one = one.parent
   return one
+}
+
+/** From the weakest to the strongest. */
+export const isolationLevels: readonly string[] = [
+  'read uncommitted',
+  'read committed',
+  'repeatable read',
+  'serializable',
+]
+
+/** Returns the commands for the ROLLBACK of a client. If they would undo work of other clients, it refuses the branch, since libraries expect no error here. */
+export function rollBackTransaction(
+  savepoints: Savepoints,
+  shared: SharedSession,
+  transaction: Savepoint,
+): readonly string[] {
+  if (transaction.client) shared.noteRollback(transaction.client)
+  const commands = savepoints.takeBack(transaction)
+  if (commands !== undefined) return commands
+  savepoints.release(transaction) // its state at the server does not matter any more
+  shared.refuse(new BranchMisuseError(takesOthersBack))
+  return []
+}
+
+/**
+ * Returns the commands for the ROLLBACK TO SAVEPOINT of a client.
+ * @throws BranchMisuseError if other clients would lose their work
+ */
+export function rollBackToSavepoint(
+  savepoints: Savepoints,
+  shared: SharedSession,
+  savepoint: Savepoint,
+): readonly string[] {
+  const commands = savepoints.takeBack(savepoint)
+  if (commands !== undefined) return commands
+  const error = new BranchMisuseError(takesOthersBack)
+  shared.refuse(error) // otherwise an operation that ignores the error would commit what it wanted to roll back
+  throw error
 }

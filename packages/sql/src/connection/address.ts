@@ -1,3 +1,8 @@
+import { errorsWithin } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
+import { envText } from '@verdict/runtime'
+import { looksSecret } from '@verdict/runtime/internal'
+
 /** Where a connection goes. */
 export interface Endpoint {
   readonly host: string | undefined
@@ -35,4 +40,20 @@ export function isBrokenUrl(url: string): boolean {
     /^[^/?#]*[/?#][^=]*@.*\//s.test(address) ||
     (address.includes('@') && !URL.canParse(`postgres://${address.replace('@/', '@socket/')}`))
   )
+}
+
+/** Removes the white space that a file or variable adds to a part of an address. An empty part becomes undefined. */
+export function trimPart(value: string | undefined): string | undefined {
+  return typeof value === 'string' ? envText(value) || undefined : value
+}
+
+/** Whether the option `host` has a URL. The name of the host appears in errors, and a URL may contain a password. */
+export function isUrl(host: string | undefined): boolean {
+  return host !== undefined && (/:\/\/|@|%[2-4]/.test(host) || looksSecret(host))
+}
+
+/** The message of a connection error. If a host has several addresses, each may have an error, and the outer one has no message. */
+export function connectionMessage(error: unknown): string {
+  const texts = errorsWithin(error).map((one) => messageOf(one))
+  return [...new Set(texts)].filter((text) => text !== '').join(', ') || String(error)
 }

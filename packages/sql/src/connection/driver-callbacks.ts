@@ -33,11 +33,14 @@ export function bindDriverCallbacks(known: Partial<Record<keyof typeof methodsWi
   }
 }
 
-/** Replaces a method on the prototype that defines it, which differs between versions of a driver. */
+/** Returns the object in a prototype chain that defines a method. It differs between versions of a driver. */
+export function findDefiningPrototype(object: object | null | undefined, method: string): object | undefined {
+  if (!object) return undefined
+  return Object.hasOwn(object, method) ? object : findDefiningPrototype(Object.getPrototypeOf(object), method)
+}
+
 function bindMethod(start: object | undefined, name: string): void {
-  let prototype = start
-  while (prototype && !Object.hasOwn(prototype, name))
-    prototype = Object.getPrototypeOf(prototype) as object | undefined
+  const prototype = findDefiningPrototype(start, name)
   if (!prototype) return
   const names = replaced.get(prototype) ?? new Set()
   if (names.has(name)) return

@@ -1,5 +1,5 @@
 import { ResourceRefusal } from '@verdict/participant'
-import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
+import { type Reason, reasonCodes } from '@verdict/protocol'
 import { reason } from './error-reason.ts'
 import { type Connector, Pool, type PooledConnection } from './pool.ts'
 import { type ErrorMeanings, isStoreError } from './store-error.ts'
@@ -9,6 +9,9 @@ export const finishConnections = 8
 
 /** Sessions for look-ups, lists and tombstones. A tombstone may wait for a row. */
 export const lookConnections = 2
+
+/** The default of the option `idleSessionMs`. */
+export const defaultIdleMs = 30_000
 
 const controlTimeoutMs = 10_000 // for ending, look-ups, tombstones and cleanup, which are all retried
 
@@ -77,12 +80,12 @@ export class SessionPools<Connection extends PooledConnection> {
   }
 
   /** Ends a branch, or cleans up, which uses one session at a time: the others remain for ending branches. */
-  async finish<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+  async runPhaseTwo<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
     return this.#finishing.use(controlTimeoutMs, work)
   }
 
   /** Reads or writes a row on behalf of phase two. */
-  async look<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+  async runLookup<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
     return this.#looking.use(controlTimeoutMs, work)
   }
 
@@ -125,27 +128,4 @@ export class SessionPools<Connection extends PooledConnection> {
       true,
     )
   }
-}
-
-/** A request to the database of a participant, on a session of phase two. */
-export type DatabaseRequest<Connection, Given extends readonly unknown[], T> = (
-  connection: Connection,
-  participant: ParticipantName,
-  ...given: Given
-) => Promise<T>
-
-/**
- * Returns a function that makes a method of a resource out of a request. Each request uses one session at a time: the others remain for ending branches.
- * @param started returns what the resource has since its start
- */
-export function requestsBy<Connection extends PooledConnection>(
-  started: () => { readonly participant: ParticipantName; readonly sessions: SessionPools<Connection> },
-): <Given extends readonly unknown[], T>(
-  request: DatabaseRequest<Connection, Given, T>,
-) => (...given: Given) => Promise<T> {
-  return (request) =>
-    (...given) => {
-      const { participant, sessions } = started()
-      return sessions.finish((connection) => request(connection, participant, ...given))
-    }
 }

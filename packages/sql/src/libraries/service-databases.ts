@@ -41,11 +41,18 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
     this.#kind = kind
   }
 
-  /** Joins the database object of any known library. Undefined for anything else. */
-  join(object: object): JoinedDatabase<Source, Branch> | undefined {
+  /** Joins the first argument of `postgres` or `mysql` if it is the database object of a known library. Returns undefined if it has to be the options. */
+  joinUnlessOptions(argument: unknown): JoinedDatabase<Source, Branch> | undefined {
+    if (!isObject(argument)) return undefined
+    const joined = this.#join(argument)
+    if (joined === undefined) this.#refuseOthers(argument)
+    return joined
+  }
+
+  #join(object: object): JoinedDatabase<Source, Branch> | undefined {
     if (this.#isDrizzle(object)) {
       noteTransactions(object, 'db.transaction')
-      const database = this.join(object.$client)
+      const database = this.#join(object.$client)
       for (const { $client } of object.$replicas ?? []) if (database) this.#kind.joinPool($client, database.branch)
       return database
     }
@@ -63,7 +70,7 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
    * Checks an object that no library has, before it is taken for options: these may all be missing, and another database would be used.
    * @throws ResourceUnfitError if it is another database object, or has one in it
    */
-  refuseOthers(object: object): void {
+  #refuseOthers(object: object): void {
     const { resource, others } = this.#kind
     const [, advice] = others.find(([member]) => Reflect.get(object, member) !== undefined) ?? []
     if (advice !== undefined) throw new ResourceUnfitError(advice)

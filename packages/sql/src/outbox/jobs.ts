@@ -1,5 +1,7 @@
-import type { CallTry, FoundCall, NewCall, OpenCall } from '@verdict/participant'
+import type { CallState, CallTry, FoundCall, NewCall, OpenCall } from '@verdict/participant'
 import type { CallKey, GroupId, PassedCall, Payload, Reason, TraceContext } from '@verdict/protocol'
+import { endTimeoutMs } from '../branch/branch-end.ts'
+import { attempt } from '../connection/store-error.ts'
 
 // What the rows of deferred calls have in common, whatever database keeps them.
 
@@ -20,11 +22,11 @@ export interface DeletedCall extends CallOrigin {
 export interface CallBranch {
   readonly session: object
   /**
-   * Takes a call into the local transaction, by deleting its row. Undefined if that cannot be had: the transaction has ended then.
+   * Takes a call into the local transaction, by deleting its row. Returns undefined if the row is gone or locked. The caller must then roll back.
    * @param withinMs a server that is silent for so long has lost the connection
    * @throws what the database throws
    */
-  takeCall(of: CallTry, withinMs: number | undefined): Promise<DeletedCall | undefined>
+  takeCall(of: CallTry, withinMs: number): Promise<DeletedCall | undefined>
   /**
    * Commits the transaction. It needs no row in the journal, since it has deleted that of the call.
    * @param deferred the calls that the operation has deferred
@@ -39,7 +41,9 @@ export async function openCall(
   of: CallTry,
   budgetMs: number | undefined,
 ): Promise<OpenCall | undefined> {
-  const call = await branch.takeCall(of, budgetMs)
+  const call = await attempt(branch.takeCall(of, budgetMs ?? endTimeoutMs))
+  if (call === undefined || call instanceof Error) await branch.rollback()
+  if (call instanceof Error) throw call
   if (call === undefined) return undefined
   const { operation, group, input, trace, undo } = call
   return {
@@ -65,6 +69,11 @@ export interface ShownTry {
 
 export function shownTry({ tries, isCounted, hasFailed }: CallTry): ShownTry {
   return { state: hasFailed ? 'failed' : 'waiting', tries: isCounted ? tries : tries - 1, isBegun: isCounted }
+}
+
+/** The number of attempts that the row shows after this one has ended. An attempt that was stopped or discarded does not add to it. */
+export function triesAfter(of: CallTry, to: CallState): number {
+  return to.state !== 'discarded' && !('isStopped' in to) ? of.tries : shownTry(of).tries
 }
 
 /** A reason as JSON that every database stores: without NUL and halves of surrogate pairs. Both may stand in the text of an error, as of one that was cut. */

@@ -1,5 +1,14 @@
-import { type GroupId, groupOf, type OldBranches, type StoreCondition, type TransactionId } from '@verdict/protocol'
+import {
+  type GroupId,
+  groupOf,
+  type OldBranches,
+  type StoreCondition,
+  type StoreFinding,
+  type TransactionId,
+} from '@verdict/protocol'
 import { type ErrorMeanings, isStoreError } from '../connection/store-error.ts'
+import type { AllowedDurability } from '../database-options.ts'
+import type { Fault } from './server-settings.ts'
 
 /**
  * Examines a server for an operator. One that does not reply is a finding, too.
@@ -40,4 +49,14 @@ export function countByGroup(branches: readonly OldBranch[]): readonly OldBranch
     groups.set(group, { ...known, count: known.count + 1 })
   }
   return [...groups.values()]
+}
+
+/** The findings for what keeps a server from being used, and for what makes its votes weak. A weakness that the participant allows is only a warning. */
+export function findingsOfSettings(
+  obstacle: Fault | undefined,
+  weaknesses: readonly Fault[],
+  allowed: AllowedDurability,
+): readonly StoreFinding[] {
+  const as = (severity: StoreFinding['severity']) => (fault: Fault) => ({ severity, ...fault })
+  return [...(obstacle ? [as('error')(obstacle)] : []), ...weaknesses.map(as(allowed === 'weak' ? 'warning' : 'error'))]
 }

@@ -1,3 +1,8 @@
+import { ResourceUnfitError } from '@verdict/participant'
+import type { Durability } from '@verdict/protocol'
+import { finishConnections, lookConnections } from '../connection/session-pools.ts'
+import type { AllowedDurability } from '../database-options.ts'
+
 /** A setting or a right that keeps a server from being used, and how to change it. */
 export interface Fault {
   readonly what: string
@@ -7,4 +12,37 @@ export interface Fault {
 /** The text of an error. */
 export function describeFault({ what, cure }: Fault): string {
   return `${what} ${cure}`
+}
+
+/** The error for a server that cannot be used. */
+export function unfitServer(product: string, message: string, cause?: unknown): ResourceUnfitError {
+  const text = `This ${product} server is not configured for durable two-phase commit. ${message}`
+  return new ResourceUnfitError(text, cause === undefined ? {} : { cause })
+}
+
+/**
+ * The durability of the votes of a server with these weaknesses.
+ * @throws ResourceUnfitError if the server is weak without permission
+ */
+export function durabilityDespite(
+  product: string,
+  weaknesses: readonly Fault[],
+  allowed: AllowedDurability,
+): Durability {
+  if (weaknesses.length === 0) return 'full'
+  if (allowed === 'weak') return 'weak'
+  throw unfitServer(
+    product,
+    `${weaknesses.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak'.`,
+  )
+}
+
+/** The default limit on the branches of one instance. */
+export const defaultCapacity = 64
+
+const reservedConnections = 10 // for superusers, migrations, and operators who diagnose a full server
+
+/** How many connections of a server one instance may use for branches. */
+export function connectionsForBranches(maxConnections: number): number {
+  return maxConnections - finishConnections - lookConnections - reservedConnections
 }
