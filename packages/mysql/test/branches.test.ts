@@ -24,7 +24,7 @@ interface Entry extends RowDataPacket {
   readonly value: string
 }
 
-/** A started resource on a database of its own. */
+/** A started resource on a new database. */
 class Started implements TestDatabase {
   readonly pool: Pool
   readonly resource: Resource<MysqlSession>
@@ -113,7 +113,7 @@ describe.each([
     expect(await own.value('refused')).toBeUndefined()
   })
 
-  test('a failed statement is taken back alone: an operation that catches its error goes on', async () => {
+  test('only the failed statement is rolled back: an operation that catches its error goes on', async () => {
     await using own = await Started.on()
     const branch = await own.resource.open({ lockTimeoutMs })
     await branch.session.sql.query(insert)
@@ -318,7 +318,7 @@ describe.each([
   })
 
   test.skipIf(kind === 'MariaDB')(
-    'a user who may not see prepared transactions is told of the missing right',
+    'the error for a user who may not see prepared transactions names the missing privilege',
     async () => {
       await using own = await Started.on()
       await own.pool.query('create user if not exists clerk')
@@ -332,7 +332,7 @@ describe.each([
     ['innodb_flush_log_at_trx_commit', '2'],
     ['sync_binlog', '0'],
     ...(kind === 'MySQL' ? [['xa_detach_on_prepare', 'OFF']] : []),
-  ])('a server with %s = %s is refused, with the statement that mends it', async (name, value) => {
+  ])('a server with %s = %s is refused, with the statement that fixes it', async (name, value) => {
     await using own = await Started.on()
     expect(await own.resource.examine?.()).toEqual({ findings: [], connectionsLeft: expect.any(Number) })
     await own.pool.query(`set global ${name} = ${value}`)
@@ -394,19 +394,19 @@ describe.each([
   test('a user who may make no tables works in those that `schemaSql` makes', async () => {
     databases += 1
     const admin = await createConnection({ uri: server.url, multipleStatements: true })
-    await admin.query(`create database own_${databases}; use own_${databases}; create user keeper`)
+    await admin.query(`create database own_${databases}; use own_${databases}; create user limited`)
     const starting = (): Promise<unknown> => resource.start(payments)
-    const resource = mysql({ uri: `${server.url.replace('root@', 'keeper@')}/own_${databases}` })
-    if (kind === 'MySQL') await admin.query('grant xa_recover_admin on *.* to keeper')
+    const resource = mysql({ uri: `${server.url.replace('root@', 'limited@')}/own_${databases}` })
+    if (kind === 'MySQL') await admin.query('grant xa_recover_admin on *.* to limited')
     await admin.query(
-      'create table entry (name varchar(99) primary key, value text); grant select, insert on entry to keeper',
+      'create table entry (name varchar(99) primary key, value text); grant select, insert on entry to limited',
     )
     await expect(starting()).rejects.toThrow('verdict mysql schema')
-    await admin.query(schemaSql({ user: 'keeper' }))
-    await admin.query('revoke delete on verdict_call from keeper')
+    await admin.query(schemaSql({ user: 'limited' }))
+    await admin.query('revoke delete on verdict_call from limited')
     expect(await starting()).not.toHaveProperty('calls')
     await resource.stop()
-    await admin.query(schemaSql({ user: 'keeper' }))
+    await admin.query(schemaSql({ user: 'limited' }))
     await admin.end()
     expect(await starting()).toMatchObject({ calls: expect.any(Object), schedules: expect.any(Object) })
     const note = makeNote()
@@ -449,7 +449,7 @@ describe.each([
     },
   )
 
-  test('after a deadlock each statement tells of it, and nothing of the branch stays', async () => {
+  test('after a deadlock each statement reports it, and nothing of the branch stays', async () => {
     await using own = await Started.on({}, {}, `insert into entry values ('x', ''), ('y', '')`)
     const branches = [
       await own.resource.open({ lockTimeoutMs: 9_000 }),

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { makeNote } from '../../participant/test/make-note.ts'
 import type { MysqlBranch, MysqlSession } from '../src/branch/branch.ts'
 
-/** A started resource on a database of its own, with a table `entry` of names and values. */
+/** A started resource on a new database, with a table `entry` of names and values. */
 export interface TestDatabase extends AsyncDisposable {
   readonly pool: Pool
   readonly resource: Resource<MysqlSession>
@@ -49,7 +49,7 @@ const taking = (group: GroupId) => ({ called: mailer, group, limit: 20, skip: 0,
 /** How deferred calls share a server with all else. */
 export function describeCalls(kind: 'MySQL' | 'MariaDB', start: () => Promise<TestDatabase>): void {
   describe('deferred calls', () => {
-    test('no try and no branch that takes calls along locks anything but its own calls', async () => {
+    test('attempts and branches of the relay lock only their own calls', async () => {
       await using own = await start()
       const calls = callsOf(own)
       const note = makeNote()
@@ -57,7 +57,7 @@ export function describeCalls(kind: 'MySQL' | 'MariaDB', start: () => Promise<Te
       const [first, second] = await keep(own, note, [2, 4])
       const many = Array.from({ length: 60 }, (_, n) => 100 + n) // of so many the server would rather search the whole table
       await keep(own, note, many, { called: mailer })
-      if (first === undefined || second === undefined) throw new Error('two calls are kept')
+      if (first === undefined || second === undefined) throw new Error('two calls are stored')
       const made = await calls.open(firstTry(first), options)
       const passing = await own.resource.open(options)
       expect(await calls.take(passing.session, taking(group))).toHaveLength(20)
@@ -80,13 +80,13 @@ export function describeCalls(kind: 'MySQL' | 'MariaDB', start: () => Promise<Te
       await passing.rollback()
     })
 
-    test('instances that look for calls at the same time each get another one', async () => {
+    test('instances that claim calls at the same time each get a different call', async () => {
       await using own = await start()
       const note = makeNote()
-      const kept = await keep(own, note, [1, 2, 3, 4, 5, 6])
+      const stored = await keep(own, note, [1, 2, 3, 4, 5, 6])
       const claim = () => callsOf(own).claim(claiming(groupOf(note.id)))
       const claimed = await Promise.all(Array.from({ length: 8 }, claim))
-      expect(new Set(claimed.map((one) => one?.key))).toEqual(new Set([...kept, undefined]))
+      expect(new Set(claimed.map((one) => one?.key))).toEqual(new Set([...stored, undefined]))
     })
 
     test.runIf(kind === 'MariaDB')(

@@ -8,7 +8,7 @@ import { type MysqlSession, mysql } from '../src/index.ts'
 
 const lockTimeoutMs = 1_000
 
-/** Changes a row, and says why that failed. */
+/** Changes a row, and returns why that failed. */
 async function change(
   resource: Resource<MysqlSession>,
   { sql }: MysqlSession,
@@ -55,7 +55,7 @@ describe.each([
     await server.stop()
   })
 
-  test('a lock time-out names the transaction that holds the row, and says so once it is prepared', async () => {
+  test('a lock time-out names the transaction that holds the row, and reports when that transaction is prepared', async () => {
     const note = makeNote()
     const [holder, waiter] = [await open({ id: note.id }), await open()]
     await change(resource, holder.session, 'a')

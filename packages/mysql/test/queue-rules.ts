@@ -10,7 +10,7 @@ import { callsOf, keep, type TestDatabase } from './call-rules.ts'
 const payments = { participant: participantName('payments') }
 const options = { lockTimeoutMs: 1_000, budgetMs: 10_000 }
 const group = groupOf(makeNote().id)
-const asked = { groups: [group], operations: ['publish', 'idle'] }
+const requested = { groups: [group], operations: ['publish', 'idle'] }
 const claiming = { groups: [group], operations: ['publish'], isInterrupted: false, leaseMs: 15_000 }
 const reason = { code: 'down', message: 'no answer', retryable: true }
 
@@ -141,7 +141,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       const open = await calls.open(await claimed(calls.claimNew?.(running, 0)), options)
       await claimed(calls.claimNew?.(crashed, 0))
       expect(await calls.claimNew?.(crashed, 0)).toBeUndefined()
-      const { queues, ...totals } = await calls.look(asked, 10)
+      const { queues, ...totals } = await calls.look(requested, 10)
       expect(totals).toMatchObject({ count: 1, hasInterrupted: true })
       expect(queues).toMatchObject([
         { operation: 'publish', group, count: 1, first: { key: due }, interrupted: { key: crashed, tries: 1 } },
@@ -158,7 +158,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       const calls = Array.from({ length: 40 }, (_, n) => ({ key: callKey(note.id, n + 1), operation: `a${n}`, input }))
       await (await own.resource.open(options)).commit({ ...note, calls, rowAlways: false })
       await keepOne(own)
-      const { queues } = await callsOf(own).look(asked, 2)
+      const { queues } = await callsOf(own).look(requested, 2)
       expect(queues?.map(({ operation }) => operation)).toEqual(['publish', 'a0', 'a1'])
     })
 
@@ -167,7 +167,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       const numbers = Array.from({ length: 20 }, (_, n) => n + 1)
       await keep(own, makeNote(), numbers, { operation: 'publish ' })
       await keepOne(own)
-      expect((await callsOf(own).look(asked, 100)).queues).toMatchObject([{ operation: 'publish', count: 21 }])
+      expect((await callsOf(own).look(requested, 100)).queues).toMatchObject([{ operation: 'publish', count: 21 }])
     })
 
     test('polls, claims and attempts read few rows beside a backlog, whatever the statistics say', async () => {
@@ -271,12 +271,12 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       onTestFinished(async () => void (await Promise.all(others.map((other) => other.stop()))))
       const calls = await upgrade(own, () => Promise.all(others.map((other) => other.start(payments))))
       expect(await hasIndex(own)).toBe(true)
-      expect((await calls.look(asked, 10)).queues).toMatchObject([{ first: { key } }])
+      expect((await calls.look(requested, 10)).queues).toMatchObject([{ first: { key } }])
     })
 
     test('a prepared transaction without a session postpones the index, and keeps its rows', async () => {
       await using own = await start()
-      const [deleted, kept] = [await keepOne(own), await keepOne(own)]
+      const [deleted, retained] = [await keepOne(own), await keepOne(own)]
       const calls = await upgrade(own, async () => {
         const session = await own.pool.getConnection()
         for (const text of [
@@ -294,7 +294,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
           .toEqual([])
       })
       expect(await hasIndex(own)).toBe(false)
-      expect(await calls.claim(claiming)).toMatchObject({ key: kept })
+      expect(await calls.claim(claiming)).toMatchObject({ key: retained })
       await own.pool.query(`xa commit 'detached'`)
       await expect.poll(() => hasIndex(own), { timeout: 20_000 }).toBe(true)
       expect(await select(own, 'check table verdict_call')).toMatchObject([{ Msg_text: 'OK' }])
@@ -302,7 +302,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
         own,
         `select call_key from verdict_call force index (verdict_call_queue) where participant = 'payments' order by begun`,
       )
-      expect(indexed).toEqual([{ call_key: 'inserted' }, { call_key: kept }])
+      expect(indexed).toEqual([{ call_key: 'inserted' }, { call_key: retained }])
     })
 
     test('a user who may not add it runs calls without it, and gets SQL that adds it', async () => {
@@ -327,7 +327,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       const sql = expect.stringContaining('create index verdict_call_queue on verdict_call')
       await expect.poll(() => warnings).toContainEqual(sql)
       expect((await resource.examine?.())?.findings).toMatchObject([{ severity: 'warning', cure: sql }])
-      expect(await calls.look(asked, 10)).toMatchObject({ count: 1 })
+      expect(await calls.look(requested, 10)).toMatchObject({ count: 1 })
       const attempt = await claimed(calls.claim(claiming))
       expect(attempt.key).toBe(key)
       expect(await (await calls.open(attempt, options))?.commit()).toEqual({ kind: 'committed' })

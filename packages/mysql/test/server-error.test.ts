@@ -11,8 +11,8 @@ test.each([
   [1366, `Incorrect integer value: 'anna' for column 'pieces' at row 1`, 'Incorrect integer value: … at row 1'],
   [1048, `Column 'owner' cannot be null`, `Column 'owner' cannot be null`],
   [9999, `Unknown: "anna" is 'anna'`, 'Unknown: …'],
-])('what error %i says is told without values', (errno, message, told) => {
-  expect(withoutInput(serverError(errno, message))).toBe(told)
+])('the message of error %i is reported without values', (errno, message, expected) => {
+  expect(withoutInput(serverError(errno, message))).toBe(expected)
 })
 
 test('an error of the driver has no number of the server', () => {

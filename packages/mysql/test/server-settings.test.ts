@@ -22,7 +22,7 @@ test.each([
   ['MariaDB', { sync_binlog: '0' }, 'SET GLOBAL sync_binlog = 1'],
   ['MySQL', { innodb_doublewrite: 'OFF' }, 'Restart the server with this setting on'],
   ['MariaDB', { binlog_format: 'STATEMENT' }, 'SET GLOBAL binlog_format = ROW'],
-] as const)('%s with %o is weak, and what mends it is told', (kind, changed, cure) => {
+] as const)('%s with %o is weak, and the error names the fix', (kind, changed, cure) => {
   expect(weaknessesIn(kind, variables(changed))).toEqual([
     { what: expect.stringMatching(/expected/), cure: expect.stringContaining(cure) },
   ])

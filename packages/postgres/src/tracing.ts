@@ -17,5 +17,5 @@ export const operations = {
   /** Whether a branch is prepared. */
   selectPrepared: { name: 'SELECT', collection: 'pg_prepared_xacts' },
   /** Whether the branch wrote anything. */
-  ask: { name: 'SELECT' },
+  inspect: { name: 'SELECT' },
 } as const

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { type PostgresOptions, postgres } from '../src/index.ts'
 
 test.each(['pa#ss', 'pa/ss', 'pa?ss', '12#ss', '12/ss', 'p@a/ss', 'pa:/ss', '%2/ss'])(
-  'the password %s is told to be percent-encoded, and not told',
+  'the error for the password %s advises percent-encoding, and does not contain the password',
   async (password) => {
     const resource = postgres({ connectionString: `postgres://shop:${password}@127.0.0.1:1/shop` })
     const error = await resource.start({ participant: participantName('payments') }).catch((thrown: unknown) => thrown)

@@ -64,7 +64,7 @@ test('the branch is refused for its last error, not for one that was rolled back
 
 test('statements before a transaction has begun, or after its rollback, are not written outside of it', async () => {
   const client = await pool.connect()
-  const begun = client.query('begin isolation level repeatable read') // which the branch is asked about first
+  const begun = client.query('begin isolation level repeatable read') // the branch's isolation is read first
   await expect(client.query(debit)).rejects.toThrow(/has not begun, or was rolled back: update account/)
   await begun
   const ended = client.query('rollback')
@@ -80,7 +80,7 @@ test('statements before a transaction has begun, or after its rollback, are not 
   expect((await pool.query("select cents from account where id = 'a1'")).rows).toEqual([{ cents: 99 }])
 })
 
-test('work that waits for the commit goes with the transaction in which it was kept', async () => {
+test('an afterCommit callback follows the transaction in which it was registered', async () => {
   const callbacks = new CommitCallbacks()
   const ran: string[] = []
   const keep = (name: string) => afterCommit(() => void ran.push(name))
@@ -217,7 +217,7 @@ test('a transaction that the server has not begun is committed by no client, and
   await branch.session.sql.query('savepoint part')
   await pool.query('select 1/0').catch(() => undefined)
   const client = await pool.connect()
-  await client.query('begin') // is answered before the server says no
+  await client.query('begin') // is answered before the server refuses it
   await expect(client.query('commit')).rejects.toMatchObject({ code: '25P02' })
   expect(await client.query('rollback')).toMatchObject({ command: 'ROLLBACK' })
   await branch.session.sql.query('rollback to savepoint part')
@@ -308,10 +308,10 @@ describe('a setting of a transaction', () => {
     async (text) => {
       const client = await pool.connect()
       for (const statement of ['begin', text]) await client.query(statement)
-      expect((await client.query('select current_user as who')).rows).toEqual([{ who: 'clerk' }])
+      expect((await client.query('select current_user as name')).rows).toEqual([{ name: 'clerk' }])
       await client.query("insert into payment values ('clerk', 'clerk')")
       await client.query('commit')
-      expect((await client.query('select current_user as who')).rows).toEqual([{ who: 'postgres' }])
+      expect((await client.query('select current_user as name')).rows).toEqual([{ name: 'postgres' }])
       expect(await branch.commit(commitNote())).toEqual({ kind: 'committed' })
     },
   )

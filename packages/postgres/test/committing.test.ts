@@ -85,7 +85,7 @@ test('the server itself keeps a read-only branch from writing', async () => {
   expect(await testDb.cents('a3')).toBe(100)
 })
 
-test('a COMMIT that is still running at the server is waited for: the tombstone tells whether it won', async () => {
+test('a COMMIT that is still running at the server is waited for: the tombstone shows whether it won', async () => {
   await using wire = await Wire.to(testDb.server.port)
   const resource = await testDb.start({ connectionString: wire.url })
   const branch = await testDb.debited(resource, 'a4')

@@ -61,14 +61,14 @@ describe('a call exists', () => {
     expect(await rows()).toMatchObject([{ key: note.calls[0].key, state: 'waiting', tries: 0 }])
   })
 
-  test('never if that is aborted', async () => {
+  test('never if its branch is aborted', async () => {
     const note = deferring()
     await (await opened(resource)).prepare(note)
     expect(await resource.finish(note, 'aborted')).toBe('done')
     expect(await rows()).toEqual([])
   })
 
-  test('not without its branch: what the table refuses, refuses the branch', async () => {
+  test('only with its branch, which is refused if the table refuses the call', async () => {
     await testDb.sql("alter table verdict.call add constraint no_refund check (operation <> 'refund')")
     const branch = await testDb.debited(resource, 'a1')
     expect(await branch.commit({ ...deferring({ operation: 'refund' }), rowAlways: false })).toMatchObject({
@@ -118,7 +118,7 @@ test('a call costs no round trip: it is written with the row of its branch', asy
   expect(await commit(deferring())).toBe(await commit(makeNote()))
 })
 
-describe('a call that is made', () => {
+describe('a call that runs', () => {
   test('is deleted with what its operation did, in one step', async () => {
     const { first } = await deferred()
     const open = await taken(first)
@@ -164,7 +164,7 @@ describe('a call that is made', () => {
   })
 })
 
-describe('a look', () => {
+describe('a poll', () => {
   test('finds what is due, of the given groups and operations', async () => {
     const { due } = await deferred()
     const found = { count: 1, hasInterrupted: false, isEmpty: false }
@@ -185,7 +185,7 @@ describe('a look', () => {
   )
 })
 
-test('looks and claims read only what they may take, however many other calls wait', async () => {
+test('polls and claims read only what they may take, however many other calls wait', async () => {
   const { due, claiming } = await deferred()
   await testDb.sql(`insert into verdict.call (participant, key, group_id, called, operation, input, due)
     select participant, key || '/' || n, case when n % 2 = 0 then 'staging' else group_id end, called, operation, input,
@@ -212,8 +212,8 @@ test('looks and claims read only what they may take, however many other calls wa
   expect((after.rows - before.rows) / (after.scans - before.scans)).toBeLessThan(10)
 })
 
-describe('a try', () => {
-  test('is counted before it begins, and one without an end is told from the others', async () => {
+describe('an attempt', () => {
+  test('is counted before it begins, and is reported as interrupted if it never ends', async () => {
     const { key, due, claiming } = await deferred()
     expect(await calls.claim(claiming)).toEqual({ key, tries: 1, forgiven: 0, isCounted: true })
     expect(await calls.look(due, 10)).toMatchObject({ count: 0, hasInterrupted: true, isEmpty: false })
@@ -246,7 +246,7 @@ describe('a try', () => {
     await (await taken(second)).rollback()
   })
 
-  test('of several instances at once is one', async () => {
+  test('is claimed by only one of several instances', async () => {
     const { claiming } = await deferred()
     const other = (await testDb.startWithFacts()).facts.calls ?? calls
     const claimed = await Promise.all([calls, other, calls, other].map((one) => one.claim(claiming)))
@@ -261,7 +261,7 @@ test('tables of version 3 that an earlier release made get the table of calls, a
   expect(await testDb.sql('select version from verdict.version')).toEqual([{ version: 3 }])
 })
 
-test('a server that lets nobody create the table has participants without deferred calls', async () => {
+test('a participant runs without deferred calls if the server refuses to create their table', async () => {
   await testDb.sql(`drop table verdict.call;
     create function forbid() returns event_trigger language plpgsql as $$ begin raise exception 'no tables today'; end $$;
     create event trigger no_tables on ddl_command_start when tag in ('CREATE TABLE') execute function forbid()`)

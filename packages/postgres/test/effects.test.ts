@@ -6,15 +6,15 @@ import { makeNote, opened, TestDatabase, until } from './test-database.ts'
 
 let testDb: TestDatabase
 let listener: pg.Client
-const heard: (string | undefined)[] = []
+const received: (string | undefined)[] = []
 
 beforeAll(async () => {
   testDb = await TestDatabase.make()
   const { port } = testDb.server
   await testDb.sql(`
-    create function tell(what text) returns void language plpgsql as $$ begin perform pg_notify('orders', what); end $$;
+    create function notify_orders(what text) returns void language plpgsql as $$ begin perform pg_notify('orders', what); end $$;
     create function cents_of(account text) returns int language plpgsql as $$ begin return 1; end $$;
-    create view telling as select tell('a view')::text as told;
+    create view notifying as select notify_orders('a view')::text as sent;
     create table remote (what text);
     create extension postgres_fdw;
     create server elsewhere foreign data wrapper postgres_fdw options (host '127.0.0.1', port '${port}', dbname 'postgres');
@@ -23,7 +23,7 @@ beforeAll(async () => {
     create function post(what text) returns void language sql volatile as $$ insert into mailbox values (what) $$;
     create view posting as select post('a view')::text as posted`)
   listener = new pg.Client({ connectionString: testDb.server.url })
-  listener.on('notification', ({ payload }) => heard.push(payload))
+  listener.on('notification', ({ payload }) => received.push(payload))
   await listener.connect()
   await listener.query('listen orders')
 })
@@ -38,7 +38,7 @@ const remote = async (): Promise<readonly string[]> =>
 describe.each([
   ["notify orders, 'a command'", 'a command'],
   ["select pg_notify('orders', 'a query')", 'a query'],
-  ["select tell('a function')", 'a function'],
+  ["select notify_orders('a function')", 'a function'],
   ["do $$ begin perform pg_notify('orders', 'a block'); end $$", 'a block'],
   [
     "delete from account where id = 'none' or pg_notify('orders', 'a change of nothing') is null",
@@ -51,8 +51,8 @@ describe.each([
     await branch.session.sql.query(statement)
     const note = { ...makeNote(), rowAlways: false }
     expect(await branch.commit(note)).toEqual({ kind: 'committed' })
-    expect(await resource.look(note.id)).toMatchObject({ state: 'committed', mode: 'lone' }) // asked again, it is not done again
-    await until(async () => heard.includes(what), 'the listener has heard')
+    expect(await resource.look(note.id)).toMatchObject({ state: 'committed', mode: 'lone' }) // a repeated request does not run it again
+    await until(async () => received.includes(what), 'the listener has received the notification')
   })
 
   test('refuses a transaction with other branches, and the error names the alternative', async () => {
@@ -73,7 +73,7 @@ test.each([
   "insert into mailbox values ('a statement')",
   "with sent as (insert into mailbox values ('a CTE') returning what) select what from sent",
   'select * from posting',
-])('a write to a foreign table is never told committed and lost: %s', async (statement) => {
+])('a write to a foreign table is never reported as committed and then lost: %s', async (statement) => {
   await testDb.sql('truncate remote')
   const resource = await testDb.start()
   const [alone, together] = [await opened(resource), await opened(resource)]
@@ -118,16 +118,16 @@ test.each([
 
 test('a notification that no statement shows is sent in a one-phase commit', async () => {
   const branch = await opened(await testDb.start())
-  await branch.session.sql.query('select * from telling')
+  await branch.session.sql.query('select * from notifying')
   expect(await branch.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'read-only' })
-  await until(async () => heard.includes('a view'), 'the listener has heard')
+  await until(async () => received.includes('a view'), 'the listener has received the notification')
 })
 
 test.each([
   'select pg_advisory_xact_lock(1)',
   "delete from account where id = 'none' or not pg_try_advisory_xact_lock(1)",
   'lock table remote in share mode',
-])('a lock of the transaction is kept until its outcome, though its branch only read: %s', async (statement) => {
+])('a lock of the transaction is held until its outcome, though its branch only read: %s', async (statement) => {
   const resource = await testDb.start()
   const branch = await opened(resource)
   await branch.session.sql.query(statement)

@@ -63,9 +63,9 @@ describe('the error of a lock time-out names the holder:', () => {
     const [{ name: before } = { name: '' }] = (await holder.session.sql.query<{ name: string }>(name)).rows
     const [own, other] = await Promise.all([id, stranger.id].map((one) => here.open({ lockTimeoutMs, id: one })))
     if (own === undefined || other === undefined) throw new Error('Broken invariant: two were opened.')
-    const [told, toldOther] = [await reasonOf(here, debit(own, 'a4')), await reasonOf(here, debit(other, 'a4'))]
-    expect(told?.heldBy).toEqual([{ what: 'a row', mode: 'ExclusiveLock', transaction: id }])
-    expect(toldOther?.heldBy).toEqual([{ what: 'a row', mode: 'ExclusiveLock', transaction: id }])
+    const [ownReason, otherReason] = [await reasonOf(here, debit(own, 'a4')), await reasonOf(here, debit(other, 'a4'))]
+    expect(ownReason?.heldBy).toEqual([{ what: 'a row', mode: 'ExclusiveLock', transaction: id }])
+    expect(otherReason?.heldBy).toEqual([{ what: 'a row', mode: 'ExclusiveLock', transaction: id }])
     expect((await holder.session.sql.query(name)).rows).toEqual([{ name: before }]) // audit triggers record it
     await Promise.all([own, other].map((branch) => branch.rollback()))
     const note = makeNote({ id })
@@ -83,8 +83,8 @@ describe('the error of a lock time-out names the holder:', () => {
     const first = await elsewhere.open({ lockTimeoutMs, id })
     await debit(first, 'a8')
     const second = await here.open({ lockTimeoutMs, id })
-    const told = await reasonOf(here, debit(second, 'a8'))
-    expect(told?.heldBy).toMatchObject([
+    const ownReason = await reasonOf(here, debit(second, 'a8'))
+    expect(ownReason?.heldBy).toMatchObject([
       { other: expect.stringMatching(/^session \d+ of an earlier copy of this call$/) },
     ])
     await Promise.all([first, second].map((branch) => branch.rollback()))
@@ -126,7 +126,7 @@ describe('the error of a lock time-out names the holder:', () => {
   })
 })
 
-test('a deadlock inside the database has a code of its own, and names the other branch', async () => {
+test('a deadlock inside the database has a separate code, and names the other branch', async () => {
   const resource = await testDb.start()
   const ids = [makeNote().id, makeNote().id] as const
   const branches = await Promise.all(ids.map((id) => resource.open({ lockTimeoutMs: 20_000, id })))

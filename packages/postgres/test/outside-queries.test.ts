@@ -17,7 +17,7 @@ test('queries outside the branch are reported in development only, in each copy 
   for (const [n, query] of queries().entries()) expect(query).not.toBe(untouched[n])
 })
 
-test('so are those of a copy that is bundled into the service', async () => {
+test('queries outside the branch are also reported for a copy of pg that is bundled into the service', async () => {
   await using testDb = await TestDatabase.make()
   const bundled = copyOf('pg')
   copyOf('pg') // the first one is no module any more

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { makeNote, opened, TestDatabase } from './test-database.ts'
 
 // PostgreSQL may run a sub-select of IN again for each row, and finds the next calls each time.
-test('a branch takes no more calls along than it may, whatever plan the server chooses', async () => {
+test('a branch of the relay takes no more calls than its limit, whatever plan the server chooses', async () => {
   await using testDb = await TestDatabase.make()
   const { resource, facts } = await testDb.startWithFacts()
   const called = participantName('mailer')

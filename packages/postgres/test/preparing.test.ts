@@ -133,7 +133,7 @@ test.each([
   expect(await testDb.cents('a7')).toBe(100)
 })
 
-test.each(['rollback', 'abort'])('what an operation wanted to take back by %s is not committed', async (statement) => {
+test.each(['rollback', 'abort'])('what an operation wanted to roll back by %s is not committed', async (statement) => {
   const branch = await testDb.debited(await testDb.start(), 'a7')
   await branch.session.sql.query(statement).catch(() => undefined) // the usual consequence of an earlier failure
   expect(await branch.prepare(makeNote())).toMatchObject({
@@ -245,7 +245,7 @@ test('a branch in another role is not prepared, since it could not be ended', as
 })
 
 test.each(['a12', 'none'])(
-  'a failed statement is the reason of the refusal, not its echo (after a debit of %s)',
+  'a failed statement is the reason of the refusal, not the later error that repeats it (after a debit of %s)',
   async (id) => {
     const branch = await testDb.debited(await testDb.start(), id)
     await expect(branch.session.sql.query("update account set cents = -1 where id = 'a12'")).rejects.toThrow()
@@ -313,7 +313,7 @@ test('a serialization failure at prepare is retryable', async () => {
   expect(await resource.finish(note, 'committed')).toBe('done')
 })
 
-test('a temporary table cannot be prepared, and the error says so', async () => {
+test('a temporary table cannot be prepared, and the error names the cause', async () => {
   const branch = await opened(await testDb.start())
   await branch.session.sql.query('create temporary table scratch (x int)')
   expect(await branch.prepare(makeNote())).toMatchObject({

@@ -57,8 +57,8 @@ test.each([
   ['/* all */ COPY t (a, b) FROM\nSTDIN csv', true],
   ['copy t to stdout', false],
   ["select 'copy from stdin'", false],
-])('whether %j asks the client for rows is known before', (text, asked) => {
-  expect(copiesFromClient(text)).toBe(asked)
+])('whether %j expects rows from the client is known before it is sent', (text, expected) => {
+  expect(copiesFromClient(text)).toBe(expected)
 })
 
 test('a label has no value of the user in it', () => {

@@ -19,8 +19,8 @@ test('a committed row shows digest, token and results, byte for byte', async () 
   expect(await resource.finish(note, 'committed')).toBe('done')
   const row = await resource.look(note.id)
   expect(row).toEqual({ state: 'committed', mode: 'logged', digest: note.digest, token: note.token, results })
-  const [kept] = await testDb.sql<{ trace: unknown }>(`select trace from verdict.branch where id = '${note.id}'`)
-  expect(kept?.trace).toEqual(trace)
+  const [stored] = await testDb.sql<{ trace: unknown }>(`select trace from verdict.branch where id = '${note.id}'`)
+  expect(stored?.trace).toEqual(trace)
 })
 
 test('no results and an empty list of results differ', async () => {
@@ -78,7 +78,7 @@ test('a row is reported only once the synchronous standby has it', async () => {
   // From now on every commit waits for a standby that does not exist.
   await testDb.sql("alter system set synchronous_standby_names = 'absent'")
   await testDb.sql('select pg_reload_conf()')
-  // A session that begins with the setting shows that all earlier sessions were told to read it again.
+  // A session that begins with the setting shows that all earlier sessions have been signalled to reload it.
   const setting = 'select 1 from pg_settings where name = $$synchronous_standby_names$$ and setting = $$absent$$'
   await until(async () => (await testDb.sql(setting)).length === 1, 'the server has read its settings again')
   const waiters = "from pg_stat_activity where wait_event = 'SyncRep'"

@@ -44,14 +44,14 @@ test('of several instances one moves a schedule, and the call is there once', as
   ])
 })
 
-test('a schedule does not move if its call cannot be kept', async () => {
+test('a schedule does not move if its call cannot be stored', async () => {
   await testDb.sql('alter table verdict.call add constraint no_books check (false) not valid')
   await expect((await instance()).move(due)).rejects.toThrow('no_books')
   await testDb.sql('alter table verdict.call drop constraint no_books')
   expect([...(await (await instance()).read(group)).rows]).toEqual([[name, row]])
 })
 
-test('a call that is there already is left as it is, as after a person has set the schedule back', async () => {
+test('a call that is there already is left as it is, as after an operator has set the schedule back', async () => {
   const schedules = await instance()
   expect(await schedules.move(due)).toBe(true)
   await testDb.sql("update verdict.schedule set last = '2026-01-01 03:00:00.000123Z'")
@@ -85,7 +85,7 @@ test('a new time deletes no failed call that an operator has had tried again mea
   ])
 })
 
-test('a person can pause a schedule, and the others go on', async () => {
+test('an operator can pause a schedule, and the others go on', async () => {
   await testDb.sql("update verdict.schedule set last = 'infinity'")
   const schedules = await instance()
   const paused = { ...row, lastMs: Infinity }

@@ -35,18 +35,18 @@ test('tables made by the team, and a role with the printed rights only, are enou
   await expect(testDb.start({ connectionString })).rejects.toThrow(`verdict postgres schema --role '${role}'`)
   await testDb.sql(schemaSql({ role }), url)
   const resource = await testDb.start({ connectionString })
-  const [kept, dropped] = [await testDb.prepared(resource, 'a1'), await testDb.prepared(resource, 'a2')]
-  expect(await resource.finish(kept, 'committed')).toBe('done')
+  const [committed, dropped] = [await testDb.prepared(resource, 'a1'), await testDb.prepared(resource, 'a2')]
+  expect(await resource.finish(committed, 'committed')).toBe('done')
   expect(await resource.finish(dropped, 'aborted')).toBe('done')
   const alone = { ...makeNote(), rowAlways: true }
   expect((await (await testDb.debited(resource, 'a3')).commit(alone)).kind).toBe('committed')
   expect(await resource.tombstone(makeNote().id, alone.digest)).toBe('done')
-  const group = groupOf(kept.id)
+  const group = groupOf(committed.id)
   expect(await resource.raiseFloor(group, 6 as Epoch)).toBe('raised')
   expect(await resource.raiseFloor(group, 7 as Epoch)).toBe('raised')
-  expect(await resource.collect(group, 10)).toMatchObject({ logged: [{ id: kept.id }] })
-  await resource.forget([kept.id])
-  expect(await resource.look(kept.id)).toEqual({ state: 'nothing' })
+  expect(await resource.collect(group, 10)).toMatchObject({ logged: [{ id: committed.id }] })
+  await resource.forget([committed.id])
+  expect(await resource.look(committed.id)).toEqual({ state: 'nothing' })
 })
 
 test('the error for a role without rights on existing tables names the command that prints them', async () => {

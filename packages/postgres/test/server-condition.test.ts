@@ -16,7 +16,7 @@ const well: ServerState = {
   limits: [{ what: 'max_connections', most: 297, taken: 20 }],
 }
 
-test('a sound server has no finding, and tells how much room it has', () => {
+test('a sound server has no finding, and reports how much room it has', () => {
   expect(conditionOf(sound, well, 'full')).toEqual({ findings: [], connectionsLeft: 277, preparedLeft: 198 })
 })
 
@@ -44,7 +44,7 @@ test.each<[Partial<ServerSettings>, Partial<ServerState>, string, RegExp, RegExp
     /^Session 7 \(psql\) .* 9 min, and 1 session waits/,
     /terminate_backend\(7\)/,
   ],
-])('with %j and %j there is one finding, with its cure', (settings, state, severity, what, cure) => {
+])('with %j and %j there is one finding, with its remedy', (settings, state, severity, what, cure) => {
   const { findings } = conditionOf({ ...sound, ...settings }, { ...well, ...state }, 'full')
   expect(findings).toEqual([{ severity, what: expect.stringMatching(what), cure: expect.stringMatching(cure) }])
 })
@@ -56,7 +56,7 @@ test('a server that may lose votes by permission is a warning only', () => {
 test('branches that have been prepared for long are counted by their group, with the name of the oldest', () => {
   const { id, digest, token } = makeNote()
   const gid = makeGid(payments, { id, digest, token, history: serverTimeline('7', '00000001') })
-  const old = [gid, gid, 'verdict_of_another_kind'].map((name, place) => ({ gid: name, ageMs: 90_000 - place }))
+  const old = [gid, gid, 'verdict_of_another_kind'].map((name, index) => ({ gid: name, ageMs: 90_000 - index }))
   expect(conditionOf(sound, { ...well, old }, 'full').old).toEqual([
     { group: groupOf(id), count: 2, oldestMs: 90_000, name: gid },
   ])

@@ -72,7 +72,7 @@ function tunnelTo(port: number): () => Socket {
 
 const state = `
   select current_setting('search_path') as path, current_setting('app.service') as service, current_setting('timezone') as zone,
-    current_setting('application_name') as name, current_user as who, to_regclass('pg_temp.basket') is not null as basket,
+    current_setting('application_name') as name, current_user as login_role, to_regclass('pg_temp.basket') is not null as basket,
     (select count(*)::int from pg_listening_channels()) as channels, 5::bigint as n`
 
 const spoiling = [

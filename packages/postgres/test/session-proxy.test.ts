@@ -9,7 +9,7 @@ import {
 } from '../../../infra/servers/pgbouncer.ts'
 import { ClientFactory } from '../src/connection/client-factory.ts'
 import { Connection, connectorOf } from '../src/connection/connection.ts'
-import { isPassing, reasonOf } from '../src/connection/error-reason.ts'
+import { isTransient, reasonOf } from '../src/connection/error-reason.ts'
 import { terminable, terminate } from '../src/connection/terminate.ts'
 import { type PostgresOptions, postgres } from '../src/resource.ts'
 import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
@@ -57,9 +57,9 @@ test('a branch fails without writing if it begins in another server process', as
 test('a reply from another server process does not prove that the session survived', async () => {
   await using wire = await Wire.to(testDb.server.port)
   const connection = await Connection.open(proxiedTo(wire.url))
-  expect(await connection.settled()).toBe(true)
+  expect(await connection.waitUntilIdle()).toBe(true)
   wire.spoil('(pg_backend_pid() = ', '(0 = ')
-  expect(await connection.settled()).toBe(false)
+  expect(await connection.waitUntilIdle()).toBe(false)
   await connection.end()
 })
 
@@ -185,7 +185,7 @@ describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () =
 
   test('a server process that now serves another client is not terminated', async () => {
     await using proxy = await pgBouncer('session', { default_pool_size: 2 })
-    const looker = await Connection.open(proxiedTo(proxy.url))
+    const lookupSession = await Connection.open(proxiedTo(proxy.url))
     const victim = await terminable(connectorOf(proxiedTo(proxy.url))).open(false)
     victim.begin(['begin'])
     await victim.command('rollback')
@@ -194,9 +194,9 @@ describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () =
     successor.begin(['begin'])
     await successor.command('select')
     expect(successor.pid).toBe(victim.pid)
-    await terminate(looker, victim)
+    await terminate(lookupSession, victim)
     expect(await successor.command('commit')).toBe('COMMIT')
-    await Promise.all([looker.end(), successor.end()])
+    await Promise.all([lookupSession.end(), successor.end()])
   })
 
   test("PgBouncer's own errors allow a retry, although their SQLSTATE is that of a protocol violation", async () => {
@@ -204,7 +204,7 @@ describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () =
     const holder = await Connection.open(proxiedTo(proxy.url))
     const error = (await Connection.open(proxiedTo(proxy.url)).catch((failure: unknown) => failure)) as Error
     expect(error).toMatchObject({ code: '08P01' })
-    expect([reasonOf(error).retryable, isPassing(error)]).toEqual([true, true])
+    expect([reasonOf(error).retryable, isTransient(error)]).toEqual([true, true])
     await holder.end()
   })
 

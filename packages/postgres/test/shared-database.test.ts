@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { PostgresSession } from '../src/resource.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
 
-const connections = 43 // and 3 of them are for superusers: 40, of which 8 are kept for phase two
+const connections = 43 // and 3 of them are for superusers: 40, of which 8 are reserved for phase two
 
 let testDb: TestDatabase
 
@@ -32,10 +32,10 @@ async function openAll(
   instances: readonly Resource<PostgresSession>[],
 ): Promise<{ readonly branches: OpenBranch<PostgresSession>[]; readonly refusals: unknown[] }> {
   const opening = instances.flatMap((instance) => Array.from({ length: 20 }, () => opened(instance)))
-  const settled = await Promise.allSettled(opening)
+  const results = await Promise.allSettled(opening)
   return {
-    branches: settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])),
-    refusals: settled.flatMap((one) => (one.status === 'rejected' ? [one.reason] : [])),
+    branches: results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])),
+    refusals: results.flatMap((one) => (one.status === 'rejected' ? [one.reason] : [])),
   }
 }
 

@@ -13,12 +13,12 @@ type Session = PostgresSession & { readonly db: pg.Pool }
 type Step = 'write' | 'write twice' | 'fail' | 'pause' | Part
 interface Part {
   readonly steps: readonly Step[]
-  readonly isKept: boolean
+  readonly shouldCommit: boolean
   /** Whether the outer transaction catches a failure of the inner one. */
   readonly isCaught: boolean
 }
 interface Group {
-  readonly savepoint: 'none' | 'kept' | 'taken back'
+  readonly savepoint: 'none' | 'released' | 'rolled back'
   readonly members: readonly (Part | 'write')[]
 }
 
@@ -47,7 +47,7 @@ async function write(client: Pick<pg.Pool, 'query'> | PostgresSession['sql']): P
 /** Runs a transaction as a library does, or one inside another. Returns what it wrote. */
 async function run(
   client: pg.PoolClient,
-  { steps, isKept, isCaught }: Part,
+  { steps, shouldCommit, isCaught }: Part,
   depth: number,
 ): Promise<readonly number[]> {
   const name = `part_${depth}`
@@ -66,7 +66,7 @@ async function run(
       else if (step === 'pause') await turn()
       else rows.push(...(await run(client, step, depth + 1)))
     }
-    if (!isKept) throw new Error('wanted')
+    if (!shouldCommit) throw new Error('wanted')
     await client.query(commit)
     return rows
   } catch (error) {
@@ -92,8 +92,8 @@ async function runAll({ sql, db }: Session, groups: readonly Group[]): Promise<r
     if (savepoint !== 'none') await sql.query('savepoint own')
     const ended = await Promise.allSettled(members.map((member) => runMember(db, member)))
     const written = ended.flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
-    if (savepoint === 'kept') await sql.query('release savepoint own')
-    if (savepoint === 'taken back') await sql.query('rollback to savepoint own')
+    if (savepoint === 'released') await sql.query('release savepoint own')
+    if (savepoint === 'rolled back') await sql.query('rollback to savepoint own')
     else rows.push(...written)
   }
   return rows
@@ -108,13 +108,13 @@ const { part } = fc.letrec<{ step: Step; part: Part }>((tie) => ({
   ),
   part: fc.record({
     steps: fc.array(tie('step'), { maxLength: 4 }),
-    isKept: fc.oneof({ weight: 4, arbitrary: fc.constant(true) }, { weight: 1, arbitrary: fc.constant(false) }),
+    shouldCommit: fc.oneof({ weight: 4, arbitrary: fc.constant(true) }, { weight: 1, arbitrary: fc.constant(false) }),
     isCaught: fc.boolean(),
   }),
 }))
 const groups = fc.array(
   fc.record<Group>({
-    savepoint: fc.constantFrom('none', 'none', 'kept', 'taken back'),
+    savepoint: fc.constantFrom('none', 'none', 'released', 'rolled back'),
     members: fc.array(
       fc.oneof({ weight: 4, arbitrary: part }, { weight: 1, arbitrary: fc.constant<'write'>('write') }),
       {

@@ -176,20 +176,20 @@ test('a refused login gets the cause and advice, without any password', async ()
     `copy (select unnest(array['${lines.map((line) => `host ${line}`).join("', '")}'])) to '${hba?.hba_file}'`,
   )
   await testDb.sql('select pg_reload_conf()')
-  const told = async (who: string, database = 'postgres'): Promise<string> => {
-    const starting = testDb.start({ connectionString: `postgres://${who}@127.0.0.1:${port}/${database}` })
+  const errorFor = async (login: string, database = 'postgres'): Promise<string> => {
+    const starting = testDb.start({ connectionString: `postgres://${login}@127.0.0.1:${port}/${database}` })
     return String(await starting.catch((error: unknown) => error))
   }
-  await until(async () => (await told('encrypted')).includes('pg_hba.conf'), 'the server has read who may enter')
+  await until(async () => (await errorFor('encrypted')).includes('pg_hba.conf'), 'the server has reloaded pg_hba.conf')
   const kinds = [
-    [await told('locked:hunter2'), 'Check the password'],
-    [await told('locked'), 'connectionString has none'],
-    [await told('postgres:hunter2', 'nowhere'), 'Create the database'],
-    [await told('absent:hunter2'), 'Create the role'],
-    [await told('shut:hunter2'), 'with LOGIN'],
-    [await told('encrypted:hunter2'), 'add ?sslmode=require'],
-    [await told('postgres:hunter2', 'postgres?sslmode=verify-full'), 'Leave sslmode out'],
-    [await told('many:hunter2'), 'the limit of the role'],
+    [await errorFor('locked:hunter2'), 'Check the password'],
+    [await errorFor('locked'), 'connectionString has none'],
+    [await errorFor('postgres:hunter2', 'nowhere'), 'Create the database'],
+    [await errorFor('absent:hunter2'), 'Create the role'],
+    [await errorFor('shut:hunter2'), 'with LOGIN'],
+    [await errorFor('encrypted:hunter2'), 'add ?sslmode=require'],
+    [await errorFor('postgres:hunter2', 'postgres?sslmode=verify-full'), 'Leave sslmode out'],
+    [await errorFor('many:hunter2'), 'the limit of the role'],
   ]
   for (const [message, remedy] of kinds) {
     expect(message).toContain(remedy)
@@ -208,13 +208,13 @@ test('separate options take any password unchanged, or a function that returns i
   expect(facts.store?.text).toBe(`the PostgreSQL database apart at 127.0.0.1:${testDb.server.port}`)
   await testDb.start({ ...account, password: () => Promise.resolve(password), database: 'apart' })
 
-  const told = async (options: object): Promise<string> =>
+  const errorFor = async (options: object): Promise<string> =>
     String(await testDb.start({ ...account, database: 'apart', ...options }).catch((error: unknown) => error))
-  expect(await told({ password: 'hunter2' })).toMatch(
+  expect(await errorFor({ password: 'hunter2' })).toMatch(
     /password authentication failed(?!.*hunter2).*Check user and pass/,
   )
-  expect(await told({})).toContain('asks for a password, and password is not given')
-  expect(await told({ user: 'postgres', database: 'nowhere' })).toContain('set database to another one')
+  expect(await errorFor({})).toContain('asks for a password, and password is not given')
+  expect(await errorFor({ user: 'postgres', database: 'nowhere' })).toContain('set database to another one')
 })
 
 test('a server that is not there is refused', async () => {
@@ -251,14 +251,14 @@ test('a database that publishes all tables starts, and every statement of the jo
   const { connectionString } = await shopDatabase('published')
   await testDb.sql('create publication everything for all tables', connectionString)
   const resource = await testDb.start({ connectionString })
-  const [kept, dropped] = [await testDb.prepared(resource, 'a1'), await testDb.prepared(resource, 'a2')]
-  expect(await resource.finish(kept, 'committed')).toBe('done')
+  const [committed, dropped] = [await testDb.prepared(resource, 'a1'), await testDb.prepared(resource, 'a2')]
+  expect(await resource.finish(committed, 'committed')).toBe('done')
   expect(await resource.finish(dropped, 'aborted')).toBe('done')
-  const group = groupOf(kept.id)
+  const group = groupOf(committed.id)
   for (const floor of [6, 7]) expect(await resource.raiseFloor(group, floor as Epoch)).toBe('raised')
-  expect(await resource.collect(group, 10)).toMatchObject({ deleted: 1, logged: [{ id: kept.id }] })
-  await resource.forget([kept.id])
-  expect(await resource.look(kept.id)).toEqual({ state: 'nothing' })
+  expect(await resource.collect(group, 10)).toMatchObject({ deleted: 1, logged: [{ id: committed.id }] })
+  await resource.forget([committed.id])
+  expect(await resource.look(committed.id)).toEqual({ state: 'nothing' })
   await testDb.sql('update verdict.version set version = 3', connectionString) // as the next release does
 })
 

@@ -17,7 +17,7 @@ beforeEach(() => {
 })
 afterEach(() => recorded[Symbol.dispose]())
 
-/** Runs work within a span of the test's own. */
+/** Runs work within a span of the test. */
 async function within<T>(name: string, work: () => Promise<T>): Promise<T> {
   const span = trace.getTracer('test').startSpan(name)
   const result = await context.with(trace.setSpan(context.active(), span), work)
@@ -52,7 +52,7 @@ test('each statement of a prepare has a span until its own result', async () => 
   expect(prepare.attributes).not.toHaveProperty('db.collection.name')
 })
 
-test('a branch that only read asks, and ends', async () => {
+test('a branch that only read has spans for its check and its end', async () => {
   const branch = await opened(await testDb.start())
   await branch.session.sql.query('select 1')
   await within('prepare', () => branch.prepare(makeNote()))

@@ -116,8 +116,8 @@ describe.each(versions)('with %s', (version) => {
     test('values that cannot be sent block no other statement', async () => {
       const knot: { self?: object } = {}
       knot.self = knot
-      const asked = inBranch(({ session }) => session.sql.query('select $1::jsonb', [knot]))
-      await expect(asked).rejects.toThrow('circular')
+      const query = inBranch(({ session }) => session.sql.query('select $1::jsonb', [knot]))
+      await expect(query).rejects.toThrow('circular')
       expect(await inBranch((branch) => debit(branch, 'a4'))).toBe(1)
     })
   })

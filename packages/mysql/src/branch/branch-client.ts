@@ -8,11 +8,11 @@ import { type Answer, type ClientCall, type ClientMethod, readCall } from './cli
 /** The session of a branch, as seen by its clients. */
 export interface ClientSession {
   readonly connection: { readonly client: Connection }
-  ask(call: ClientCall, client: object): Promise<Answer>
+  runStatement(call: ClientCall, client: object): Promise<Answer>
   release(client: object): void
   /**
    * The client cannot send a command other than a statement.
-   * @throws BranchMisuseError unless a listener of the pool has asked for it
+   * @throws BranchMisuseError unless a listener of the pool has sent it
    */
   skipCommand(client: object): void
   /** A statement has failed that has neither a callback nor a listener. */
@@ -35,23 +35,23 @@ export function clientOf(session: ClientSession): BranchClient {
   const client: BranchClient = Object.create(session.connection.client)
   Reflect.apply(EventEmitter, client, [])
   registerBranchClient(client)
-  const ask = (method: ClientMethod, given: readonly unknown[]): Promise<Answer> => {
-    const { callback: _, ...call } = readCall(method, given)
-    return session.ask(call, client)
+  const send = (method: ClientMethod, args: readonly unknown[]): Promise<Answer> => {
+    const { callback: _, ...call } = readCall(method, args)
+    return session.runStatement(call, client)
   }
-  const command = (method: ClientMethod, given: readonly unknown[]): BranchCommand =>
-    new BranchCommand(ask(method, given), readCall(method, given).callback, (error) => session.noteUnhandled(error))
+  const command = (method: ClientMethod, args: readonly unknown[]): BranchCommand =>
+    new BranchCommand(send(method, args), readCall(method, args).callback, (error) => session.noteUnhandled(error))
   /** It does not end a transaction: one that is still open refuses the branch. */
   const release = (): void => session.release(client)
   const succeed = (callback?: Done): void => callback?.()
   return Object.assign(client, {
-    query: (...given: readonly unknown[]) => command('query', given),
-    execute: (...given: readonly unknown[]) => command('execute', given),
+    query: (...args: readonly unknown[]) => command('query', args),
+    execute: (...args: readonly unknown[]) => command('execute', args),
     // The driver's own wrapper would hide whether the operation awaits a failure.
     promise: (): PromiseConnection =>
       Object.assign(new PromisePoolConnection(client), {
-        query: (...given: readonly unknown[]) => ask('query', given),
-        execute: (...given: readonly unknown[]) => ask('execute', given),
+        query: (...args: readonly unknown[]) => send('query', args),
+        execute: (...args: readonly unknown[]) => send('execute', args),
       }),
     ...{ release, destroy: release, close: release, [Symbol.dispose]: release },
     end(callback?: Done): void {

@@ -10,11 +10,11 @@ import { BranchSession } from './session.ts'
 /** A branch, which may still be opening. */
 type OpeningSession = BranchSession | Promise<BranchSession>
 
-type Method = (...given: readonly unknown[]) => unknown
+type Method = (...args: readonly unknown[]) => unknown
 
 /** The methods by which a pool lends connections, as they work in a branch. */
 type BranchMethods = Readonly<
-  Record<'getConnection' | ClientMethod, (session: OpeningSession, given: readonly unknown[]) => unknown>
+  Record<'getConnection' | ClientMethod, (session: OpeningSession, args: readonly unknown[]) => unknown>
 >
 
 /** Takes a client of the branch. */
@@ -25,25 +25,25 @@ export async function takeClient(session: OpeningSession): Promise<BranchClient>
   return client
 }
 
-function ask(session: OpeningSession, method: ClientMethod, given: readonly unknown[]): Promise<Answer> {
-  const { callback: _, ...call } = readCall(method, given)
+function send(session: OpeningSession, method: ClientMethod, args: readonly unknown[]): Promise<Answer> {
+  const { callback: _, ...call } = readCall(method, args)
   // At once, or the operation would not await it.
-  return session instanceof Promise ? session.then((opened) => opened.askOnce(call)) : session.askOnce(call)
+  return session instanceof Promise ? session.then((opened) => opened.runOnce(call)) : session.runOnce(call)
 }
 
 const withCallbacks: BranchMethods = {
-  getConnection(session, given) {
-    const callback = given.at(-1) as (error: unknown, client?: BranchClient) => void
+  getConnection(session, args) {
+    const callback = args.at(-1) as (error: unknown, client?: BranchClient) => void
     void takeClient(session).then((client) => callback(null, client), callback)
   },
-  query: (session, given) => new BranchCommand(ask(session, 'query', given), readCall('query', given).callback),
-  execute: (session, given) => new BranchCommand(ask(session, 'execute', given), readCall('execute', given).callback),
+  query: (session, args) => new BranchCommand(send(session, 'query', args), readCall('query', args).callback),
+  execute: (session, args) => new BranchCommand(send(session, 'execute', args), readCall('execute', args).callback),
 }
 
 const withPromises: BranchMethods = {
   getConnection: async (session) => (await takeClient(session)).promise(),
-  query: (session, given) => ask(session, 'query', given),
-  execute: (session, given) => ask(session, 'execute', given),
+  query: (session, args) => send(session, 'query', args),
+  execute: (session, args) => send(session, 'execute', args),
 }
 
 /** The pool for the option `db`. It never connects. */
@@ -56,15 +56,14 @@ export function poolOf(session: BranchSession): Pool {
 
 const joined = new WeakSet<object>()
 
-/** Gives code that asks a pool of the service for a connection the branch that `find` returns, if there is one. */
+/** Makes a pool of the service lend clients of the branch that `find` returns, if there is one. */
 export function joinPool(pool: ServicePool, find: () => OpeningSession | undefined): void {
   const core = corePoolOf(pool)
   if (!joined.has(core)) {
-    const promise = Reflect.get(core, 'promise') as (...given: readonly unknown[]) => PromisePool
+    const promise = Reflect.get(core, 'promise') as (...args: readonly unknown[]) => PromisePool
     const releaseConnection = Reflect.get(core, 'releaseConnection') as Method
     Object.assign(core, {
-      promise: (...given: readonly unknown[]) =>
-        replaceMethods(Reflect.apply(promise, core, given), withPromises, find),
+      promise: (...args: readonly unknown[]) => replaceMethods(Reflect.apply(promise, core, args), withPromises, find),
       releaseConnection: (client: unknown) =>
         isBranchClient(client) ? client.release() : Reflect.apply(releaseConnection, core, [client]),
     })
@@ -77,16 +76,16 @@ function replaceMethods(pool: object, methods: BranchMethods, find: () => Openin
   if (joined.has(pool)) return pool
   joined.add(pool)
   for (const [name, inBranch] of Object.entries(methods)) {
-    const own = Reflect.get(pool, name) as Method
-    Reflect.set(pool, name, (...given: readonly unknown[]): unknown => {
+    const original = Reflect.get(pool, name) as Method
+    Reflect.set(pool, name, (...args: readonly unknown[]): unknown => {
       const session = find()
-      return session ? inBranch(session, given) : Reflect.apply(own, pool, given)
+      return session ? inBranch(session, args) : Reflect.apply(original, pool, args)
     })
   }
   return pool
 }
 
-/** The branch of the code that asks a database object of the service for a connection. */
+/** The branch of the code that requests a connection from a database object of the service. */
 export class CallerBranch extends SqlCallerBranch<BranchSession, BranchClient> {
   constructor() {
     super({

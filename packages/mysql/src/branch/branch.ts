@@ -1,3 +1,5 @@
+// A branch on MySQL or MariaDB, from XA START to its vote. The vote becomes durable in `prepare`: `#writeRow` writes the journal row, and `#endXa` sends
+// XA PREPARE. server/flush-settings.ts checks that the server flushes it, and end-prepared.ts applies the outcome.
 import type {
   BranchKey,
   BranchNote,
@@ -148,15 +150,15 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
   }
 
   async endReadOnly(): Promise<ReadOnlyResult> {
-    return this.#end.ask(async () => {
-      this.#sql.end() // nothing may be written after the question
-      if (this.#sql.left === undefined && (await this.#findEffects())) return { kind: 'written' }
+    return this.#end.inspect(async () => {
+      this.#sql.end() // nothing may be written after this check
+      if (this.#sql.refusal === undefined && (await this.#findEffects())) return { kind: 'written' }
       return this.#end.by(async () => (await this.#findRefusal()) ?? this.#endRead())
     })
   }
 
   async prepare(note: BranchNote): Promise<PrepareResult> {
-    const isKept = note.serializable === true || note.calls !== undefined
+    const needsRow = note.serializable === true || note.calls !== undefined
     if (
       note.othersMayLock &&
       this.#sql.sharesLocks &&
@@ -164,15 +166,15 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
       !this.#connection.locksReads
     )
       return this.#end.by(async () => (await this.#findRefusal()) ?? this.#refuseWith(sharedLocks))
-    const prepared = await this.#endBy(note, { mode: 'logged', isKept, last: 'prepare' }, 'prepared')
+    const prepared = await this.#endBy(note, { mode: 'logged', needsRow, last: 'prepare' }, 'prepared')
     if (prepared.kind !== 'prepared') return prepared
     this.#context.noteName(note, this.#xa)
     return this.#sql.wrote || note.calls !== undefined ? prepared : { ...prepared, locksOnly: true }
   }
 
   async commit(note: CommitNote): Promise<CommitResult> {
-    const isKept = note.rowAlways || note.calls !== undefined
-    return this.#endBy(note, { mode: 'lone', isKept, last: 'commit' }, 'committed')
+    const needsRow = note.rowAlways || note.calls !== undefined
+    return this.#endBy(note, { mode: 'lone', needsRow, last: 'commit' }, 'committed')
   }
 
   async takeCall(of: CallTry, withinMs: number): Promise<DeletedCall | undefined> {
@@ -191,8 +193,8 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
   }
 
   /**
-   * Deletes calls that are kept here for another participant, and returns them. For that the transaction begins again, at READ COMMITTED: otherwise the gaps of calls
-   * that another branch has deleted meanwhile would be locked until the outcome, and nobody could write any there.
+   * Deletes calls that are stored here for another participant, and returns them. The transaction restarts at READ COMMITTED. Otherwise the gaps
+   * of calls that another branch has deleted meanwhile would be locked until the outcome, and no session could insert calls there.
    * @throws what the database throws
    */
   async takeCalls(keys: readonly CallKey[]): Promise<readonly PassedCall[]> {
@@ -215,7 +217,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     if (this.#sql.keepsLocks || !this.#sql.hasRead) return this.#sql.keepsLocks
     const found = await attempt(hasTriedToWrite(this.#connection))
     this.#isConfirmedReader = found === false
-    return found !== false // if the server does not tell, the branch is prepared
+    return found !== false // if the query fails, the branch is prepared
   }
 
   /** Without `autocommit`, what follows a failed XA START is in a transaction that is never committed. */
@@ -236,13 +238,13 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
 
   #endBy<K extends string>(
     note: BranchNote,
-    { mode, isKept, last }: { readonly mode: Mode; readonly isKept: boolean; readonly last: 'prepare' | 'commit' },
+    { mode, needsRow, last }: { readonly mode: Mode; readonly needsRow: boolean; readonly last: 'prepare' | 'commit' },
     success: K,
   ): Promise<Ended<K>> {
     return this.#end.by(async (): Promise<Ended<K>> => {
       const refused = await this.#findRefusal()
       if (refused !== undefined) return refused
-      if (!isKept && !(await this.#findEffects())) return this.#endRead()
+      if (!needsRow && !(await this.#findEffects())) return this.#endRead()
       return (await this.#writeRow(note, mode)) ?? (await this.#complete(last, success))
     })
   }
@@ -257,7 +259,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
       return { kind: success }
     }
     // Whether it has succeeded is only certain if the branch can still be rolled back. Not so once MariaDB may have prepared a one-phase commit: a crash could undo
-    // the rollback, and the branch would be committed by the instance that meets it.
+    // the rollback, and the branch would be committed by the instance that finds it.
     const undone =
       this.#connection.lost || this.#isDecided
         ? ended
@@ -291,9 +293,9 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
   /** Rolls the branch back if it cannot be committed, whatever it has done. */
   async #findRefusal(): Promise<Refused | undefined> {
     const begun = await attempt(this.#begun) // outside of a transaction the row would be committed by itself
-    if (this.#context.library !== undefined) await this.#sql.allAsked()
-    const failed = begun instanceof Error ? reasonOf(begun) : this.#connection.lost ? lostBefore : undefined
-    const why = this.#sql.left ?? failed ?? (await this.#findHiddenCommand())
+    if (this.#context.library !== undefined) await this.#sql.waitForUnsentQueries()
+    const failed = begun instanceof Error ? reasonOf(begun) : this.#connection.lost ? connectionLost : undefined
+    const why = this.#sql.refusal ?? failed ?? (await this.#findHiddenCommand())
     if (why === undefined) {
       this.#sql.shared.beforeCommit()
       return undefined
@@ -318,7 +320,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
       this.#connection.reset() // which rolls back; the server's reply has already shown that the session lasted until the end
       return { kind: 'read-only' }
     }
-    return (await this.#rollBack()) ? { kind: 'read-only' } : { kind: 'refused', reason: lostBefore }
+    return (await this.#rollBack()) ? { kind: 'read-only' } : { kind: 'refused', reason: connectionLost }
   }
 
   /**
@@ -333,10 +335,10 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     if (written instanceof Error) return this.#afterRow(written, note.id)
     if (written !== 1) {
       await this.#rollBack()
-      return { kind: 'refused', reason: flushesNoMore }
+      return { kind: 'refused', reason: stoppedFlushing }
     }
-    const unkept = await this.#writeCalls(note.calls, { group: groupOf(note.id), trace: note.trace })
-    if (unkept !== undefined) return unkept
+    const refusal = await this.#writeCalls(note.calls, { group: groupOf(note.id), trace: note.trace })
+    if (refusal !== undefined) return refusal
     const isPresent = connection.isolation === 'READ-COMMITTED' || connection.isolation === 'READ-UNCOMMITTED'
     const expired = await attempt(
       isPresent ? isExpired(connection, participant, note.id) : this.#context.isExpired(note.id),
@@ -407,17 +409,17 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
 
 /** Creates the library's object when an operation first uses it, since that may cost more than a statement. */
 function withLibrary(sql: BranchSession, make: (pool: Pool) => unknown): { readonly sql: Sql; readonly db: unknown } {
-  let made: { readonly db: unknown } | undefined
+  let created: { readonly db: unknown } | undefined
   return {
     sql,
     get db() {
-      made ??= { db: make(poolOf(sql)) }
-      return made.db
+      created ??= { db: make(poolOf(sql)) }
+      return created.db
     },
   }
 }
 
-const lostBefore = reason(
+const connectionLost = reason(
   reasonCodes.resourceRefused,
   'The connection to the database was lost before the branch was prepared.',
   true,
@@ -438,7 +440,7 @@ const sharedLocks = reason(
   false,
 )
 
-const flushesNoMore = reason(
+const stoppedFlushing = reason(
   reasonCodes.resourceRefused,
   'The server no longer flushes each commit (innodb_flush_log_at_trx_commit or sync_binlog is not 1), so the branch would not survive a power cut. Set both to 1.',
   true,

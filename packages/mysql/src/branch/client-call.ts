@@ -27,14 +27,14 @@ export function readCall(
 ): ClientCall & { readonly callback: Callback | undefined } {
   const options = (typeof statement === 'string' ? { sql: statement } : statement) as QueryOptions
   const [values] = others
-  const given = others.find((one): one is Callback => typeof one === 'function')
+  const callback = others.find((one): one is Callback => typeof one === 'function')
   // A pool passes on a command that it has made, with the callback inside.
   const { onResult } = options as { readonly onResult?: Callback }
   return {
     method,
     options,
     ...(values !== undefined && typeof values !== 'function' && { values }),
-    callback: given ?? onResult,
+    callback: callback ?? onResult,
   }
 }
 

@@ -1,3 +1,4 @@
+// Phase two: applies the outcome to a prepared branch with XA COMMIT or XA ROLLBACK, and writes tombstones.
 import type { BranchKey } from '@verdict/participant'
 import type { Digest, TransactionId } from '@verdict/protocol'
 import { afterTombstone, type Ending, type FinishResult, type TombstoneResult, throwStoreError } from '@verdict/sql'
@@ -16,8 +17,8 @@ export async function finish(
   ending: Ending,
 ): Promise<FinishResult> {
   const { id, digest } = key
-  const known = ending === 'discarded' ? undefined : branches.takeName(key)
-  const xa = known ?? (await findName(connection, branches, key, ending))
+  const remembered = ending === 'discarded' ? undefined : branches.takeName(key)
+  const xa = remembered ?? (await findName(connection, branches, key, ending))
   if (xa === 'absent' || xa === 'busy') return xa
   try {
     const ended = await branches.end(connection, xa, ending === 'committed' ? 'commit' : 'rollback')
@@ -50,7 +51,7 @@ async function findName(
   return xa
 }
 
-/** @throws Error if MariaDB has only said that it committed a transaction whose session had just ended */
+/** @throws Error if MariaDB has falsely reported that it committed a transaction whose session had just ended */
 async function proveCommit(
   connection: Connection,
   branches: PreparedBranches,

@@ -1,6 +1,6 @@
 import type { Connection } from '../connection/connection.ts'
 
-// The text of a statement does not show what a view, a function or a procedure does, so the server is asked.
+// The text of a statement does not show what a view, a function or a procedure does, so the server is queried.
 
 /** The setting with which the server tracks what a transaction does. A branch applies it before XA START. */
 export const trackTransaction = `session_track_transaction_info = 'STATE'`
@@ -37,7 +37,7 @@ export async function hasTriedToWrite(connection: Connection): Promise<boolean> 
 }
 
 /**
- * Finds out whether a procedure has tried to control a transaction of its own. These statements fail inside an XA transaction, but a handler of the
+ * Finds out whether a procedure has tried to control its own transaction. These statements fail inside an XA transaction, but a handler of the
  * procedure can hide the error. Transaction commands of the application never reach the server, so they are not counted.
  * @throws what the database throws
  */

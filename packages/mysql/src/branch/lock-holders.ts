@@ -4,7 +4,7 @@ import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import type { ServerKind } from '../server/server-kind.ts'
 
-// The server tells of locks only to users with more rights than a service needs: PROCESS, and in MySQL SELECT on `data_locks` and `data_lock_waits` of
+// The server shows locks only to users with more rights than a service needs: PROCESS, and in MySQL SELECT on `data_locks` and `data_lock_waits` of
 // performance_schema. Without them, and while that is off, an error names no holder.
 
 // The session is taken from the transaction, where it is 0 for a prepared one. MySQL's list of locks has the session that took the lock, which may work for
@@ -40,22 +40,24 @@ interface FoundHolder extends FoundSession {
   readonly mode: string
 }
 
-/** What the server tells of the locks that the session of a branch waits for. */
+/** Inspects the locks that the session of a branch waits for. */
 export function lockInspector(
   { id }: Connection,
   owners: SessionOwners,
-  ask: SessionPools<Connection>['explain'],
+  explain: SessionPools<Connection>['explain'],
 ): LockInspector {
   return {
     holdersNow: () =>
-      ask(async (looker) => {
-        const found = await looker.query<FoundHolder>(selectHolders[looker.kind], [id, maxLockHolders])
+      explain(async (lookupSession) => {
+        const found = await lookupSession.query<FoundHolder>(selectHolders[lookupSession.kind], [id, maxLockHolders])
         return found.map(({ what, mode, ...holder }) => describe(what, mode, holder, owners))
       }),
     async holdersBehind(error, last) {
       const number = errorNumber(error)
       if (number === errorNumbers.lockTimeout) return last
-      return number === errorNumbers.deadlock ? ask((looker) => holdersInDeadlock(looker, id, owners)) : []
+      return number === errorNumbers.deadlock
+        ? explain((lookupSession) => holdersInDeadlock(lookupSession, id, owners))
+        : []
     },
   }
 }
@@ -73,11 +75,11 @@ function describe(what: string, mode: string, holder: FoundSession, owners: Sess
 
 /** The session that blocked the victim of the last deadlock. InnoDB describes two transactions of it, with their sessions and the locks that they wait for. */
 async function holdersInDeadlock(
-  looker: Connection,
+  lookupSession: Connection,
   victim: number,
   owners: SessionOwners,
 ): Promise<readonly LockHolder[]> {
-  const [status] = await looker.query<{ Status: string }>('show engine innodb status')
+  const [status] = await lookupSession.query<{ Status: string }>('show engine innodb status')
   const [, report = ''] = /^LATEST DETECTED DEADLOCK$([\s\S]*?)^TRANSACTIONS$/m.exec(status?.Status ?? '') ?? []
   const parts = report.split(/^\*\*\* \(\d+\) TRANSACTION:$/m).slice(1)
   const transactions = parts.map((text) => ({
@@ -87,7 +89,7 @@ async function holdersInDeadlock(
   const [, table = '', mode = ''] = transactions.find(({ session }) => session === victim)?.waitsFor ?? []
   const others = table === '' ? [] : transactions.filter(({ session }) => session !== victim)
   if (others.length === 0) return []
-  const sessions = await looker.query<FoundSession>(
+  const sessions = await lookupSession.query<FoundSession>(
     'select id as session, user, host from information_schema.processlist where id in (?)',
     [others.map(({ session }) => String(session))],
   )

@@ -16,7 +16,7 @@ import { firstWord, isPlainRead, labelOf, transactionCommand } from './statement
 
 const methods: readonly ClientMethod[] = ['query', 'execute']
 
-type Method = (this: Connection, ...given: readonly unknown[]) => unknown
+type Method = (this: Connection, ...args: readonly unknown[]) => unknown
 
 const patched = new WeakSet<object>()
 
@@ -45,9 +45,9 @@ function connectionPrototypes(): ReadonlySet<object> {
 function patch(prototype: object, name: ClientMethod): void {
   const method = Reflect.get(prototype, name) as Method
   if (patched.has(method)) return
-  const checked: Method = function (...given) {
-    if (isSession(this)) return Reflect.apply(method, this, given)
-    const { options, callback } = readCall(name, given)
+  const checked: Method = function (...args) {
+    if (isSession(this)) return Reflect.apply(method, this, args)
+    const { options, callback } = readCall(name, args)
     const text = String(options.sql)
     const error = checkOutsideQuery(() => ({
       endpoints: endpointsOfClient(this),
@@ -56,7 +56,7 @@ function patch(prototype: object, name: ClientMethod): void {
       command: commandOf(text),
       remedies,
     }))
-    return error ? new BranchCommand(Promise.reject(error), callback) : Reflect.apply(method, this, given)
+    return error ? new BranchCommand(Promise.reject(error), callback) : Reflect.apply(method, this, args)
   }
   patched.add(checked)
   Reflect.set(prototype, name, checked)
@@ -71,6 +71,6 @@ const remedies: OutsideRemedies = {
   refused:
     'If a transaction of the library surrounds verdict.transaction, remove it. If you use a second pool, use the one that was given to mysql(…). Use outside(() => …) for a statement that should commit separately.',
   operation: 'Use the sql or db that the operation receives, or currentSession(resource) in nested code.',
-  function:
+  callback:
     'To include the statement in the transaction, pass the pool that sends it to mysql(…). If the statement should commit separately, wrap it in outside(() => …).',
 }

@@ -8,13 +8,13 @@ import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { operations } from '../tracing.ts'
 
 // MariaDB ties a prepared transaction to the session that prepared it. Another session gets XAER_NOTA while that one lives. If the session is reset, or the
-// transaction is ended in the moment in which the session closes, the server says that all is well, and keeps the rows locked until it restarts. So the session
-// is neither reset nor reused before the outcome, and it holds a lock under the name of the transaction: who gets no owner of that lock knows that it has gone.
+// transaction is ended in the moment in which the session closes, the server reports success, and keeps the rows locked until it restarts. So the session
+// is neither reset nor reused before the outcome, and it holds a lock under the name of the transaction: if that lock has no owner, the session has ended.
 
 const killPauseMs = 50
-const partingMs = 250 // how long after its session a transaction can be ended by others; one in a thousand needs a moment
+const detachDelayMs = 250 // how long after its session a transaction can be ended by others; one in a thousand needs a moment
 
-const maxNames = 10_000 // the server is asked for those of older branches
+const maxNames = 10_000 // the names of older branches are read from the server
 
 interface Tied {
   readonly connection: Connection
@@ -39,7 +39,7 @@ export class PreparedBranches {
     this.#names.set(textOf(key), xa)
   }
 
-  /** The name of a branch that this instance has prepared. It is told once: if the branch does not end by it, the server knows why. */
+  /** The name of a branch that this instance has prepared. It is returned only once, so a retry looks the branch up at the server. */
   takeName(key: BranchKey): string | undefined {
     const name = this.#names.get(textOf(key))
     this.#names.delete(textOf(key))
@@ -53,7 +53,7 @@ export class PreparedBranches {
   }
 
   /**
-   * Ends a prepared transaction. Returns `false` if that is being done already, and `unproven` if MariaDB may only have said so.
+   * Ends a prepared transaction. Returns `false` if that is being done already, and `unproven` if MariaDB may have reported success falsely.
    * @throws what the database throws, XAER_NOTA among it
    */
   async end(connection: Connection, xa: string, end: 'commit' | 'rollback'): Promise<boolean | 'unproven'> {
@@ -81,7 +81,7 @@ export class PreparedBranches {
       await within(endTimeoutMs, connection, () => connection.query(command, [], operation))
     } catch (error) {
       tied.isEnding = false
-      // By hand somebody has ended it. After any other error it is still tied to its session.
+      // An operator has ended it manually. After any other error it is still tied to its session.
       if (errorNumber(error) !== errorNumbers.unknownBranch) throw error
       connection.destroy()
       throw error
@@ -106,7 +106,7 @@ async function untie(connection: Connection, xa: string): Promise<void> {
   for (;;) {
     const owner = await ownerOf(connection, xa)
     if (owner !== null) await connection.query(`kill connection ${owner}`).catch(unlessGone)
-    await pause(owner === null ? partingMs : killPauseMs)
+    await pause(owner === null ? detachDelayMs : killPauseMs)
     if (owner === null) return
   }
 }

@@ -129,7 +129,7 @@ export class BranchSession implements Sql, ClientSession {
   #wrote = false
   #keepsLocks = false
   #hasRead = false
-  /** Whether all statements were plain reads or settings, as far as their text tells. */
+  /** Whether all statements were plain reads or settings, as far as their text shows. */
   #hasOnlyRead = true
   #sharesLocks = false
   #failure: Error | undefined
@@ -193,13 +193,13 @@ export class BranchSession implements Sql, ClientSession {
   }
 
   /** Why the branch must be refused. */
-  get left(): Reason | undefined {
-    const left = this.#shared.refusal ?? this.#work.left ?? (this.#failure && reasonOf(this.#failure))
-    return left ?? (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
+  get refusal(): Reason | undefined {
+    const refusal = this.#shared.refusal ?? this.#work.left ?? (this.#failure && reasonOf(this.#failure))
+    return refusal ?? (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
   }
 
   /** Resolves once a library has sent the statements that its operation started without waiting, which takes some promises. */
-  async allAsked(): Promise<void> {
+  async waitForUnsentQueries(): Promise<void> {
     await new Promise(timers.setImmediate)
   }
 
@@ -214,30 +214,32 @@ export class BranchSession implements Sql, ClientSession {
     statement: string | QueryOptions,
     values?: QueryOptions['values'],
   ): Promise<[result: T, fields: FieldPacket[]]> {
-    return this.#ask('query', statement, values)
+    return this.#runText('query', statement, values)
   }
 
   execute<T extends QueryResult>(
     statement: string | QueryOptions,
     values?: unknown,
   ): Promise<[result: T, fields: FieldPacket[]]> {
-    return this.#ask('execute', statement, values)
+    return this.#runText('execute', statement, values)
   }
 
-  #ask<T>(
+  #runText<T>(
     method: ClientCall['method'],
     statement: string | QueryOptions,
     values: unknown,
   ): Promise<[T, FieldPacket[]]> {
     const options = typeof statement === 'string' ? { sql: statement } : statement
-    return this.ask({ method, options, ...(values !== undefined && { values }) }) as Promise<unknown> as Promise<
-      [T, FieldPacket[]]
-    >
+    return this.runStatement({
+      method,
+      options,
+      ...(values !== undefined && { values }),
+    }) as Promise<unknown> as Promise<[T, FieldPacket[]]>
   }
 
   /** @param client a client of the branch's pool, on which a library may begin a transaction */
-  ask(given: ClientCall, client?: object): Promise<Answer> {
-    const call = withCopiedValues(given)
+  runStatement(original: ClientCall, client?: object): Promise<Answer> {
+    const call = withCopiedValues(original)
     const run = (sender: object | undefined): Promise<Answer> =>
       this.#shared.run(sender, (turnOf) => this.#run(call, client, turnOf))
     if (this.#shared.isListener(client)) return run(client)
@@ -247,9 +249,9 @@ export class BranchSession implements Sql, ClientSession {
     )
   }
 
-  /** Runs a statement of `pool.query`. It has a client of its own, which needs a turn only if the pool has listeners. */
-  askOnce(given: ClientCall): Promise<Answer> {
-    const call = withCopiedValues(given)
+  /** Runs a statement of `pool.query`. It has a separate client, which needs a turn only if the pool has listeners. */
+  runOnce(original: ClientCall): Promise<Answer> {
+    const call = withCopiedValues(original)
     const run = (sender?: object): Promise<Answer> => this.#shared.run(sender, (turnOf) => this.#run(call, {}, turnOf))
     return this.#work.ask(`«${labelOf(call.options.sql)}»`, () =>
       this.#shared.hasListeners ? this.#shared.withClient(clientOf(this), run) : run(),
@@ -258,7 +260,7 @@ export class BranchSession implements Sql, ClientSession {
 
   /** A client is about to be used. */
   async acquire(client: object): Promise<void> {
-    if (!this.#ended) await this.#shared.acquire(client) // afterwards its statement is refused, which tells more
+    if (!this.#ended) await this.#shared.acquire(client) // afterwards its statement is refused, with a more helpful error
   }
 
   release(client: object): void {
@@ -348,7 +350,7 @@ export class BranchSession implements Sql, ClientSession {
       await this.#connection.begin([...this.#restart, ...this.#savepoints.ids.map((id) => `savepoint ${id}`)])
       this.#snapshot?.renewed(client)
     } catch {
-      // A failed restart has closed the session, which the next statement reports. After a failed question the snapshot stays.
+      // A failed restart has closed the session, which the next statement reports. After a failed check the snapshot stays.
     } finally {
       this.#running -= 1
     }
@@ -414,7 +416,7 @@ function withCopiedValues(call: ClientCall): ClientCall {
   }
 }
 
-/** Whether a result, or one of several, tells of changed rows. */
+/** Whether a result, or one of several, reports changed rows. */
 function changesRows(result: unknown): boolean {
   if (Array.isArray(result)) return changesRows(result.at(-1)) // that of a procedure comes last
   return Number(Object(result).affectedRows) > 0

@@ -8,7 +8,7 @@ export const oldSnapshot: PoolDifference = {
     "Read with FOR UPDATE, or let the pool use READ COMMITTED: pool.on('connection', (one) => one.query('set session transaction isolation level read committed')).",
 }
 
-/** What a client's transaction would see on a connection of its own. */
+/** What a client's transaction would see on a separate connection. */
 interface TransactionView {
   /** Whether each of its reads would get a new snapshot. */
   readonly isReadCommitted: boolean

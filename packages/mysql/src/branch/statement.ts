@@ -1,7 +1,7 @@
 import type { Connection as Client, SqlValue } from 'mysql2'
 import type { ClientCall } from './client-call.ts'
 
-// What a statement does, as far as its text tells. Where that is not certain, it counts as one that may write: its branch is then prepared, which costs time
+// What a statement does, as far as its text shows. Where that is not certain, it counts as one that may write: its branch is then prepared, which costs time
 // and loses nothing.
 
 /** Blanks and comments in front of a statement, but for those that the server runs. */
@@ -24,7 +24,7 @@ export function isCommand(text: string): boolean {
 
 /** A command about the transaction of its connection. */
 export interface TransactionCommand {
-  readonly kind: 'begin' | 'commit' | 'roll back' | 'set' | 'release' | 'take back' | 'isolate' | 'xa'
+  readonly kind: 'begin' | 'commit' | 'roll back' | 'set' | 'release' | 'roll back to' | 'isolate' | 'xa'
   /** Of a savepoint, without quotes. Of an isolation, its level. */
   readonly name: string
 }
@@ -32,7 +32,7 @@ export interface TransactionCommand {
 const commands: readonly (readonly [RegExp, TransactionCommand['kind']])[] = [
   [/^(?:begin(?: work)?$|start transaction\b)/, 'begin'],
   [/^commit\b/, 'commit'],
-  [/^rollback(?: work)? to(?: savepoint)? (\S+)$/, 'take back'],
+  [/^rollback(?: work)? to(?: savepoint)? (\S+)$/, 'roll back to'],
   [/^rollback\b/, 'roll back'],
   [/^savepoint (\S+)$/, 'set'],
   [/^release savepoint (\S+)$/, 'release'],
@@ -58,7 +58,7 @@ export function transactionCommand(text: string): TransactionCommand | undefined
 
 const reads = /^[\s(]*(select|with|values|table|show|explain|describe|desc)\b/i
 
-/** Words that a statement needs to write, or to lock what it reads. Most are also there in harmless places, as in a text. */
+/** Words that a statement needs to write, or to lock what it reads. Most are also there in harmless positions, such as in a string. */
 const writes = /\b(insert|update|delete|replace|into|share|lock)\b/i
 
 /** Functions without effects. Any other one may be the service's own, or take a lock of the session. */
@@ -129,7 +129,7 @@ export function enablesAutocommit(text: string): boolean {
 
 const maxLabelLength = 60
 
-/** A label of a statement for people: its beginning, up to the first literal, and without numbers. */
+/** The label of a statement in messages: its beginning, up to the first literal, and without numbers. */
 export function labelOf(text: string): string {
   const [label = ''] = /^[^'"]{0,500}/.exec(text.trimStart()) ?? []
   const plain = label.replaceAll(/(?<![\w$`])\d[\w.]*/g, '…').replaceAll(/\s+/g, ' ')
@@ -157,7 +157,7 @@ export function filledText(client: Client, { method, options, values = options.v
 }
 
 function withoutLiterals(text: string): string {
-  return text.includes("'") ? text.replaceAll(quoted, (_, kept: string | undefined) => kept ?? "''") : text
+  return text.includes("'") ? text.replaceAll(quoted, (_, captured: string | undefined) => captured ?? "''") : text
 }
 
 function isLiteral(value: unknown): boolean {

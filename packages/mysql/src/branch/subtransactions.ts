@@ -56,42 +56,42 @@ export class Subtransactions {
   }
 
   #commit(client: object | undefined): readonly string[] {
-    const own = this.#ownOf(client, 'COMMIT')
+    const transaction = this.#transactionOf(client, 'COMMIT')
     if (client) this.#shared.noteCommit(client)
-    return this.#savepoints.release(own)
+    return this.#savepoints.release(transaction)
   }
 
   /** The open transaction of a client. */
-  #ownOf(client: object | undefined, command: string): Savepoint {
-    const own = client && this.#savepoints.find(client)
-    if (own === undefined) throw endsTransaction(command)
-    return own
+  #transactionOf(client: object | undefined, command: string): Savepoint {
+    const transaction = client && this.#savepoints.find(client)
+    if (transaction === undefined) throw endsTransaction(command)
+    return transaction
   }
 
   #rollBack(client: object | undefined): readonly string[] {
     // The server accepts a second ROLLBACK, and libraries send one after a failed COMMIT.
     if (client && this.#shared.mayRepeatRollback(client) && !this.#savepoints.find(client)) return []
-    let own: Savepoint
+    let transaction: Savepoint
     try {
-      own = this.#ownOf(client, 'ROLLBACK')
+      transaction = this.#transactionOf(client, 'ROLLBACK')
     } catch (error) {
       // If the operation ignored the error, it would commit what it wanted to roll back.
       if (error instanceof BranchMisuseError) this.#shared.refuse(error)
       throw error
     }
-    return rollBackTransaction(this.#savepoints, this.#shared, own)
+    return rollBackTransaction(this.#savepoints, this.#shared, transaction)
   }
 
   #runSavepoint(
-    kind: 'set' | 'release' | 'take back',
+    kind: 'set' | 'release' | 'roll back to',
     name: string,
     client: object | undefined,
   ): readonly string[] | undefined {
     if (kind === 'set') return this.#set(client, name)
-    const known = this.#savepoints.find(client, name)
-    if (known === undefined) return undefined // the server reports the error
-    if (kind === 'release') return this.#savepoints.release(known)
-    return rollBackToSavepoint(this.#savepoints, this.#shared, known)
+    const savepoint = this.#savepoints.find(client, name)
+    if (savepoint === undefined) return undefined // the server reports the error
+    if (kind === 'release') return this.#savepoints.release(savepoint)
+    return rollBackToSavepoint(this.#savepoints, this.#shared, savepoint)
   }
 
   #set(client: object | undefined, name?: string): readonly string[] {
@@ -99,11 +99,11 @@ export class Subtransactions {
   }
 
   /** The server chooses the isolation of a transaction when that begins. */
-  #isolate(asked: string): readonly string[] {
+  #isolate(requested: string): readonly string[] {
     const found = this.#isolation.replace('-', ' ').toLowerCase()
-    if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(asked)) return []
+    if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(requested)) return []
     throw new BranchMisuseError(
-      `A transaction inside the branch asks for the isolation ${asked}, but the branch has ${found}, and both are one transaction in the database. Set the level for each connection of the pool: pool.on('connection', (one) => one.query('set session transaction isolation level ${asked}')).`,
+      `A transaction inside the branch asks for the isolation ${requested}, but the branch has ${found}, and both are one transaction in the database. Set the level for each connection of the pool: pool.on('connection', (one) => one.query('set session transaction isolation level ${requested}')).`,
     )
   }
 }

@@ -4,7 +4,7 @@ import { connectionMessage, isBrokenUrl, isUrl, trimPart, urlEncoding } from '@v
 import type { ConnectionOptions } from 'mysql2'
 import { errorNumber, errorNumbers } from './server-error.ts'
 
-/** Where a database is, and who asks: what `createPool` of `mysql2` takes for that, under the same names. Where both are given, `uri` goes last. */
+/** The address of a database and the login, with the same option names as in `createPool` of `mysql2`. Separate options override `uri`. */
 export interface Address {
   /**
    * The direct address of the server, such as `mysql://user:password@host:port/database`. A proxy that shares
@@ -64,14 +64,14 @@ export function isAddressed(options: Address): boolean {
 
 /**
  * Checks an address before the first connection. Returns what is wrong with it, or undefined.
- * @param given the original options. One that is present but undefined was meant to name a database.
+ * @param original the original options. One that is present but undefined was meant to name a database.
  */
-export function faultInAddress(given: Address): string | undefined {
-  const { uri, host, password, database } = addressOf(given)
+export function faultInAddress(original: Address): string | undefined {
+  const { uri, host, password, database } = addressOf(original)
   if (uri === undefined && database === undefined) {
-    const named = (['uri', 'database'] as const).find((name) => name in given)
+    const named = (['uri', 'database'] as const).find((name) => name in original)
     if (named === undefined) return 'No database is named: expected uri, or host and database, or a pool of mysql2.'
-    return `No database is named: ${named} is ${given[named] === undefined ? 'undefined' : 'empty'}. Is ${named === 'uri' ? 'DATABASE_URL' : 'its variable'} set for this process?`
+    return `No database is named: ${named} is ${original[named] === undefined ? 'undefined' : 'empty'}. Is ${named === 'uri' ? 'DATABASE_URL' : 'its variable'} set for this process?`
   }
   if (password !== undefined && typeof password !== 'string') return `password is ${kindOf(password)}: expected a text.`
   if (isUrl(host)) return 'host is a URL: expected only the host name. Pass a URL as uri.'
@@ -98,15 +98,15 @@ const remedies: ReadonlyMap<number | string, string> = new Map<number | string, 
 ])
 
 /** The error for an unreachable database, with advice about its address. */
-export function unreached(error: unknown, place: string | undefined): ResourceUnfitError {
+export function unreached(error: unknown, endpoint: string | undefined): ResourceUnfitError {
   const cause = withoutSecrets(error)
-  const said = connectionMessage(cause)
+  const detail = connectionMessage(cause)
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   const remedy =
     remedies.get(errorNumber(error) ?? code) ??
     'Check that the server is running, and that uri, or host and port, point to it.'
   return new ResourceUnfitError(
-    `The database server${place === undefined ? '' : ` at ${place}`} could not be reached: ${said}. ${remedy}`,
+    `The database server${endpoint === undefined ? '' : ` at ${endpoint}`} could not be reached: ${detail}. ${remedy}`,
     { cause },
   )
 }

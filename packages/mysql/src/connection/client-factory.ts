@@ -23,7 +23,7 @@ export type ServicePool = Pool | PromisePool
 /** Returns a pool that makes connections as the service does at this moment: a password may have expired since the last one. */
 export type PoolSource = () => Promise<ServicePool | undefined>
 
-type Listener = (...given: readonly unknown[]) => unknown
+type Listener = (...args: readonly unknown[]) => unknown
 
 /** The pool behind one with promises. Any other one as it is. */
 export function corePoolOf(pool: ServicePool): Pool {
@@ -104,9 +104,11 @@ export class ClientFactory {
   #optionsOfPool(): ConnectionOptions {
     const config: unknown = this.#pool && Reflect.get(this.#pool.config, 'connectionConfig')
     if (config === undefined) return {}
-    const given = Object.entries(config as object).filter(([name, value]) => value !== undefined && !computed.has(name))
+    const entries = Object.entries(config as object).filter(
+      ([name, value]) => value !== undefined && !computed.has(name),
+    )
     const countsFound = (Number(Reflect.get(config as object, 'clientFlags')) & foundRows) !== 0
-    return { ...Object.fromEntries(given), ...(!countsFound && { flags: ['-FOUND_ROWS'] }) }
+    return { ...Object.fromEntries(entries), ...(!countsFound && { flags: ['-FOUND_ROWS'] }) }
   }
 
   /** The whole address, without what a pool has besides: that would lead to the pool's own server. */
@@ -145,12 +147,12 @@ class StatementRecord {
 
   constructor(client: Client) {
     this.#client = client
-    const own = { query: client.query.bind(client), execute: client.execute.bind(client) } as unknown as Client
+    const original = { query: client.query.bind(client), execute: client.execute.bind(client) } as unknown as Client
     const record =
       (method: ClientMethod) =>
-      (...given: readonly unknown[]): BranchCommand => {
-        const { callback, ...call } = readCall(method, given)
-        const answer = sendCall(own, call)
+      (...args: readonly unknown[]): BranchCommand => {
+        const { callback, ...call } = readCall(method, args)
+        const answer = sendCall(original, call)
         answer.catch(() => undefined) // looked at in the end
         this.#sent.push({ call, answer, isHandled: callback !== undefined })
         return new BranchCommand(answer, callback)

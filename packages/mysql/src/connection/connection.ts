@@ -43,7 +43,7 @@ export interface ConnectionSettings {
 }
 
 const connectTimeoutMs = 5_000 // as that of the driver, which ends with the handshake
-const goodbyeTimeoutMs = 1_000 // an idle server answers at once
+const closeTimeoutMs = 1_000 // an idle server answers at once
 
 interface Greeting extends FlushSettings {
   readonly id: number
@@ -55,9 +55,9 @@ interface Greeting extends FlushSettings {
 
 function greeting(kind: ServerKind): string {
   // MariaDB has `server_uid`, too, which changes with the network card.
-  const own =
+  const columns =
     kind === 'MySQL' ? '@@server_uuid as server, @@transaction_isolation' : '@@server_id as server, @@tx_isolation'
-  return `select connection_id() as id, ${own} as isolation, current_user() as user, database() as \`database\`, ${flushSettings}`
+  return `select connection_id() as id, ${columns} as isolation, current_user() as user, database() as \`database\`, ${flushSettings}`
 }
 
 /** What is sent after each reset. */
@@ -149,13 +149,13 @@ export class Connection implements PooledConnection {
   static async #connect(settings: ConnectionSettings, isSpare: boolean): Promise<Connection> {
     let client: Client | undefined
     try {
-      const made = settings.clients.make()
-      client = made
-      sessions.add(made)
-      made.on('error', () => undefined) // without a listener the end of the server would end this process
+      const created = settings.clients.make()
+      client = created
+      sessions.add(created)
+      created.on('error', () => undefined) // without a listener the end of the server would end this process
       const silent = new Error(`no answer within ${connectTimeoutMs} ms (a fixed time limit)`)
-      return await within(connectTimeoutMs, { destroy: () => streamOf(made).destroy(silent) }, () =>
-        Connection.#greet(made, settings, isSpare),
+      return await within(connectTimeoutMs, { destroy: () => streamOf(created).destroy(silent) }, () =>
+        Connection.#greet(created, settings, isSpare),
       )
     } catch (error) {
       if (client) streamOf(client).destroy()
@@ -166,19 +166,19 @@ export class Connection implements PooledConnection {
   static async #greet(client: Client, settings: ConnectionSettings, isSpare: boolean): Promise<Connection> {
     const { clients, sessionSettings, isForService, isDurable } = settings
     await new Promise<void>((resolve, reject) => client.connect((error) => (error ? reject(error) : resolve())))
-    const ask = async <Row>(text: string): Promise<Row | undefined> =>
-      ((await sendCall(client, ownCall(text)))[0] as Row[])[0]
-    const about = await ask<{ version: string }>('select version() as version')
+    const firstRow = async <Row>(text: string): Promise<Row | undefined> =>
+      ((await sendCall(client, internalCall(text)))[0] as Row[])[0]
+    const about = await firstRow<{ version: string }>('select version() as version')
     const version = about?.version ?? ''
     const kind = kindOfServer(version)
     const fault = faultInVersion(version)
     if (fault !== undefined) throw unfitServer(kind, fault)
-    const query = (text: string): Promise<Answer> => sendCall(client, ownCall(text))
+    const query = (text: string): Promise<Answer> => sendCall(client, internalCall(text))
     const reset = promisify(resetConnection.bind(undefined, client))
     const initial = isForService ? await readInitialState({ kind, query, reset }) : undefined
     for (const text of initial ? [setVariables(initial)] : sessionSettings) await query(text)
     const setup = { initial, ofListeners: isForService ? await clients.runConnectionListeners(client) : [] }
-    const greeted = await ask<Greeting>(greeting(kind))
+    const greeted = await firstRow<Greeting>(greeting(kind))
     if (greeted === undefined) throw new Error('broken invariant: a greeting has one row')
     if (greeted.id !== client.threadId) throw unfitServer(kind, behindProxy)
     if (greeted.database === null)
@@ -221,7 +221,7 @@ export class Connection implements PooledConnection {
     return this.#lost
   }
 
-  /** Calls back once the session has ended, whoever has ended it. A later call replaces the callback. */
+  /** Calls back once the session has ended, for any reason. A later call replaces the callback. */
   onClose(callback: () => void): void {
     this.#closed = callback
     if (streamOf(this.#client).destroyed) callback()
@@ -263,26 +263,26 @@ export class Connection implements PooledConnection {
     const onPacket = (bytes: Buffer): void => {
       packet = bytes
     }
-    await this.send({ ...ownCall(text), onPacket })
+    await this.send({ ...internalCall(text), onPacket })
     return packet
   }
 
   /** Sends a statement of Verdict's own, and returns its rows. With an `operation` it gets a span. */
   async query<Row extends object>(
     text: string,
-    values?: readonly OwnValue[],
+    values?: readonly InternalValue[],
     operation?: TracedStatement,
   ): Promise<Row[]> {
-    return (await this.#sendOwn(text, values, operation))[0] as Row[]
+    return (await this.#sendInternal(text, values, operation))[0] as Row[]
   }
 
   /** Sends a statement of Verdict's own, and returns the number of rows that it has changed. */
-  async change(text: string, values?: readonly OwnValue[], operation?: TracedStatement): Promise<number> {
-    return ((await this.#sendOwn(text, values, operation))[0] as { readonly affectedRows: number }).affectedRows
+  async change(text: string, values?: readonly InternalValue[], operation?: TracedStatement): Promise<number> {
+    return ((await this.#sendInternal(text, values, operation))[0] as { readonly affectedRows: number }).affectedRows
   }
 
-  async #sendOwn(text: string, values?: readonly OwnValue[], operation?: TracedStatement): Promise<Answer> {
-    const send = (): Promise<Answer> => this.send(ownCall(text, values))
+  async #sendInternal(text: string, values?: readonly InternalValue[], operation?: TracedStatement): Promise<Answer> {
+    const send = (): Promise<Answer> => this.send(internalCall(text, values))
     try {
       return await (operation === undefined ? send() : this.#tracing.traced(operation, send))
     } catch (error) {
@@ -324,7 +324,7 @@ export class Connection implements PooledConnection {
 
   /** Sends statements without which no later one may run: if one fails, the session is closed before the next is sent. */
   async begin(texts: readonly string[]): Promise<void> {
-    const answers = texts.map((text) => sendCall(this.#client, ownCall(text), () => this.destroy()))
+    const answers = texts.map((text) => sendCall(this.#client, internalCall(text), () => this.destroy()))
     await Promise.all(answers).catch(throwStoreError)
   }
 
@@ -346,12 +346,15 @@ export class Connection implements PooledConnection {
     if (initial === undefined) throw new Error('broken invariant: only sessions of branches are reset')
     // A function can change the role too, so a user with roles always gets SET ROLE. Any other user may have been granted a role since the session began.
     const role = initial.hasRoles || this.#hasSentCommands ? [initial.setRole] : []
-    return [...[setVariables(initial), ...role, `use ${this.database}`].map((text) => ownCall(text)), ...ofListeners]
+    return [
+      ...[setVariables(initial), ...role, `use ${this.database}`].map((text) => internalCall(text)),
+      ...ofListeners,
+    ]
   }
 
   async isLast(): Promise<boolean> {
-    const met = await exceededLimit(this, 1).catch(() => undefined)
-    return met !== undefined
+    const exceeded = await exceededLimit(this, 1).catch(() => undefined)
+    return exceeded !== undefined
   }
 
   /** Closes the session at once. Running statements fail, but the server may still complete what it has received. */
@@ -363,7 +366,7 @@ export class Connection implements PooledConnection {
   async end(): Promise<void> {
     if (this.#lost || this.#running > 0) return this.destroy()
     this.#lost = true
-    const timer = timers.setTimeout(() => this.destroy(), goodbyeTimeoutMs)
+    const timer = timers.setTimeout(() => this.destroy(), closeTimeoutMs)
     await new Promise((resolve) => this.#client.end(resolve))
     timers.clearTimeout(timer)
   }
@@ -397,7 +400,7 @@ function isOfConnection(error: unknown): boolean {
 }
 
 /** A value of Verdict's own statements. A text has no character that any `sql_mode` would have escaped: other texts are given as bytes. */
-export type OwnValue = string | number | boolean | null | Buffer | readonly (string | Buffer)[]
+export type InternalValue = string | number | boolean | null | Buffer | readonly (string | Buffer)[]
 
 interface Field {
   readonly type: string
@@ -405,7 +408,7 @@ interface Field {
 }
 
 /** How rows of Verdict's own statements are read, whatever the service has set: a number that came as a text would be taken for another one. */
-const ownTypes = {
+const internalTypes = {
   typeCast(field: Field, next: () => unknown): unknown {
     if (field.type !== 'LONGLONG') return next()
     const digits = field.string()
@@ -417,6 +420,6 @@ const ownTypes = {
 }
 
 /** A statement of Verdict's own. Its values are put in here, since the service may have its own rules for that. */
-function ownCall(text: string, values: readonly OwnValue[] = []): ClientCall {
-  return { method: 'query', isFormatted: true, options: { ...ownTypes, sql: format(text, values as SqlValue[]) } }
+function internalCall(text: string, values: readonly InternalValue[] = []): ClientCall {
+  return { method: 'query', isFormatted: true, options: { ...internalTypes, sql: format(text, values as SqlValue[]) } }
 }

@@ -19,8 +19,8 @@ import {
   withoutInput,
 } from './server-error.ts'
 
-/** Errors that a retry may not meet: of locks, of resources, and of operators. */
-const passing: ReadonlySet<number> = new Set([
+/** Errors after which a retry may succeed. They are caused by locks, by a lack of resources, or by an operator. */
+const transientErrors: ReadonlySet<number> = new Set([
   errorNumbers.tooManyConnections,
   errorNumbers.tooManyOfUser,
   errorNumbers.lockTimeout,
@@ -37,10 +37,10 @@ const passing: ReadonlySet<number> = new Set([
 ])
 
 /** Whether a retry may succeed. Other errors need an operator. */
-export function isPassing(error: Error): boolean {
+export function isTransient(error: Error): boolean {
   if (error instanceof ResourceUnfitError) return false
   const number = errorNumber(error)
-  return number === undefined || passing.has(number)
+  return number === undefined || transientErrors.has(number)
 }
 
 /** Causes that an operator can remove, by the number of the error. */
@@ -71,7 +71,7 @@ export function explain(error: unknown): Reason | undefined {
 }
 
 /** Whether an error has the number of another one in its fields, without having that one as its cause. */
-export function retells(error: unknown, original: Error): boolean {
+export function repeatsError(error: unknown, original: Error): boolean {
   if (typeof error !== 'object' || error === null) return false
   return Object.entries(error).some(([name, value]) => name === 'errno' && value === errorNumber(original))
 }
@@ -111,7 +111,7 @@ export function reasonOf(error: Error): Reason {
     }
   }
   const text = `The database refused${statementOf(error)} (error ${error.errno}): ${withoutInput(error)}.`
-  return reason(reasonCodes.resourceRefused, text, passing.has(error.errno))
+  return reason(reasonCodes.resourceRefused, text, transientErrors.has(error.errno))
 }
 
 function statementOf(error: ServerError): string {

@@ -50,7 +50,7 @@ export function errorNumber(error: unknown): number | undefined {
   return isServerError(error) ? error.errno : undefined
 }
 
-/** The name of the table, if the error says that one of Verdict's does not exist. */
+/** The name of the table, if the error reports that one of Verdict's does not exist. */
 export function missingTableOf(error: unknown): string | undefined {
   if (!isServerError(error) || error.errno !== errorNumbers.unknownTable) return undefined
   return /\.(verdict_(?:branch|floor|store|call|schedule))\b/.exec(error.message)?.[1]

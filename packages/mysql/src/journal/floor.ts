@@ -36,7 +36,7 @@ export const readFloors: StoreRequest<Connection, 'floors'> = async (connection,
 }
 
 /**
- * Whether an id is at or below the present floor. It is asked after each row that is written, so it also checks that the row went to the right journal.
+ * Whether an id is at or below the present floor. It is called after each row that is written, so it also checks that the row went to the right journal.
  * @throws ResourceUnfitError if the journal was replaced since the instance started (rule R9)
  */
 export async function isExpired(

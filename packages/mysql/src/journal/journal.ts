@@ -1,3 +1,4 @@
+// The journal row, which a branch writes in its own transaction just before it is prepared or committed (see branch/branch.ts).
 import { randomBytes } from 'node:crypto'
 import type { BranchNote, Mode } from '@verdict/participant'
 import type { Digest, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
@@ -5,7 +6,7 @@ import type { Connection } from '../connection/connection.ts'
 import { isFlushing } from '../server/flush-settings.ts'
 import { operations } from '../tracing.ts'
 
-const branchNameBytes = 10 // so many random ones never meet
+const branchNameBytes = 10 // enough that random names never collide
 
 /** The prefix of the names that a participant's prepared transactions have. No other one begins with it. */
 export function branchPrefix(participant: ParticipantName): string {
@@ -41,7 +42,7 @@ export interface JournalRow {
 }
 
 /**
- * Writes the row of a branch in its own transaction. Returns how many were written: none on a server that was told to flush no more.
+ * Writes the row of a branch in its own transaction. Returns how many were written: none on a server that no longer flushes its commits.
  */
 export function insertRow(
   connection: Connection,

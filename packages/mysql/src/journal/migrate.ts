@@ -16,7 +16,7 @@ const incomplete = 0
 
 const storeTable = 'verdict_store'
 
-/** Without one of these the database cannot tell which transactions have committed. */
+/** Without one of these the database cannot know which transactions have committed. */
 const journalTables: readonly string[] = ['verdict_branch', 'verdict_floor']
 
 const definitions: ReadonlyMap<string, string> = new Map(
@@ -76,7 +76,7 @@ async function findUnlisted(connection: Connection): Promise<readonly string[]> 
   return names.filter((table) => !listed.some(({ name }) => name === table))
 }
 
-/** Those of the tables of which the server says that they do not exist. The default is all of Verdict's. */
+/** Returns the tables that the server reports as missing. The default is all of Verdict's. */
 export async function findMissing(
   connection: Connection,
   names: Iterable<string> = definitions.keys(),
@@ -96,13 +96,13 @@ async function hasRows(connection: Connection, unlisted: readonly string[]): Pro
 }
 
 /** What the database keeps besides branches. */
-export interface KeptTables {
+export interface OutboxTables {
   readonly hasCalls: boolean
   readonly hasSchedules: boolean
 }
 
 /** Finds out whether the user may use the tables of deferred calls and schedules. If not, the participant runs without them. */
-export async function findKeptTables(connection: Connection): Promise<KeptTables> {
+export async function findOutboxTables(connection: Connection): Promise<OutboxTables> {
   // EXPLAIN needs the rights of its statement, and does not run it.
   const uses = (table: string): readonly string[] => [
     `explain insert into ${table} select * from ${table}`,

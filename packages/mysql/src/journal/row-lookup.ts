@@ -63,7 +63,7 @@ async function listPrepared(connection: Connection): Promise<readonly string[]> 
   return rows.map(({ data }) => String(data))
 }
 
-/** The row of an id in the form of the contract. What it says is durable. */
+/** The row of an id in the form of the contract. The state that it reports is durable. */
 export async function lookUp(connection: Connection, branches: PreparedBranches, id: TransactionId): Promise<Row> {
   const found = await findRow(connection, branches, id)
   if (!('row' in found)) return { state: found.kind }
@@ -76,7 +76,7 @@ export async function lookUp(connection: Connection, branches: PreparedBranches,
   return { state: 'prepared', digest, token, history: historyOf(connection, row), ...readResults(row) }
 }
 
-/** InnoDB shows a commit to others before it has flushed it. A commit of one's own is later in the log, and flushes all before it. */
+/** InnoDB shows a commit to others before it has flushed it. This commit comes later in the log, so it flushes all earlier ones. */
 export async function flush(connection: Connection): Promise<void> {
   await connection.query('update verdict_store set flushes = flushes + 1')
 }
@@ -101,7 +101,7 @@ interface HeldJournalRow {
  * not wait until it has caught up.
  *
  * Completes what was interrupted between the two steps of a commit on MariaDB. A deferred call has no row there. It was interrupted if its session has ended,
- * and would be passed by for ever otherwise.
+ * and would be skipped forever otherwise.
  */
 export async function listInDoubt(
   connection: Connection,

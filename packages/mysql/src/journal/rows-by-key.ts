@@ -1,10 +1,10 @@
 import type { ParticipantName } from '@verdict/protocol'
-import type { OwnValue } from '../connection/connection.ts'
+import type { InternalValue } from '../connection/connection.ts'
 
 /** A part of a statement, with its values. */
 export interface SqlPart {
   readonly text: string
-  readonly values: readonly OwnValue[]
+  readonly values: readonly InternalValue[]
 }
 
 const keyColumns = { verdict_branch: 'id', verdict_call: 'call_key' } as const

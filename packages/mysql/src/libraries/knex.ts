@@ -32,7 +32,7 @@ export const knex: DatabaseLibrary<PoolSource, CallerBranch> = databaseLibrary(
         `That is a Knex with the client ${client.driverName}, but mysql() requires the client mysql2.`,
       )
     const { connectionPool, pool: { afterCreate } = {} } = client.config
-    // A pool of mysql2 that Knex was given has listeners of its own, so it is joined itself.
+    // A pool of mysql2 that Knex was given has its own listeners, so it is joined itself.
     if (isPool(connectionPool)) joinServicePool(connectionPool, branch)
     else joinKnexPool(client, branch)
     const checkJoined = joinKnexClient(client, branch)

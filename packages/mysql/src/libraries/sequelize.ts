@@ -37,8 +37,8 @@ async function poolLike(sequelize: Sequelize): Promise<ServicePool> {
   const config = writeConfigOf(sequelize.connectionManager)
   await sequelize.runHooks('beforeConnect', config)
   const options = await new Promise<PoolOptions>((resolve, reject) => {
-    const createConnection = (given: PoolOptions): never => {
-      resolve(given)
+    const createConnection = (poolOptions: PoolOptions): never => {
+      resolve(poolOptions)
       throw new Error('only the options are needed')
     }
     connectBy(sequelize, { createConnection }).catch(reject)

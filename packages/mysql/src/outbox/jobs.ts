@@ -9,7 +9,7 @@ import {
   type TakenRow,
   triesAfter,
 } from '@verdict/sql'
-import type { Connection, OwnValue } from '../connection/connection.ts'
+import type { Connection, InternalValue } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
 import { type GapGuard, insertGapGuard } from './gap-guard.ts'
@@ -18,7 +18,7 @@ import { now, timestamp } from './time.ts'
 
 // The table `verdict_call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local transaction that
 // makes the call deletes it. Rows are only locked by their whole key. A search that locks may also lock other rows and the gaps between them, for a moment or until
-// the outcome: nobody could write calls there, and a try would pass its own call by.
+// the outcome: no session could insert calls there, and an attempt would skip its own call.
 
 /** A text as bytes: the operation may have changed the character set of the session, or the meaning of `\`. */
 function bytes(text: string): Buffer {
@@ -38,7 +38,7 @@ export async function insertCalls(
   if (calls.length === 0) return
   const time = `coalesce(?, ${now} + interval ? microsecond)`
   const row = `(?, ?, ?, ?, ?, ?, ${time}, ${time}, ?, ?)`
-  const values = calls.flatMap((call): readonly OwnValue[] => {
+  const values = calls.flatMap((call): readonly InternalValue[] => {
     const { key, operation, input, at, delayMs, leaseMs = 0, called, undo } = call
     const planned = [at ? timestamp(at) : null, delayMs === undefined ? null : microseconds(delayMs)]
     const isPlanned = called === undefined && (at !== undefined || delayMs !== undefined)
@@ -207,14 +207,14 @@ export function readTrace(trace: string | null): TraceContext | null {
   return trace === null ? null : (JSON.parse(trace) as TraceContext)
 }
 
-export const settleCall: StoreRequest<Connection, 'settle'> = async (connection, participant, of, to) => {
+export const recordAttempt: StoreRequest<Connection, 'settle'> = async (connection, participant, of, to) => {
   for (let retries = 0; ; retries += 1) {
-    if (await settleUnlessLocked(connection, participant, of, to)) return true
+    if (await recordUnlessLocked(connection, participant, of, to)) return true
     if (retries === maxLockRetries || !(await waitForRow(connection, participant, of))) return false
   }
 }
 
-async function settleUnlessLocked(
+async function recordUnlessLocked(
   connection: Connection,
   participant: ParticipantName,
   of: CallTry,

@@ -153,11 +153,11 @@ interface QueueHead extends Run<GroupId, string> {
   readonly tries: number
 }
 
-function isAsked({ groups, operations }: DueOptions, { major, minor }: Run<GroupId, string>): boolean {
+function isRequested({ groups, operations }: DueOptions, { major, minor }: Run<GroupId, string>): boolean {
   return groups.includes(major) && operations.includes(minor)
 }
 
-/** Returns the earliest call of every queue that the poll has asked for, and those of at least `limit` other queues if there are so many. */
+/** Returns the earliest call of every queue that the poll has requested, and those of at least `limit` other queues if there are so many. */
 async function listHeads(
   connection: Connection,
   participant: ParticipantName,
@@ -174,14 +174,14 @@ async function listHeads(
     minor: of.operations.find((name) => isSameName(name, head.minor)) ?? head.minor,
   }))
   if (heads.length < maxRuns) return heads
-  const asked = of.groups.flatMap((group) =>
+  const requested = of.groups.flatMap((group) =>
     of.operations.map((operation) => ({
       text: `(select group_id as major, ? as minor, ${columns} from verdict_call force index (${queueIndex})
         where ${text} and group_id = ? and operation = ? order by due limit 1)`,
       values: [operation, ...values, group, operation],
     })),
   )
-  return [...(await queryAll<QueueHead>(connection, asked)), ...heads.filter((head) => !isAsked(of, head))]
+  return [...(await queryAll<QueueHead>(connection, requested)), ...heads.filter((head) => !isRequested(of, head))]
 }
 
 /** Counts the due calls of each of these queues, up to the limit. */
@@ -215,12 +215,12 @@ async function listQueues(
   const waiting = await heads(false)
   const begun = await heads(true)
   const interrupted = begun.some(isDue) ? (await withoutRunningCalls(connection, () => heads(true))).filter(isDue) : []
-  const runnable = waiting.filter((head) => isDue(head) && isAsked(of, head))
+  const runnable = waiting.filter((head) => isDue(head) && isRequested(of, head))
   const counts = await countDue(connection, participant, runnable, limit)
 
   const all = [...waiting, ...begun.filter((head) => !waiting.some((other) => isSameRun(head, other)))]
-  const others = all.filter((head) => !isAsked(of, head)).slice(0, limit)
-  const queues = [...all.filter((head) => isAsked(of, head)), ...others].map((head): CallQueue => {
+  const others = all.filter((head) => !isRequested(of, head)).slice(0, limit)
+  const queues = [...all.filter((head) => isRequested(of, head)), ...others].map((head): CallQueue => {
     const isOfQueue = (row: Run<GroupId, string>): boolean => isSameRun(head, row)
     const [first, stranded] = [waiting.find(isOfQueue), interrupted.find(isOfQueue)]
     return {
@@ -229,7 +229,7 @@ async function listQueues(
       ...(stranded && { interrupted: { key: stranded.key, tries: stranded.tries } }),
     }
   })
-  return { count: sumOf(counts, limit), hasInterrupted: interrupted.some((head) => isAsked(of, head)), queues }
+  return { count: sumOf(counts, limit), hasInterrupted: interrupted.some((head) => isRequested(of, head)), queues }
 }
 
 /** Without the queue index, a list of the queues would read every waiting call. So this only counts. */
@@ -267,7 +267,7 @@ function sumOf(rows: readonly { readonly count: number }[], limit: number): numb
   return Math.min(limit, sum)
 }
 
-export async function lookForCalls(
+export async function pollCalls(
   connection: Connection,
   participant: ParticipantName,
   of: DueOptions,
@@ -279,11 +279,11 @@ export async function lookForCalls(
     return { count: 0, hasInterrupted: false, isEmpty: true, failed: 0, dueForMs: 0, queues: [] }
   const due = await (hasQueueIndex ? listQueues : countWithoutQueues)(connection, participant, of, limit)
   const first = await listFirstCalls(connection, participant)
-  const own = first.filter(({ called, group }) => called === participant && of.groups.includes(group))
+  const local = first.filter(({ called, group }) => called === participant && of.groups.includes(group))
   return {
     ...due,
     isEmpty: false,
     failed: await countFailed(connection, participant, of.groups, limit),
-    dueForMs: Math.max(0, ...own.map((one) => one.dueForMs)),
+    dueForMs: Math.max(0, ...local.map((one) => one.dueForMs)),
   }
 }

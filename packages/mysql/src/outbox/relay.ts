@@ -7,7 +7,7 @@ import { deleteCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts
 import { listFirstCalls } from './polling.ts'
 import { msOf, now } from './time.ts'
 
-// Rows of `verdict_call` that this participant keeps for others. A branch deletes them, and the called participant writes them in the same transaction.
+// Rows of `verdict_call` that this participant stores for others. A branch deletes them, and the called participant writes them in the same transaction.
 
 /** The participants that due calls wait for. */
 export const findDestinations: StoreRequest<Connection, 'destinations'> = async (

@@ -1,7 +1,7 @@
 import type { ScheduleChange } from '@verdict/participant'
 import type { CallKey, ParticipantName } from '@verdict/protocol'
 import { groupSchedules, type SelectedSchedule, type StoreRequest } from '@verdict/sql'
-import type { Connection, OwnValue } from '../connection/connection.ts'
+import type { Connection, InternalValue } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { deleteCalls, insertCalls, lockFreeCalls } from './jobs.ts'
 import { msOf, now, timestamp } from './time.ts'
@@ -61,7 +61,7 @@ async function move(
 }
 
 /** Returns false if there is such a row. */
-async function insertRow(connection: Connection, values: readonly OwnValue[]): Promise<boolean> {
+async function insertRow(connection: Connection, values: readonly InternalValue[]): Promise<boolean> {
   try {
     const text = 'insert into verdict_schedule (participant, group_id, name, text, last) values (?, ?, ?, ?, ?)'
     await connection.query(text, values)
@@ -80,14 +80,14 @@ async function forgetFailed(
   connection: Connection,
   participant: ParticipantName,
   name: string,
-  kept: number,
+  retained: number,
 ): Promise<void> {
   const failed = { text: `state = 'failed' and begun = false`, values: [] }
   const old = await connection.query<{ key: CallKey }>(
     `select call_key as \`key\` from verdict_call
       where participant = ? and ${failed.text} and called = ? and operation = _utf8mb4 ? and call_key like '%:%'
       order by substring(call_key, locate('.', call_key)) desc limit ${forgottenAtOnce} offset ?`,
-    [participant, participant, Buffer.from(name), kept],
+    [participant, participant, Buffer.from(name), retained],
   )
   const found = old.map(({ key }) => key)
   // An operator may have had one tried again meanwhile.

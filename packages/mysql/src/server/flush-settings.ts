@@ -1,3 +1,4 @@
+// Checks that the server flushes XA PREPARE and commits, so that a vote survives a crash.
 import type { Fault } from '@verdict/sql'
 import type { ServerKind } from './server-kind.ts'
 

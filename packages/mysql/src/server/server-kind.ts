@@ -1,4 +1,4 @@
-/** The two kinds of server that the driver reaches, for people, too. */
+/** The two kinds of server that the driver reaches, as messages name them. */
 export type ServerKind = 'MySQL' | 'MariaDB'
 
 export function kindOfServer(version: string): ServerKind {
@@ -12,6 +12,6 @@ export function kindOfServer(version: string): ServerKind {
 export function faultInVersion(version: string): string | undefined {
   const [major = 0, minor = 0, patch = 0] = version.split(/\D/, 3).map(Number)
   const oldest = kindOfServer(version) === 'MySQL' ? [8, 0, 30] : [10, 11, 0]
-  const isOld = [major, minor, patch].reduce((order, part, place) => order || part - (oldest[place] ?? 0), 0) < 0
+  const isOld = [major, minor, patch].reduce((order, part, index) => order || part - (oldest[index] ?? 0), 0) < 0
   return isOld ? `The server's version is ${version}, expected ${oldest.join('.')} or later. Upgrade it.` : undefined
 }

@@ -7,7 +7,7 @@ import { readCall } from './client-call.ts'
 export interface ClientSession {
   readonly connection: { readonly client: pg.Client }
   /** Runs a statement of a client. */
-  askFor(client: object, statement: unknown, values: readonly unknown[] | undefined): Promise<unknown>
+  runForClient(client: object, statement: unknown, values: readonly unknown[] | undefined): Promise<unknown>
   /** Returns a client to the pool. */
   release(client: object, error?: unknown): void
   statusFor(client: object): string
@@ -26,7 +26,7 @@ export function clientOf(session: ClientSession): BranchClient {
   return Object.assign(client, {
     query(...call: readonly unknown[]): unknown {
       const { statement, values, reply } = readCall<object>(call)
-      const answer = session.askFor(client, statement, values)
+      const answer = session.runForClient(client, statement, values)
       if (!('submit' in Object(statement))) return reply(answer)
       answer.catch(() => undefined) // a cursor or a stream gets the refusal through its own interface
       return statement

@@ -43,8 +43,8 @@ export async function takeClient(session: OpeningSession): Promise<BranchClient>
 /** What `pool.query` does, in the branch. */
 export function queryIn(session: OpeningSession, call: readonly unknown[]): unknown {
   const { statement, values, reply } = readCall<Statement>(call)
-  const ask = (opened: BranchSession): Promise<unknown> => opened.ask(statement, values, {})
-  return reply(session instanceof Promise ? session.then(ask) : ask(session)) // at once, or the operation would not await it
+  const send = (opened: BranchSession): Promise<unknown> => opened.runStatement(statement, values, {})
+  return reply(session instanceof Promise ? session.then(send) : send(session)) // at once, or the operation would not await it
 }
 
 const sessions = new WeakMap<pg.Pool, BranchSession>()
@@ -63,7 +63,7 @@ const NoConnection = class {
   }
 } as unknown as new () => pg.ClientBase
 
-/** The branch of the code that asks a database object of the service for a connection. */
+/** The branch of the code that requests a connection from a database object of the service. */
 export class CallerBranch extends SqlCallerBranch<BranchSession, BranchClient> {
   constructor() {
     super({ isSession: (sql): sql is BranchSession => sql instanceof BranchSession, takeClient })

@@ -1,3 +1,5 @@
+// A branch on PostgreSQL, from BEGIN to its vote. The vote becomes durable in `prepare`, which sends the journal row and PREPARE TRANSACTION in one round
+// trip. server/durability.ts checks that the server flushes it, and end-prepared.ts applies the outcome.
 import type {
   BranchNote,
   CallTry,
@@ -94,7 +96,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   readonly #connection: Connection
   readonly #context: BranchContext
   readonly #end: BranchEnd
-  /** What has to become final, if the server was asked before. */
+  /** What has to become final, if the server was queried before. */
   #found: 'written' | 'effects' | undefined
 
   /** Sends BEGIN together with the first statement. If BEGIN fails, that statement cannot write (see `Connection`). */
@@ -119,17 +121,17 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   }
 
   async endReadOnly(): Promise<ReadOnlyResult> {
-    return this.#end.ask(() => this.#endIfReadOnly())
+    return this.#end.inspect(() => this.#endIfReadOnly())
   }
 
   async #endIfReadOnly(): Promise<ReadOnlyResult> {
     if (this.#sql.wrote) return { kind: 'written' }
-    this.#sql.end() // nothing may be written after the question
+    this.#sql.end() // nothing may be written after this check
     const refusal = await this.#findRefusal()
     if (refusal !== undefined) return this.#end.by(() => this.#refuse(refusal))
-    const asked = await this.#ask()
-    this.#found = this.#findEffects(asked)
-    return this.#found === undefined ? this.#end.by(() => this.#endRead(asked, 'prepare')) : { kind: 'written' }
+    const state = await this.#readState()
+    this.#found = this.#findEffects(state)
+    return this.#found === undefined ? this.#end.by(() => this.#endRead(state, 'prepare')) : { kind: 'written' }
   }
 
   async prepare(note: BranchNote): Promise<PrepareResult> {
@@ -139,14 +141,14 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
       const prepare = (): Promise<string> => this.#endTransaction(`prepare transaction '${gid}'`, operations.prepare)
       const { wrote } = this.#sql
       const hasCalls = note.calls !== undefined
-      const isKept = note.serializable || hasCalls
-      const found = wrote || isKept ? 'written' : await this.#endUnlessWritten('prepare')
+      const needsRow = note.serializable || hasCalls
+      const found = wrote || needsRow ? 'written' : await this.#endUnlessWritten('prepare')
       if (typeof found === 'object') return found
       if (!context.mayPrepare) return this.#refuse(needsTwoPhases(context.participant))
       // The row may be the only write if the branch has to keep its locks.
-      const kind: RowKind = { mode: 'logged', writes: wrote || (found === 'written' && !isKept) }
+      const kind: RowKind = { mode: 'logged', writes: wrote || (found === 'written' && !needsRow) }
       const prepared = await this.#write(note, kind, prepare, 'prepared')
-      // Rows that only a function has written cannot be told from locks. Such a branch is committed a moment later, which does no harm.
+      // Rows that only a function has written cannot be distinguished from locks. Such a branch is committed a moment later, which does no harm.
       return prepared.kind === 'prepared' && !wrote && !hasCalls ? { ...prepared, locksOnly: true } : prepared
     })
   }
@@ -167,7 +169,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   }
 
   /**
-   * Deletes calls that are kept here for another participant, and returns them. The relay's branch runs no operation, so it uses READ COMMITTED. At a
+   * Deletes calls that are stored here for another participant, and returns them. The relay's branch runs no operation, so it uses READ COMMITTED. At a
    * higher isolation level, it would conflict with other relays and with the transactions that defer calls.
    * @throws what the database throws
    */
@@ -181,18 +183,20 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
 
   async commitCall(origin: CallOrigin, deferred?: readonly NewCall[]): ReturnType<OpenCall['commit']> {
     return this.#endOnce<'committed'>(async () => {
-      const asked = await attempt(this.#connection.query<Asked>({ name: 'verdict_asked', text: asking, values: [[]] }))
-      const failure = this.#sql.failure ?? (asked instanceof Error ? asked : undefined)
-      if (failure !== undefined || asked instanceof Error || !asked.rows[0]?.intact) {
+      const state = await attempt(
+        this.#connection.query<TransactionState>({ name: 'verdict_asked', text: selectState, values: [[]] }),
+      )
+      const failure = this.#sql.failure ?? (state instanceof Error ? state : undefined)
+      if (failure !== undefined || state instanceof Error || !state.rows[0]?.intact) {
         await this.#run('rollback')
-        return refused(failure === undefined ? endedBehindOurBack : this.#reasonOfFailure(failure))
+        return refused(failure === undefined ? endedByOperation : this.#reasonOfFailure(failure))
       }
       const unwritten = await this.#insertCalls(deferred, origin)
       if (unwritten !== undefined) return refused(unwritten)
       const end = await attempt(this.#endTransaction('commit', operations.commit))
       if (end === 'COMMIT') return { kind: 'committed' }
-      if (end instanceof Error && !(await this.#connection.settled())) return { kind: 'busy' }
-      return refused(end instanceof Error ? reasonOf(end) : endedBehindOurBack)
+      if (end instanceof Error && !(await this.#connection.waitUntilIdle())) return { kind: 'busy' }
+      return refused(end instanceof Error ? reasonOf(end) : endedByOperation)
     }) as ReturnType<OpenCall['commit']>
   }
 
@@ -214,13 +218,13 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
 
   /** Why the branch cannot be committed, whatever it has done. Called once its session accepts no more statements. */
   async #findRefusal(): Promise<Reason | undefined> {
-    if (this.#connection.lost) return lostBefore
-    if (this.#sql.isLent || this.#context.isAmbient) await this.#sql.allAsked()
-    return this.#sql.left ?? (await this.#sql.conclude())
+    if (this.#connection.lost) return connectionLost
+    if (this.#sql.isLent || this.#context.isAmbient) await this.#sql.waitForUnsentQueries()
+    return this.#sql.refusal ?? (await this.#sql.conclude())
   }
 
   async #refuse(why: Reason): Promise<Refused> {
-    if (why !== lostBefore) await this.#undo()
+    if (why !== connectionLost) await this.#undo()
     return refused(why)
   }
 
@@ -230,36 +234,36 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
    */
   async #endUnlessWritten(way: 'prepare' | 'commit'): Promise<ReadOnly | 'written' | 'effects'> {
     if (this.#found !== undefined) return this.#found
-    const asked = await this.#ask()
-    return this.#findEffects(asked) ?? this.#endRead(asked, way)
+    const state = await this.#readState()
+    return this.#findEffects(state) ?? this.#endRead(state, way)
   }
 
-  /** Asks the server what the transaction has done. */
-  async #ask(): Promise<Asked | Error> {
-    const question = { name: 'verdict_asked', text: asking, values: [this.#sql.called] }
-    const asked = await attempt(this.#connection.query<Asked>(question, operations.ask))
-    if (asked instanceof Error) return asked
-    const [found] = asked.rows
-    if (!found) throw new Error('broken invariant: the question whether anything was written has one row')
+  /** Reads from the server what the transaction has done. */
+  async #readState(): Promise<TransactionState | Error> {
+    const statement = { name: 'verdict_asked', text: selectState, values: [this.#sql.called] }
+    const state = await attempt(this.#connection.query<TransactionState>(statement, operations.inspect))
+    if (state instanceof Error) return state
+    const [found] = state.rows
+    if (!found) throw new Error('broken invariant: the state of a transaction is one row')
     return found
   }
 
-  #findEffects(asked: Asked | Error): 'written' | 'effects' | undefined {
-    if (asked instanceof Error || !asked.intact) return undefined
-    if (asked.written) return 'written'
-    const hasEffects = asked.effects || this.#sql.hasEffects
+  #findEffects(state: TransactionState | Error): 'written' | 'effects' | undefined {
+    if (state instanceof Error || !state.intact) return undefined
+    if (state.written) return 'written'
+    const hasEffects = state.effects || this.#sql.hasEffects
     return hasEffects && !this.#context.readOnly ? 'effects' : undefined // a branch that is declared read-only can have no row
   }
 
   /** Ends a transaction in which nothing has to become final. */
-  async #endRead(asked: Asked | Error, way: 'prepare' | 'commit'): Promise<ReadOnly> {
-    if (asked instanceof Error || !asked.intact) {
+  async #endRead(state: TransactionState | Error, way: 'prepare' | 'commit'): Promise<ReadOnly> {
+    if (state instanceof Error || !state.intact) {
       await this.#run('rollback')
-      return refused(asked instanceof Error ? this.#reasonOfFailure(asked) : endedBehindOurBack)
+      return refused(state instanceof Error ? this.#reasonOfFailure(state) : endedByOperation)
     }
     // What a serializable transaction has read is valid only after its commit. In a one-phase commit the effects may be hidden, as a
     // notification in a view.
-    const end = await this.#run(way === 'commit' || asked.isolation === 'serializable' ? 'commit' : 'rollback')
+    const end = await this.#run(way === 'commit' || state.isolation === 'serializable' ? 'commit' : 'rollback')
     return end instanceof Error ? refused(reasonOf(end)) : { kind: 'read-only' }
   }
 
@@ -284,9 +288,9 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
     }
     // After an error that ends the session (FATAL, PANIC) it is unknown whether earlier commands succeeded. After any other error the
     // transaction is rolled back.
-    if (ended instanceof Error && !(await this.#connection.settled())) return { kind: 'busy' }
+    if (ended instanceof Error && !(await this.#connection.waitUntilIdle())) return { kind: 'busy' }
     if (row instanceof Error) return this.#afterRow(row, note.id)
-    if (!(ended instanceof Error)) return refused(endedBehindOurBack)
+    if (!(ended instanceof Error)) return refused(endedByOperation)
     return refused(sqlState(ended) === sqlStates.notSupported ? notPreparable(ended) : reasonOf(ended))
   }
 
@@ -332,9 +336,9 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
         return { kind: (await this.#context.isPrepared(id)) ? 'exists' : 'busy' }
       case sqlStates.notNullViolation:
         if (lossBehind(error) !== undefined) return refused(reasonOf(error))
-        return refused(findings[(isServerError(error) && error.column) || 'state'] ?? endedBehindOurBack)
+        return refused(findings[(isServerError(error) && error.column) || 'state'] ?? endedByOperation)
       case sqlStates.readOnlyTransaction:
-        return refused(endedBehindOurBack)
+        return refused(endedByOperation)
       case sqlStates.failedTransaction:
         return refused(this.#reasonOfFailure(error))
       default:
@@ -360,7 +364,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
 
   async #run(command: 'commit' | 'rollback'): Promise<unknown> {
     const result = await attempt(this.#endTransaction(command, operations[command]))
-    if (result instanceof Error && !(await this.#connection.settled())) this.#connection.destroy()
+    if (result instanceof Error && !(await this.#connection.waitUntilIdle())) this.#connection.destroy()
     return result
   }
 }
@@ -370,32 +374,32 @@ function withLibrary(
   sql: BranchSession,
   make: (pool: pg.Pool) => unknown,
 ): { readonly sql: Sql; readonly db: unknown } {
-  let made: { readonly db: unknown } | undefined
+  let created: { readonly db: unknown } | undefined
   return {
     sql,
     get db() {
-      if (made === undefined) {
+      if (created === undefined) {
         const pool = poolOf(sql)
-        made = { db: make(pool) }
+        created = { db: make(pool) }
         pool.once('newListener', () => sql.noteStarting()) // what Prisma's engine does first
       }
-      return made.db
+      return created.db
     },
   }
 }
 
-interface Asked {
+interface TransactionState {
   readonly written: boolean
   readonly effects: boolean
   readonly intact: boolean
   readonly isolation: string
 }
 
-// PostgreSQL calls functions VOLATILE if they may have side effects. Of its own ones only two kinds matter: their effects end with the
+// PostgreSQL calls functions VOLATILE if they may have side effects. Of the built-in ones only two kinds matter: their effects end with the
 // transaction, and leave no trace in it. Functions in C take effect at once.
 // A write to a foreign table assigns no transaction id, and its only local trace is the lock on that table. Listing locks is expensive, so they are
 // listed only in a database that has foreign tables. The subquery around $1 hides its value from the planner, which then keeps one plan.
-const asking = `
+const selectState = `
   select pg_current_xact_id_if_assigned() is not null as written,
     exists (
       select from pg_proc where proname = any((select $1::text[])::text[]) and provolatile = 'v'
@@ -416,13 +420,13 @@ const callsUnwritten = reason(
   false,
 )
 
-const lostBefore = reason(
+const connectionLost = reason(
   reasonCodes.resourceRefused,
   'The connection to PostgreSQL was lost before the branch was prepared.',
   true,
 )
 
-const endedBehindOurBack = reason(
+const endedByOperation = reason(
   reasonCodes.resourceRefused,
   'A statement of the operation ended the local transaction (as COMMIT does), made it read-only (SET TRANSACTION READ ONLY), reset all its settings (RESET ALL) or left another role set (SET ROLE), so the branch cannot be prepared. Do not end the transaction in an operation. Reset settings one by one, restore the role before returning, and declare an operation that only reads as `readOnly`.',
   false,
@@ -452,14 +456,14 @@ function notPreparable({ message }: Error): Reason {
   )
 }
 
-const flushesNoMore = reason(
+const stoppedFlushing = reason(
   reasonCodes.resourceRefused,
   'The server no longer flushes each commit (fsync or full_page_writes is off), so the branch would not survive a power cut. Set both to on and run SELECT pg_reload_conf().',
   true,
 )
 
 /** The reason for each column in which the row lacks a value (see `insertRow`). */
-const findings: Readonly<Record<string, Reason>> = { xid: writtenElsewhere, mode: flushesNoMore }
+const findings: Readonly<Record<string, Reason>> = { xid: writtenElsewhere, mode: stoppedFlushing }
 
 function refused(why: Reason): Refused {
   return { kind: 'refused', reason: why }

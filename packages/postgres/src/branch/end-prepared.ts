@@ -1,3 +1,4 @@
+// Phase two: applies the outcome to a prepared branch with COMMIT PREPARED or ROLLBACK PREPARED, and writes tombstones.
 import { type BranchKey, ResourceUnfitError } from '@verdict/participant'
 import type { Digest, ParticipantName, TransactionId } from '@verdict/protocol'
 import { afterTombstone, describeFault, type Ending, type FinishResult, type TombstoneResult } from '@verdict/sql'

@@ -72,20 +72,22 @@ interface Found extends DescribedSession {
   readonly relation: string | null
 }
 
-/** What PostgreSQL tells of the locks that the session of a branch waits for. */
+/** Inspects the locks that the session of a branch waits for. */
 export function lockInspector(
   { pid }: Connection,
   participant: ParticipantName,
   owners: SessionOwners,
-  ask: SessionPools<Connection>['explain'],
+  explain: SessionPools<Connection>['explain'],
 ): LockInspector {
   return {
-    holdersNow: () => ask((looker) => holdersFor(looker, pid, participant, owners)),
+    holdersNow: () => explain((lookupSession) => holdersFor(lookupSession, pid, participant, owners)),
     async holdersBehind(error, last) {
       if (sqlState(error) === sqlStates.lockNotAvailable) return last
       if (sqlState(error) !== sqlStates.deadlockDetected) return []
       const detail = 'detail' in error && typeof error.detail === 'string' ? error.detail : undefined
-      return holdersInDeadlock(detail, pid, owners, (pids) => ask((looker) => describeSessions(looker, pids)))
+      return holdersInDeadlock(detail, pid, owners, (pids) =>
+        explain((lookupSession) => describeSessions(lookupSession, pids)),
+      )
     },
   }
 }
@@ -97,14 +99,14 @@ async function holdersFor(
   participant: ParticipantName,
   owners: SessionOwners,
 ): Promise<readonly LockHolder[]> {
-  const own = owners.get(waiter)
-  const values = [waiter, maxLockHolders, tagOf(participant), own === undefined ? null : tagOf(own)]
+  const waitingId = owners.get(waiter)
+  const values = [waiter, maxLockHolders, tagOf(participant), waitingId === undefined ? null : tagOf(waitingId)]
   const { rows } = await connection.query<Found>({ text: selectHolders, values })
   return rows.map((found) => {
     const { pid, mode, kind, gid, isOwn, relation } = found
     const what = relation ?? whatIs(kind)
-    if (isOwn && own !== undefined) return { what, mode, transaction: own }
-    if (gid === null) return { what, mode, ...nameSession(pid, found, owners, own) }
+    if (isOwn && waitingId !== undefined) return { what, mode, transaction: waitingId }
+    if (gid === null) return { what, mode, ...nameSession(pid, found, owners, waitingId) }
     const transaction = transactionOf(gid)
     return { what, mode, ...(transaction ? { transaction } : { other: `prepared transaction ${gid}` }) }
   })
@@ -137,8 +139,8 @@ async function holdersInDeadlock(
     pid: Number(process),
   }))
   const others = waits.filter(({ pid }) => pid !== victim)
-  const strangers = others.map(({ pid }) => pid).filter((pid) => !owners.has(pid))
-  const sessions = strangers.length === 0 ? [] : await recognise(strangers)
+  const unknownPids = others.map(({ pid }) => pid).filter((pid) => !owners.has(pid))
+  const sessions = unknownPids.length === 0 ? [] : await recognise(unknownPids)
   return others.map(({ what, mode, pid }) => {
     const session = sessions.find((one) => one.pid === pid)
     return { what, mode, ...nameSession(pid, session, owners, owners.get(victim)) }

@@ -32,7 +32,7 @@ const patched = new WeakSet<object>()
 export function checkOutsideQueries(database: GuardedDatabase, sample?: pg.Client): () => void {
   if (database.others === undefined && isProduction()) return () => undefined
   if (!isTracing && !isProduction()) {
-    subscribe('tracing:postgres:query:start', noteTraced) // of postgres.js, which tells by itself
+    subscribe('tracing:postgres:query:start', noteTraced) // postgres.js publishes its queries on this channel
     isTracing = true
   }
   bindDriverCallbacks({ 'pg/lib/client.js': pg.Client, 'pg-pool/index.js': pg.Pool })
@@ -81,7 +81,7 @@ const remedies: OutsideRemedies = {
     'If a transaction of the library, such as dataSource.transaction or sequelize.transaction, surrounds verdict.transaction, remove it. If you use a second pool or DataSource, use the one that was given to postgres(…) or that follow(…) returned. Use outside(() => …) for a statement that should commit separately.',
   operation:
     'Use the sql or db that the operation receives, currentSession(resource) in nested code, or a client that follow(database, client) returned.',
-  function:
+  callback:
     'To include the statement in the transaction, pass the object that sends it to postgres(…). For Prisma and postgres.js, wrap the client in follow(database, client) and use it in tx.local(…). If the statement should commit separately, wrap it in outside(() => …).',
 }
 
@@ -115,5 +115,5 @@ function textOf(statement: unknown): string {
 function noteTraced(message: unknown): void {
   if (typeof message !== 'object' || message === null || Reflect.get(message, 'database') === branchDatabase) return
   const about = aboutText(String(Reflect.get(message, 'query')))
-  warnOfSentQuery(String(Reflect.get(message, 'database')), { endpoints: [], ...about }) // postgres.js does not tell the server
+  warnOfSentQuery(String(Reflect.get(message, 'database')), { endpoints: [], ...about }) // postgres.js does not report the server
 }

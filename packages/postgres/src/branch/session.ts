@@ -92,7 +92,7 @@ const effectiveCommands: ReadonlySet<string | null> = new Set(['NOTIFY', 'LOCK',
 
 const startTimeoutMs = 2_000 // Prisma's engine is loaded in a tenth of that, once in a process
 
-const ownNames = /^verdict_/ // of Verdict's statements on the same connection
+const internalNames = /^verdict_/ // of Verdict's statements on the same connection
 
 /** The session of one branch. It forwards statements, and records what `prepare` has to know about them. */
 export class BranchSession implements Sql, ClientSession {
@@ -145,7 +145,7 @@ export class BranchSession implements Sql, ClientSession {
     )
   }
 
-  /** Whether a statement certainly changed rows. If not, the server has to be asked. */
+  /** Whether a statement certainly changed rows. If not, the server has to be queried. */
   get wrote(): boolean {
     return this.#wrote
   }
@@ -171,13 +171,13 @@ export class BranchSession implements Sql, ClientSession {
   }
 
   /** Why the branch must be refused: the operation did not wait for a statement, or for the end of an inner transaction. */
-  get left(): SessionWork['left'] {
+  get refusal(): SessionWork['left'] {
     return (
       this.#shared.refusal ?? this.#work.left ?? (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
     )
   }
 
-  /** The connection, for the parameters that a client is told. */
+  /** The connection, for the parameters that are reported to a client. */
   get connection(): Connection {
     return this.#connection
   }
@@ -198,7 +198,7 @@ export class BranchSession implements Sql, ClientSession {
   }
 
   /** Resolves once a library has sent the statements that its operation started without waiting, which takes some promises. */
-  async allAsked(): Promise<void> {
+  async waitForUnsentQueries(): Promise<void> {
     await new Promise(timers.setImmediate)
     if (this.#starting !== undefined) {
       const timer = timers.setTimeout(this.#starting.resolve, startTimeoutMs)
@@ -249,22 +249,22 @@ export class BranchSession implements Sql, ClientSession {
   }
 
   query<Row extends object>(statement: string | Statement, values?: readonly unknown[]): Promise<SqlResult<Row>> {
-    return this.ask(statement, values)
+    return this.runStatement(statement, values)
   }
 
   /** @param library the client of the branch's pool that a library uses. It may begin a transaction on it. */
-  ask<Row extends object>(
+  runStatement<Row extends object>(
     statement: string | Statement,
     values: readonly unknown[] | undefined,
     library?: { readonly client?: object },
   ): Promise<SqlResult<Row>> {
-    const given = typeof statement === 'string' ? { text: statement } : statement
+    const config = typeof statement === 'string' ? { text: statement } : statement
     // A statement that was sent with a name before may come with the name alone.
-    const text = given.text ?? this.#connection.textOf(nameOf(given)) ?? ''
+    const text = config.text ?? this.#connection.textOf(nameOf(config)) ?? ''
     const client = library?.client
-    const copied = copyValues(values ?? given.values)
+    const copied = copyValues(values ?? config.values)
     const run = (sender: object | undefined): Promise<SqlResult<Row>> => {
-      const answer = this.#shared.run<unknown>(sender, (turnOf) => this.#query(given, copied, text, client, turnOf))
+      const answer = this.#shared.run<unknown>(sender, (turnOf) => this.#query(config, copied, text, client, turnOf))
       return (library ? this.#noted(answer) : answer) as Promise<SqlResult<Row>>
     }
     if (this.#shared.isListener(client)) {
@@ -280,8 +280,12 @@ export class BranchSession implements Sql, ClientSession {
     )
   }
 
-  askFor(client: object, statement: string | Statement, values: readonly unknown[] | undefined): Promise<unknown> {
-    return this.ask(statement, values, { client })
+  runForClient(
+    client: object,
+    statement: string | Statement,
+    values: readonly unknown[] | undefined,
+  ): Promise<unknown> {
+    return this.runStatement(statement, values, { client })
   }
 
   /**
@@ -294,7 +298,7 @@ export class BranchSession implements Sql, ClientSession {
 
   /** A client is about to be used. */
   async acquire(client: object): Promise<void> {
-    if (!this.#ended) await this.#shared.acquire(client) // afterwards its statement is refused, which tells more
+    if (!this.#ended) await this.#shared.acquire(client) // afterwards its statement is refused, with a more helpful error
   }
 
   release(client: object, error?: unknown): void {
@@ -324,7 +328,7 @@ export class BranchSession implements Sql, ClientSession {
     if (error instanceof BranchMisuseError) this.#shared.refuse(error)
   }
 
-  /** Runs a statement by the extended query protocol, for a client that may begin a transaction, as in `ask`. */
+  /** Runs a statement by the extended query protocol, for a client that may begin a transaction, as in `runStatement`. */
   extended(statement: ExtendedQuery, client: object): Promise<ExtendedResult> {
     const { text } = statement
     this.#borrower = undefined
@@ -341,7 +345,7 @@ export class BranchSession implements Sql, ClientSession {
    * Checks the operation at the call. The library may send the statement later, in the context of another operation.
    * @throws NoSessionError if the code belongs to another transaction, which then aborts
    */
-  refuseStrangers(): void {
+  refuseOtherTransactions(): void {
     const work = this.#id && workOfAnother(this.#id)
     if (!work) return
     const message = `${work.what} used the db of another call, which belongs to another transaction, so the statement was not run. Use the db that this call of the operation received, and do not store it in a shared variable.`
@@ -500,9 +504,9 @@ function unknownOption(statement: Statement): string | undefined {
 }
 
 /** The statement as it is sent. Options are read one by one, since those of a template's object may be getters, which a copy lacks. */
-function sentOf(given: Statement, filled: readonly unknown[] | undefined): Statement {
-  const { text, rowMode, types } = given
-  const [name, values] = [nameOf(given), filled ?? given.values]
+function sentOf(config: Statement, filled: readonly unknown[] | undefined): Statement {
+  const { text, rowMode, types } = config
+  const [name, values] = [nameOf(config), filled ?? config.values]
   return {
     text,
     ...(name === undefined ? {} : { name }),
@@ -514,7 +518,7 @@ function sentOf(given: Statement, filled: readonly unknown[] | undefined): State
 
 /** The name of a service's statement at the server. It must differ from those of Verdict's own, since `pg` would then not send it. */
 function nameOf({ name }: Statement): string | undefined {
-  return name !== undefined && ownNames.test(name) ? `operation_${name}` : name
+  return name !== undefined && internalNames.test(name) ? `operation_${name}` : name
 }
 
 /** An operation that took `db`, and the line of the service's code that did. */
@@ -534,16 +538,16 @@ function currentBorrower(): Borrower | undefined {
  * transaction would be committed without a query whose `await` was forgotten. It is only a warning, since there may have been nothing to do.
  */
 function warnOfUnsentQuery({ operation, line }: Borrower): void {
-  const place = line === undefined ? '' : ` It was accessed ${line}.`
+  const location = line === undefined ? '' : ` It was accessed ${line}.`
   warnOnce(
-    `${operation} accessed db but sent no statement. Check for a missing await. Most libraries send a query only when it is awaited.${place}`,
+    `${operation} accessed db but sent no statement. Check for a missing await. Most libraries send a query only when it is awaited.${location}`,
     { code: 'VERDICT_NOTHING_SENT' },
   )
 }
 
-/** The first line of a stack that is not in the folder of this package, as `at place (shop.ts:7:9)`. */
+/** The first line of a stack that is not in the folder of this package, as `at checkout (shop.ts:7:9)`. */
 function callingLine(): string | undefined {
-  const [own = '', ...callers] = (new Error('for its stack').stack ?? '').split('\n').slice(1)
-  const folder = dirname(own.replace(/^.*?\(|^\s*at /, '')).replace(/branch$/, '') // unless it is bundled, this file is in a subfolder
+  const [firstFrame = '', ...callers] = (new Error('for its stack').stack ?? '').split('\n').slice(1)
+  const folder = dirname(firstFrame.replace(/^.*?\(|^\s*at /, '')).replace(/branch$/, '') // unless it is bundled, this file is in a subfolder
   return callers.find((line) => !line.includes(folder))?.trim()
 }

@@ -73,17 +73,18 @@ export class SharingChecks {
       this.#settings.set(client, setting)
       this.#lastSetting = setting
     }
-    const own = this.#settings.get(client)
-    if (own !== undefined && !isDeepStrictEqual(own, this.#lastSetting)) this.#sharedSetters.add(setConfig)
+    const clientSetting = this.#settings.get(client)
+    if (clientSetting !== undefined && !isDeepStrictEqual(clientSetting, this.#lastSetting))
+      this.#sharedSetters.add(setConfig)
   }
 
-  /** Asks the server what the functions do that were called while another client held the session. Usually there are none. */
+  /** Reads from the server what the functions do that were called while another client held the session. Usually there are none. */
   async findRefusal(connection: Connection): Promise<Reason | undefined> {
     if (this.#sharedSetters.size + this.#calledByGuests.size === 0) return undefined
-    const ask = async (text: string, names: ReadonlySet<string>): Promise<boolean | undefined> =>
+    const matches = async (text: string, names: ReadonlySet<string>): Promise<boolean | undefined> =>
       names.size > 0 && (await connection.query<{ found: boolean }>({ text, values: [[...names]] })).rows[0]?.found
     const found = await attempt(
-      Promise.all([ask(changesSettings, this.#sharedSetters), ask(mayWrite, this.#calledByGuests)]),
+      Promise.all([matches(changesSettings, this.#sharedSetters), matches(mayWrite, this.#calledByGuests)]),
     )
     if (found instanceof Error) return reasonOf(found)
     const [hasSharedSettings, mayHaveWritten] = found

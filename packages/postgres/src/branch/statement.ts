@@ -7,7 +7,7 @@ const lineComment = /--[^\n\r]*/y // PostgreSQL's lines end with a carriage retu
 const blank = /[\s;]+/y // an empty statement in front does not count
 const commentEdge = /\/\*|\*\//g // comments nest
 
-/** The most words that tell the kind of a statement, as in ROLLBACK WORK TO SAVEPOINT name. */
+/** The most words that determine the kind of a statement, as in ROLLBACK WORK TO SAVEPOINT name. */
 const maxWords = 5
 
 interface Beginning {
@@ -18,7 +18,7 @@ interface Beginning {
   readonly isAll: boolean
 }
 
-/** Each statement is asked several questions, one after another. */
+/** Caches the last result, because each statement is classified several times in a row. */
 let last: Beginning = { text: '', words: [], isAll: true }
 
 /** Reads the first words of a statement. */
@@ -95,7 +95,7 @@ export function hasSeveralStatements(text: string): boolean {
 
 /** A command about a savepoint. */
 export interface SavepointCommand {
-  readonly kind: 'set' | 'release' | 'take back'
+  readonly kind: 'set' | 'release' | 'roll back to'
   /** As the server stores it, without quotes. */
   readonly name: string
 }
@@ -103,7 +103,7 @@ export interface SavepointCommand {
 const savepointForms: readonly (readonly [RegExp, SavepointCommand['kind']])[] = [
   [/^savepoint$/, 'set'],
   [/^release( savepoint)?$/, 'release'],
-  [/^rollback( work| transaction)? to( savepoint)?$/, 'take back'],
+  [/^rollback( work| transaction)? to( savepoint)?$/, 'roll back to'],
 ]
 
 /** Reads a command about a savepoint. Undefined for any other statement. */
@@ -206,7 +206,7 @@ export function readsTypes(text: string): boolean {
   return /^select\s[^;]*\sfrom\s+pg_catalog\.pg_type\s/i.test(text) && functionsIn(text).length === 0
 }
 
-/** A label of a statement for people: its beginning, up to the first literal, and without numbers. */
+/** The label of a statement in messages: its beginning, up to the first literal, and without numbers. */
 export function labelOf(text: string): string {
   const [label = ''] = /^(?:[^'$]|\$\d){0,500}/.exec(text.trimStart()) ?? []
   const plain = label.replaceAll(/(?<![\w$"])\d[\w.]*/g, '…').replaceAll(/\s+/g, ' ')

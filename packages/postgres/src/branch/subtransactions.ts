@@ -54,21 +54,25 @@ export class Subtransactions {
   }
 
   /**
-   * Handles a transaction command of a client, as on a connection of its own. Undefined if the command has no meaning here.
+   * Handles a transaction command of a client, as on a separate connection. Undefined if the command has no meaning here.
    * @throws BranchMisuseError for a second BEGIN, and for an isolation that the branch does not have
    */
   async run(command: string, text: string, client: object): Promise<QueryResult<object> | undefined> {
     if (command === 'BEGIN' || command === 'START') return this.#begin(text, client)
-    const takesBack = command === 'ROLLBACK' || command === 'ABORT'
-    const own = this.#savepoints.find(client)
+    const isRollback = command === 'ROLLBACK' || command === 'ABORT'
+    const transaction = this.#savepoints.find(client)
     // PostgreSQL accepts a second ROLLBACK, and libraries send one after a failed COMMIT.
-    if (takesBack && own === undefined && (this.#closed.delete(client) || this.#shared.mayRepeatRollback(client))) {
+    if (
+      isRollback &&
+      transaction === undefined &&
+      (this.#closed.delete(client) || this.#shared.mayRepeatRollback(client))
+    ) {
       this.#shared.noteRollback(client)
       return done('ROLLBACK')
     }
-    if (own === undefined || /\band\s+chain\b/i.test(text)) return undefined
-    if (takesBack) return this.#takeBack(own)
-    return command === 'COMMIT' || command === 'END' ? this.#commit(own, client) : undefined
+    if (transaction === undefined || /\band\s+chain\b/i.test(text)) return undefined
+    if (isRollback) return this.#rollBackTo(transaction)
+    return command === 'COMMIT' || command === 'END' ? this.#commit(transaction, client) : undefined
   }
 
   /**
@@ -83,13 +87,13 @@ export class Subtransactions {
       await this.#set(client, name)
       return done('SAVEPOINT')
     }
-    const known = this.#savepoints.find(client, name)
-    if (known === undefined) return undefined
+    const savepoint = this.#savepoints.find(client, name)
+    if (savepoint === undefined) return undefined
     if (kind === 'release') {
       await this.#check()
-      return this.#send(this.#savepoints.release(known), 'RELEASE')
+      return this.#send(this.#savepoints.release(savepoint), 'RELEASE')
     }
-    return this.#send(rollBackToSavepoint(this.#savepoints, this.#shared, known), 'ROLLBACK')
+    return this.#send(rollBackToSavepoint(this.#savepoints, this.#shared, savepoint), 'ROLLBACK')
   }
 
   /**
@@ -97,28 +101,28 @@ export class Subtransactions {
    * @throws BranchMisuseError if it has not, and it is too late to choose
    */
   async isolate(text: string): Promise<void> {
-    const asked = levelIn.exec(text)?.[1]?.toLowerCase().replaceAll(/\s+/g, ' ')
-    if (asked === undefined) return
+    const requested = levelIn.exec(text)?.[1]?.toLowerCase().replaceAll(/\s+/g, ' ')
+    if (requested === undefined) return
     const { rows } = await this.#outer.send('show transaction_isolation')
     const [found = ''] = rows.flatMap((row) => Object.values(row).map(String))
-    if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(asked)) return
+    if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(requested)) return
     if (!this.#outer.isFresh()) {
       throw new BranchMisuseError(
-        `A transaction inside the branch asks for the isolation ${asked}, but the branch has ${found}, and both are one transaction in the database. Begin the operation with sql.query('set transaction isolation level ${asked}').`,
+        `A transaction inside the branch asks for the isolation ${requested}, but the branch has ${found}, and both are one transaction in the database. Begin the operation with sql.query('set transaction isolation level ${requested}').`,
       )
     }
     const { ids } = this.#savepoints // PostgreSQL does not accept it inside a savepoint
-    const commands = [`set transaction isolation level ${asked}`, ...ids.map((id) => `savepoint ${id}`)]
+    const commands = [`set transaction isolation level ${requested}`, ...ids.map((id) => `savepoint ${id}`)]
     await this.#send(ids.length === 0 ? commands : [`release savepoint ${ids[0]}`, ...commands], 'SET')
   }
 
   /** A transaction is about to set a role for itself. The role ends with that transaction, while other settings end with the branch. */
   noteRole(client: object): void {
-    const own = this.#savepoints.find(client)
-    if (own === undefined || this.#roles.has(own)) return
-    const asked = this.#outer.send('show role').then(({ rows }) => String(Object.values(rows[0] ?? {})[0]))
-    asked.catch(() => undefined) // if it fails, the transaction is not committed either
-    this.#roles.set(own, asked)
+    const transaction = this.#savepoints.find(client)
+    if (transaction === undefined || this.#roles.has(transaction)) return
+    const previousRole = this.#outer.send('show role').then(({ rows }) => String(Object.values(rows[0] ?? {})[0]))
+    previousRole.catch(() => undefined) // if it fails, the transaction is not committed either
+    this.#roles.set(transaction, previousRole)
   }
 
   async #begin(text: string, client: object): Promise<QueryResult<object>> {
@@ -135,23 +139,23 @@ export class Subtransactions {
     return done('BEGIN')
   }
 
-  async #commit(own: Savepoint, client: object): Promise<QueryResult<object>> {
+  async #commit(transaction: Savepoint, client: object): Promise<QueryResult<object>> {
     try {
       await this.#check()
     } catch (error) {
       // After a failed statement PostgreSQL answers COMMIT with ROLLBACK, which most libraries take for success.
-      if (sqlState(error) === sqlStates.failedTransaction) await this.#takeBack(own)
+      if (sqlState(error) === sqlStates.failedTransaction) await this.#rollBackTo(transaction)
       throw error
     }
     this.#shared.noteCommit(client)
-    const role = await this.#roles.get(own)
+    const role = await this.#roles.get(transaction)
     const reset = role === undefined ? [] : [`set local role ${role === 'none' ? role : quoted(role)}`]
-    return this.#send([...reset, ...this.#savepoints.release(own)], 'COMMIT')
+    return this.#send([...reset, ...this.#savepoints.release(transaction)], 'COMMIT')
   }
 
   /** Never fails, since libraries do not expect a ROLLBACK to fail. */
-  async #takeBack(own: Savepoint): Promise<QueryResult<object>> {
-    return this.#send(rollBackTransaction(this.#savepoints, this.#shared, own), 'ROLLBACK')
+  async #rollBackTo(transaction: Savepoint): Promise<QueryResult<object>> {
+    return this.#send(rollBackTransaction(this.#savepoints, this.#shared, transaction), 'ROLLBACK')
   }
 
   async #set(client: object | undefined, name?: string): Promise<void> {

@@ -4,7 +4,7 @@ import { whyUnread } from '@verdict/runtime/internal'
 import { connectionMessage, isBrokenUrl, isUrl, trimPart, urlEncoding } from '@verdict/sql'
 import type pg from 'pg'
 
-/** Where a database is, and who asks: what `pg.Pool` takes for that, under the same names. Where both are given, `connectionString` goes first. */
+/** The address of a database and the login, with the same option names as in `pg.Pool`. `connectionString` overrides separate options. */
 export interface Address {
   /**
    * The direct address of the server, such as `postgres://user:password@host:port/database`. To connect through a
@@ -69,12 +69,12 @@ export interface ClientSource {
   setUp?(client: pg.Client): Promise<void>
   readonly Client?: new (options: object) => pg.Client
   rawListeners?(event: string): readonly unknown[]
-  emit?(event: string, ...given: readonly unknown[]): unknown
+  emit?(event: string, ...original: readonly unknown[]): unknown
 }
 
 export interface DatabaseTarget {
   /** The options that name the database: those given, or those of the pool. */
-  readonly given: Address
+  readonly original: Address
   readonly address: Address
   /** Connections are created from this. */
   readonly source: ClientSource
@@ -86,9 +86,9 @@ export interface DatabaseTarget {
 export function targetOf(options: Address, pool: ClientSource | undefined): DatabaseTarget {
   const address = addressOf(options)
   const isNamed = isAddressed(options)
-  if (!pool) return { given: options, address, source: { options: address }, overrides: {} }
-  if (!isNamed) return { given: pool.options, address: addressOf(pool.options), source: pool, overrides: {} }
-  return { given: options, address, source: pool, overrides: { ...address, stream: undefined } }
+  if (!pool) return { original: options, address, source: { options: address }, overrides: {} }
+  if (!isNamed) return { original: pool.options, address: addressOf(pool.options), source: pool, overrides: {} }
+  return { original: options, address, source: pool, overrides: { ...address, stream: undefined } }
 }
 
 /** Copies options of `pg`, and replaces some. Hidden ones, such as a pool's password, are copied, too. */
@@ -118,14 +118,14 @@ export function isAddressed(options: Address): boolean {
 
 /**
  * Checks an address before the first connection. Returns what is wrong with it, or undefined.
- * @param given the original options. One that is present but undefined was meant to name a database.
+ * @param original the original options. One that is present but undefined was meant to name a database.
  */
-export function faultInAddress(given: Address, address: Address): string | undefined {
+export function faultInAddress(original: Address, address: Address): string | undefined {
   const { connectionString, host, user, database, password } = address
   const isNamed = [connectionString, host, user, database].some((part) => part !== undefined) || hasVariables()
-  const named = (['connectionString', 'host', 'database', 'user'] as const).find((name) => name in given)
+  const named = (['connectionString', 'host', 'database', 'user'] as const).find((name) => name in original)
   if (!isNamed && named !== undefined)
-    return `No database is named: ${named} is ${given[named] === undefined ? 'undefined' : 'empty'}, and none of PGHOST, PGDATABASE and PGUSER is set. Is ${named === 'connectionString' ? 'DATABASE_URL' : 'its variable'} set for this process?`
+    return `No database is named: ${named} is ${original[named] === undefined ? 'undefined' : 'empty'}, and none of PGHOST, PGDATABASE and PGUSER is set. Is ${named === 'connectionString' ? 'DATABASE_URL' : 'its variable'} set for this process?`
   if (password !== undefined && !['string', 'function'].includes(typeof password))
     return `password is ${kindOf(password)}: expected a string, or a function that returns one.`
   if (isUrl(host)) return 'host is a URL: expected only the host name. Pass a URL as connectionString.'
@@ -185,7 +185,7 @@ const ofOptions: Wording = {
 }
 
 /** Advice for connection errors, by code, and by text if the code is not enough. */
-const remedies: readonly (readonly [code: string, said: RegExp, remedy: (wording: Wording) => string])[] = [
+const remedies: readonly (readonly [code: string, detail: RegExp, remedy: (wording: Wording) => string])[] = [
   ['28P01', /./, ({ password }) => password],
   [
     '28000',
@@ -210,12 +210,12 @@ export function noteTried(error: unknown, { host, port }: { readonly host: strin
 export function unreached(error: unknown, address: Address): ResourceUnfitError {
   const { connectionString, host, user, password, database } = address
   const cause = withoutSecrets(error, address)
-  const said = connectionMessage(cause)
+  const detail = connectionMessage(cause)
   const code = codeOf(error)
   const isApart = connectionString === undefined && [host, user, password, database].some((part) => part !== undefined)
-  const place = error instanceof Error ? tried.get(error) : undefined
-  const message = `PostgreSQL${place === undefined ? '' : ` at ${place}`} could not be reached: ${said}.`
-  return new ResourceUnfitError(`${message} ${remedyFor(code, said, isApart ? ofOptions : ofUrl)}`, { cause })
+  const endpoint = error instanceof Error ? tried.get(error) : undefined
+  const message = `PostgreSQL${endpoint === undefined ? '' : ` at ${endpoint}`} could not be reached: ${detail}.`
+  return new ResourceUnfitError(`${message} ${remedyFor(code, detail, isApart ? ofOptions : ofUrl)}`, { cause })
 }
 
 function codeOf(error: unknown): unknown {
@@ -224,11 +224,11 @@ function codeOf(error: unknown): unknown {
 
 /** Replaces an error that may contain a secret part of the address. Others are returned unchanged. */
 function withoutSecrets(error: unknown, address: Address): unknown {
-  const said = tellable(error, address)
-  return said === undefined ? error : Object.assign(new Error(said), { code: codeOf(error) })
+  const detail = redactedMessage(error, address)
+  return detail === undefined ? error : Object.assign(new Error(detail), { code: codeOf(error) })
 }
 
-function tellable(error: unknown, address: Address): string | undefined {
+function redactedMessage(error: unknown, address: Address): string | undefined {
   if (!(error instanceof Error)) return undefined
   // `sslkey` and similar options name files, or contain a file's content by mistake.
   if ('path' in error && typeof error.path === 'string')
@@ -244,10 +244,10 @@ function hasPassword({ connectionString = '', password }: Address): boolean {
   return isInUrl || (password ?? process.env['PGPASSWORD'] ?? '') !== ''
 }
 
-function remedyFor(code: unknown, said: string, wording: Wording): string {
-  if (said.includes('password must be a')) return `The server asks for a password, and ${wording.noPassword}.`
-  if (/certificate/.test(said)) return wording.certificate
-  if (said.includes('does not support SSL')) return wording.plain
-  const [, , remedy] = remedies.find(([known, pattern]) => known === code && pattern.test(said)) ?? []
+function remedyFor(code: unknown, detail: string, wording: Wording): string {
+  if (detail.includes('password must be a')) return `The server asks for a password, and ${wording.noPassword}.`
+  if (/certificate/.test(detail)) return wording.certificate
+  if (detail.includes('does not support SSL')) return wording.plain
+  const [, , remedy] = remedies.find(([remedyCode, pattern]) => remedyCode === code && pattern.test(detail)) ?? []
   return remedy?.(wording) ?? `Check that the server is running and that ${wording.server}.`
 }

@@ -7,7 +7,7 @@ import { labelOf } from '../branch/statement.ts'
 import { type ClientSource, withOptions } from './address.ts'
 import { isServerError, withoutInput } from './server-error.ts'
 
-type Listener = (...given: readonly unknown[]) => unknown
+type Listener = (...args: readonly unknown[]) => unknown
 
 export type ClientOptions = pg.ClientConfig & {
   /** Whether values are sent in PostgreSQL's binary format. */
@@ -35,10 +35,10 @@ export class ClientFactory {
     return this.#create(await this.#currentOptions(), { stream: undefined })
   }
 
-  #create(own: pg.PoolConfig, options: object): pg.Client {
+  #create(base: pg.PoolConfig, options: object): pg.Client {
     const { Client = pg.Client } = this.#source
-    const client = new Client(withOptions(own, options))
-    return hasProtocol(client) ? client : new pg.Client(withOptions(own, options))
+    const client = new Client(withOptions(base, options))
+    return hasProtocol(client) ? client : new pg.Client(withOptions(base, options))
   }
 
   async #currentOptions(): Promise<pg.PoolConfig> {
@@ -57,8 +57,8 @@ export class ClientFactory {
   #listeners(event: 'connect' | 'acquire' | 'release'): readonly Listener[] {
     return (this.#source.rawListeners?.(event) ?? []).map(
       (listener) =>
-        (...given) =>
-          Reflect.apply(listener as Listener, this.#source, given),
+        (...args) =>
+          Reflect.apply(listener as Listener, this.#source, args),
     )
   }
 
@@ -108,7 +108,7 @@ type Answer = pg.QueryResult | readonly pg.QueryResult[]
 /** A statement that a hook has sent. */
 class RecordedStatement {
   readonly config: pg.QueryConfig
-  /** Tells whether the hook handled a failure. */
+  /** Records whether the hook handled a failure. */
   readonly #work = new SessionWork(undefined)
   readonly #answer: Promise<Answer>
 
@@ -147,8 +147,8 @@ class StatementRecord {
     const query = Reflect.get(client, 'query') as Listener
     const record = (...call: readonly unknown[]): unknown => {
       const { statement, values, reply } = readCall<pg.QueryConfig>(call)
-      const { text, name, values: own, types } = typeof statement === 'string' ? { text: statement } : statement
-      const filled = values ?? own
+      const { text, name, values: inline, types } = typeof statement === 'string' ? { text: statement } : statement
+      const filled = values ?? inline
       const config = { text, ...(name && { name }), ...(filled && { values: [...filled] }), ...(types && { types }) }
       const sent = new RecordedStatement(config, () => Reflect.apply(query, client, [{ ...config }]) as Promise<Answer>)
       this.#sent.push(sent)

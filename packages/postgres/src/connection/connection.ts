@@ -26,7 +26,7 @@ import { type ExtendedQuery, type ExtendedResult, sendExtended } from './extende
 import { checkReserve, exceededLimit, isOutOfConnections } from './reserved-connections.ts'
 import { queryClassOf, type ResultlessQuery, resultlessSender } from './resultless-query.ts'
 import { isServerError, lossBehind, sqlState } from './server-error.ts'
-import { ownTypes } from './type-parsers.ts'
+import { internalTypes } from './type-parsers.ts'
 
 export interface ConnectionSettings {
   readonly clients: ClientFactory
@@ -67,10 +67,10 @@ export interface Statement {
 }
 
 const connectTimeoutMs = 5_000 // a slower server counts as down, and the caller can retry
-const goodbyeTimeoutMs = 1_000 // an idle server answers at once
+const closeTimeoutMs = 1_000 // an idle server answers at once
 const keepAliveDelayMs = 10_000 // detects a peer that vanished while the connection was idle
 
-const positionUntold = '55000' // SQLSTATE: the server does not tell its position in the log, as every standby
+const positionUnavailable = '55000' // SQLSTATE: the server does not report its position in the log, which is true of every standby
 
 /**
  * Applies the settings of a session, and reads its properties. Returns no row, and changes nothing, if the session is not the client's own.
@@ -229,8 +229,8 @@ export class Connection implements PooledConnection {
     const parameters = new Map<string, string>()
     client.connection.on(
       'parameterStatus',
-      (told: { readonly parameterName: string; readonly parameterValue: string }) => {
-        parameters.set(told.parameterName, told.parameterValue)
+      (status: { readonly parameterName: string; readonly parameterValue: string }) => {
+        parameters.set(status.parameterName, status.parameterValue)
       },
     )
     let isEnded = false
@@ -349,7 +349,7 @@ export class Connection implements PooledConnection {
   reset(): void {
     const restore = (text: string): void => this.#restore(() => this.#send({ text: this.#inOwnProcess(text) }))
     const commands = this.proxied ? `${resetCommands()}; ${this.proxied.settings}` : resetCommands()
-    // Each message costs a reply of its own. But the service's hooks may write, so the guard comes after them.
+    // Each message costs a separate reply. But the service's hooks may write, so the guard comes after them.
     if (this.#setup.length === 0) restore(`${commands}; ${guard}`)
     else {
       restore(commands)
@@ -361,13 +361,13 @@ export class Connection implements PooledConnection {
   /** Sends a statement without which the session cannot be used. */
   #restore(send: () => Promise<unknown>): void {
     this.#cork()
-    this.#sendOwn(undefined, send).catch(() => this.destroy())
+    this.#sendInternal(undefined, send).catch(() => this.destroy())
   }
 
   /** Whether the server has no further connection for others. Statements that are sent meanwhile run after this query. */
   async isLast(): Promise<boolean> {
-    const met = await this.#sendOwn(undefined, () => exceededLimit(this.#client, 1)).catch(() => undefined)
-    return met !== undefined
+    const exceeded = await this.#sendInternal(undefined, () => exceededLimit(this.#client, 1)).catch(() => undefined)
+    return exceeded !== undefined
   }
 
   /** The text with which a named statement was last sent. */
@@ -390,7 +390,7 @@ export class Connection implements PooledConnection {
    * Sends a statement of Verdict's own. With an `operation` it gets a span. Errors are those of `pg`, and `isStoreError` recognises them.
    */
   query<Row extends object>(statement: Statement, operation?: TracedStatement): Promise<QueryResult<Row>> {
-    return this.#execute({ ...statement, types: ownTypes }, (send) => this.#sendOwn(operation, send))
+    return this.#execute({ ...statement, types: internalTypes }, (send) => this.#sendInternal(operation, send))
   }
 
   /** Sends a statement of the service. Its rows are parsed as by the service's pool. */
@@ -425,26 +425,26 @@ export class Connection implements PooledConnection {
   /** Sends a command of Verdict's own, without parameters and in the fewest messages. Returns the first word of its tag. */
   async command(text: string, operation?: TracedStatement): Promise<string> {
     this.#cork()
-    return (await this.#counted(this.#sendOwn(operation, () => this.#client.query(text)))).command
+    return (await this.#counted(this.#sendInternal(operation, () => this.#client.query(text)))).command
   }
 
   /** Sends a statement of Verdict's own of which only a failure matters. */
   run(statement: ResultlessQuery, operation: TracedStatement): Promise<void> {
     this.#cork()
-    return this.#counted(this.#sendOwn(operation, () => this.#send(statement)))
+    return this.#counted(this.#sendInternal(operation, () => this.#send(statement)))
   }
 
   /** Sends several commands as one message. The first that fails stops the rest. */
   async script(commands: readonly string[]): Promise<void> {
     this.#cork()
-    await this.#counted(this.#sendOwn(undefined, () => this.#send({ text: commands.join(';\n') })))
+    await this.#counted(this.#sendInternal(undefined, () => this.#send({ text: commands.join(';\n') })))
   }
 
   /** Waits until the server has replied to everything, with errors or without. Returns false if the session ended instead. */
-  async settled(): Promise<boolean> {
+  async waitUntilIdle(): Promise<boolean> {
     try {
       // An empty query is answered, and does nothing. A proxy may have replaced a session that ended, so the process is checked there.
-      await this.#counted(this.#sendOwn(undefined, () => this.#client.query(this.#inOwnProcess(''))))
+      await this.#counted(this.#sendInternal(undefined, () => this.#client.query(this.#inOwnProcess(''))))
       return true
     } catch {
       return false
@@ -461,7 +461,7 @@ export class Connection implements PooledConnection {
   async end(): Promise<void> {
     if (this.#lost || this.#running > 0) return this.destroy()
     this.#lost = true
-    const timer = timers.setTimeout(() => this.#client.connection.stream.destroy(), goodbyeTimeoutMs)
+    const timer = timers.setTimeout(() => this.#client.connection.stream.destroy(), closeTimeoutMs)
     await this.#client.end()
     timers.clearTimeout(timer)
   }
@@ -479,7 +479,7 @@ export class Connection implements PooledConnection {
   }
 
   /** Sends a statement of Verdict's own, which the driver's instrumentation does not see. */
-  #sendOwn<T>(operation: TracedStatement | undefined, send: () => Promise<T>): Promise<T> {
+  #sendInternal<T>(operation: TracedStatement | undefined, send: () => Promise<T>): Promise<T> {
     const inTurn = (): Promise<T> => this.#inTurn(send)
     return operation === undefined ? unseen(inTurn) : this.#tracing.traced(operation, inTurn)
   }
@@ -500,7 +500,7 @@ export class Connection implements PooledConnection {
       if (this.#hasMoved) return throwStoreError(sharesSessions(this.#client))
       const loss = lossBehind(error)
       if (loss !== undefined) warnOfLoss(loss)
-      if (isServerError(error) && tellsOfStalePlan(error)) this.#isUnusable = true
+      if (isServerError(error) && indicatesStalePlan(error)) this.#isUnusable = true
       if (this.#lost || isServerError(error)) return throwStoreError(error)
       // A statement that cannot be serialized, for example for circular values, is the caller's mistake. If it has a name, `pg` has closed
       // it at the server but still uses the name. Older versions have sent half of it, and wait for the result forever.
@@ -517,7 +517,7 @@ export class Connection implements PooledConnection {
  * Whether a named statement at the server differs from what `pg` expects, and would fail in each later branch. A function may have removed
  * or created a statement of that name, or a migration changed its columns.
  */
-function tellsOfStalePlan({ code, routine }: pg.DatabaseError): boolean {
+function indicatesStalePlan({ code, routine }: pg.DatabaseError): boolean {
   return code === '26000' || code === '42P05' || routine === 'RevalidateCachedQuery'
 }
 
@@ -556,7 +556,7 @@ function endOf(client: pg.Client): Promise<never> {
 
 const onStandby = 'It is a standby (in recovery), expected the primary. Connect to the primary, or promote this one.'
 
-/** Sets up a new session. Returns undefined if the session at the server is not the one that the client was told about. */
+/** Sets up a new session. Returns undefined if the session at the server is not the one that was announced to the client. */
 async function greet(
   client: pg.Client & { readonly processID?: number | null },
   settings: Readonly<Record<string, string>>,
@@ -564,16 +564,16 @@ async function greet(
   proxied: ProxiedSession | undefined,
 ): Promise<Greeting | undefined> {
   const values = [JSON.stringify(settings), isDurable, proxied?.pid ?? client.processID]
-  const ask = async (timeline: string): Promise<Greeting | undefined> =>
-    (await client.query<Greeting>({ text: greeting(timeline), values, types: ownTypes })).rows[0]
+  const read = async (timeline: string): Promise<Greeting | undefined> =>
+    (await client.query<Greeting>({ text: greeting(timeline), values, types: internalTypes })).rows[0]
   try {
-    return await ask(timelineOfLog)
+    return await read(timelineOfLog)
   } catch (error) {
-    if (sqlState(error) !== positionUntold) throw error
-    const asked = { text: 'select pg_is_in_recovery() as "isStandby"', types: ownTypes }
-    const { rows } = await client.query<{ isStandby: boolean }>(asked)
+    if (sqlState(error) !== positionUnavailable) throw error
+    const statement = { text: 'select pg_is_in_recovery() as "isStandby"', types: internalTypes }
+    const { rows } = await client.query<{ isStandby: boolean }>(statement)
     if (rows[0]?.isStandby === true) throw unfit(onStandby, error)
-    return ask(timelineOfControl)
+    return read(timelineOfControl)
   }
 }
 

@@ -38,7 +38,7 @@ export const sqlStates = {
 } as const
 
 const integrityViolation = /^23/
-const worthAnotherTry = /^(40|53|57|58|55P03|08(?!P01))/ // rolled back, short of resources, operator, system, lock, connection
+const retryableStates = /^(40|53|57|58|55P03|08(?!P01))/ // rolled back, short of resources, operator, system, lock, connection
 
 /** PgBouncer reports a lost or unreachable server as a protocol violation. Unlike PostgreSQL, it names no routine in its errors. */
 function isProxyFailure(error: Error): boolean {
@@ -49,7 +49,7 @@ function isProxyFailure(error: Error): boolean {
 const troubles: readonly (readonly [states: RegExp, code: TroubleCode])[] = [
   [/^53100$/, 'disk-full'],
   [/^(42501|28)/, 'no-right'],
-  [/^55(P03|006|000)$/, 'held'], // of a prepared transaction `55000` says that another session is ending it
+  [/^55(P03|006|000)$/, 'held'], // for a prepared transaction, `55000` means that another session is ending it
   [/^(08|53300|57P0)/, 'unreachable'],
 ]
 
@@ -83,14 +83,14 @@ export function troubleCodeOf(error: unknown): TroubleCode | undefined {
 }
 
 /** Whether a retry may succeed: the store is unreachable, or short of a resource. Other errors need an operator. */
-export function isPassing(error: Error): boolean {
+export function isTransient(error: Error): boolean {
   if (error instanceof ResourceUnfitError) return false
   const state = sqlState(error)
-  return state === undefined || state === sqlStates.notReady || worthAnotherTry.test(state) || isProxyFailure(error)
+  return state === undefined || state === sqlStates.notReady || retryableStates.test(state) || isProxyFailure(error)
 }
 
 /** Whether an error has the SQLSTATE of another one in its fields, without having that one as its cause. Prisma's errors do. */
-export function retells(error: unknown, original: Error): boolean {
+export function repeatsError(error: unknown, original: Error): boolean {
   const state = sqlState(original) ?? sqlStates.connectionFailure
   if (typeof error !== 'object' || error === null) return false
   try {
@@ -130,24 +130,24 @@ export function reasonOf(error: Error): Reason {
     case sqlStates.noFreeSlot:
       return reason(reasonCodes.overloaded, `PostgreSQL is out of a resource: ${withHint(error)}`, true)
     case sqlStates.tooManyConnections: {
-      const text = `PostgreSQL accepts no more connections: ${saidOf(error)}. Raise max_connections, or the limit of the role or the database, or run fewer instances.`
+      const text = `PostgreSQL accepts no more connections: ${serverMessage(error)}. Raise max_connections, or the limit of the role or the database, or run fewer instances.`
       return reason(reasonCodes.overloaded, text, true)
     }
     case sqlStates.cancelled: {
-      const text = `PostgreSQL cancelled a statement${afterOf(error)}${tableOf(error)}: ${saidOf(error)}. The time limit is statement_timeout, a setting of the role, the database or the server.`
+      const text = `PostgreSQL cancelled a statement${afterOf(error)}${tableOf(error)}: ${serverMessage(error)}. The time limit is statement_timeout, a setting of the role, the database or the server.`
       return reason(reasonCodes.resourceRefused, text, true)
     }
   }
   const message = integrityViolation.test(state)
-    ? `A constraint was violated${tableOf(error)}: ${saidOf(error)}.`
+    ? `A constraint was violated${tableOf(error)}: ${serverMessage(error)}.`
     : `PostgreSQL refused${tableOf(error)} (SQLSTATE ${state}): ${withHint(error)}`
-  return reason(reasonCodes.resourceRefused, message, worthAnotherTry.test(state))
+  return reason(reasonCodes.resourceRefused, message, retryableStates.test(state))
 }
 
 /** The server's message, with its hint, or with the position of a syntax error. */
 function withHint(error: pg.DatabaseError): string {
   const { code = '', hint, position } = error
-  const message = withoutInput(error, saidOf(error))
+  const message = withoutInput(error, serverMessage(error))
   const cause = contextOf(error)?.cause
   if (cause !== undefined) return `${message}. ${cause}`
   if (!quotesInput.test(code)) return [`${message}.`, hint ?? advice[code] ?? ''].join(' ').trimEnd()
@@ -155,7 +155,7 @@ function withHint(error: pg.DatabaseError): string {
 }
 
 /** The server's message, without later additions of a library. */
-function saidOf(error: pg.DatabaseError): string {
+function serverMessage(error: pg.DatabaseError): string {
   return contextOf(error)?.message ?? error.message
 }
 

@@ -1,7 +1,7 @@
 import { type ConnectionLimit, ScarceConnectionsError } from '@verdict/sql'
 import type pg from 'pg'
 import { sqlState } from './server-error.ts'
-import { ownTypes } from './type-parsers.ts'
+import { internalTypes } from './type-parsers.ts'
 
 /**
  * SQL: the limits of the server, the database and the role on sessions. It reads the function behind pg_stat_activity once: a new session needs
@@ -28,13 +28,13 @@ const selectExceeded = `select most, taken, what from (${selectLimits}) limits w
 
 /** @throws ScarceConnectionsError if a new session uses a connection that phase two may need */
 export async function checkReserve(client: pg.Client): Promise<void> {
-  const met = await exceededLimit(client, 0)
-  if (met) throw new ScarceConnectionsError('PostgreSQL', met)
+  const exceeded = await exceededLimit(client, 0)
+  if (exceeded) throw new ScarceConnectionsError('PostgreSQL', exceeded)
 }
 
 /** The limit that would be exceeded by so many more sessions. Undefined if there is none. */
 export async function exceededLimit(client: pg.Client, more: number): Promise<ConnectionLimit | undefined> {
-  return (await client.query<ConnectionLimit>({ text: selectExceeded, values: [more], types: ownTypes })).rows[0]
+  return (await client.query<ConnectionLimit>({ text: selectExceeded, values: [more], types: internalTypes })).rows[0]
 }
 
 const tooManyConnections = '53300'

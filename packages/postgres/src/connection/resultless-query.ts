@@ -9,7 +9,7 @@ export interface ResultlessQuery {
 
 type QueryClass = new (query: ResultlessQuery, callback: (error: Error | null) => void) => pg.Submittable
 
-/** For each copy of `pg`, since a pipelined client accepts only queries of its own. */
+/** For each copy of `pg`, since a pipelined client accepts only queries of its own copy. */
 const classes = new WeakMap<typeof pg.Query, QueryClass>()
 
 /** Returns a function that sends such queries by this client. It is cheaper than `query`, which builds a result for each statement. */
@@ -29,7 +29,7 @@ export function queryClassOf(client: pg.Client): typeof pg.Query {
   return Query
 }
 
-/** Instrumentations may send a plain copy of a query's fields in its place. So the methods only leave work out, and nothing depends on their calls. */
+/** Instrumentations may send a plain copy of a query's fields instead of the query. So the methods only leave work out, and nothing depends on their calls. */
 function withoutResults(Query: typeof pg.Query): QueryClass {
   return class extends Query {
     readonly name: string | undefined

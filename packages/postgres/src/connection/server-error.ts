@@ -11,7 +11,7 @@ export function isServerError(error: unknown): error is pg.DatabaseError {
 const undefinedTable = '42P01'
 const undefinedSchema = '3F000'
 
-/** The name of the table, if the error says that one of Verdict's does not exist. */
+/** The name of the table, if the error reports that one of Verdict's does not exist. */
 function missingTableOf(error: unknown): string | undefined {
   if (!isServerError(error)) return undefined
   if (error.code === undefinedSchema && /\bverdict\b/.test(error.message)) return 'verdict.branch'
@@ -35,8 +35,8 @@ export const quotesInput: RegExp = /^(22|42601)/
  *
  * @param message the server's, if a library has added text to the error's own
  */
-export function withoutInput({ code = '', message }: pg.DatabaseError, said: string = message): string {
-  return quotesInput.test(code) ? said.replace(/"[\s\S]*"|(\b0x[\da-f]+\s*)+/gi, '…') : said
+export function withoutInput({ code = '', message }: pg.DatabaseError, text: string = message): string {
+  return quotesInput.test(code) ? text.replace(/"[\s\S]*"|(\b0x[\da-f]+\s*)+/gi, '…') : text
 }
 
 /** The SQLSTATE of an error from the server. Undefined for any other error, as for a lost connection. */

@@ -30,13 +30,13 @@ export function terminable(connector: Connector<Connection>): Connector<Connecti
  * branch's session. In both cases nothing is terminated. A proxy can also give the same process to another client, so behind a proxy the process must
  * still hold the branch's tag.
  */
-export async function terminate(looker: Connection, victim: Connection): Promise<void> {
-  if (looker.history !== victim.history) return
+export async function terminate(lookupSession: Connection, victim: Connection): Promise<void> {
+  if (lookupSession.history !== victim.history) return
   // The server hides the start of a session from some roles.
   const text = `select pg_terminate_backend(pid, $2) from pg_stat_get_activity($1)
     where extract(epoch from coalesce(backend_start, pg_postmaster_start_time())) <= $3::numeric
       and ($4::bigint is null or exists (select from pg_locks tag
         where tag.pid = $1 and locktype = 'advisory' and objsubid = 1 and (classid::bigint << 32 | objid::bigint) = $4))`
   const values = [victim.pid, terminateTimeoutMs, aliveAt.get(victim), victim.proxied?.tag ?? null]
-  await looker.query({ text, values })
+  await lookupSession.query({ text, values })
 }

@@ -18,7 +18,7 @@ function passed(participant: string, id: string): string {
  * Workers of logical replication are exempt: they copy rows that another database has checked, and would restart a table forever if its
  * floor came first. They are the only sessions without a client's query. Any other session that calls itself `replica` is checked.
  *
- * The floor is read by a statement of its own, whose plan the session keeps. PostgreSQL before 18 would plan a call of `verdict.is_expired`
+ * The floor is read by a separate statement, whose plan the session keeps. PostgreSQL before 18 would plan a call of `verdict.is_expired`
  * again in each transaction, for a fifth of a branch's total cost.
  */
 export const checkFloor: string = `create or replace function verdict.check_floor() returns trigger language plpgsql volatile as $body$

@@ -9,11 +9,11 @@ export const tableNames: readonly string[] = [...journalNames, ...laterNames, 'v
 /** What a database has of Verdict's tables. */
 export interface Found {
   readonly hasSchema: boolean
-  /** 0 if the database does not say. */
+  /** 0 if the database has no version. */
   readonly version: number
   /** Whether the table of deferred calls, that of schedules or the note about them is missing, and this role may create it. */
   readonly mayAddTables: boolean
-  /** Missing tables that the database must have had, judging by what is left. */
+  /** Missing tables that the database must have had, according to what is left. */
   readonly dropped: readonly string[]
   /** Whether the database had the newest journal, and has lost a part of it or its version. */
   readonly needsRepair: boolean

@@ -1,3 +1,4 @@
+// The journal row, which a branch writes in its own transaction just before it is prepared or committed (see branch/branch.ts).
 import type { BranchNote, Mode, Row } from '@verdict/participant'
 import {
   type Digest,

@@ -17,7 +17,7 @@ const migrationTimeoutMs = 3_000
 /**
  * Creates the journal, or migrates it. Any number of instances may do so at once. The connection keeps a lock until it ends.
  * Warns of tables that were dropped, and creates them again.
- * @param wasUsed asks whether the participant has used this database before, which is the only evidence if the whole schema was dropped
+ * @param wasUsed finds out whether the participant has used this database before, which is the only evidence if the whole schema was dropped
  * @throws ResourceUnfitError if a later version made the journal, branches in doubt lock it, or another role has to create it
  */
 export async function migrate(connection: Connection, wasUsed: () => Promise<boolean>): Promise<void> {
@@ -88,7 +88,7 @@ async function replaceCheck(connection: Connection): Promise<void> {
 }
 
 /**
- * Creates the tables of deferred calls and schedules, if an earlier release made the others. Their version stays, so that this release can still be taken
+ * Creates the tables of deferred calls and schedules, if an earlier release made the others. Their version stays, so that this release can still be rolled
  * back. If the server refuses, the participant runs without deferred calls.
  */
 async function addTables(connection: Connection): Promise<void> {

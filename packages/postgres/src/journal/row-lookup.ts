@@ -86,14 +86,14 @@ function historyOf(connection: Connection, { history }: PreparedBranch): History
  * Makes a row durable before it is reported (rule R13). The server lists a prepared transaction, and shows a row, only after its own flush:
  * `EndPrepare` flushes before `MarkAsPrepared`, and `RecordTransactionCommitPrepared` and `RecordTransactionCommit` flush before the
  * process array shows the end. But it waits for a synchronous standby only after that, and a cancelled wait shows the row, too. So this
- * commits a transaction of its own, which is later in the log, and waits for the standby again.
+ * commits another transaction, which is later in the log, and waits for the standby again.
  */
 async function confirmSeen(connection: Connection): Promise<void> {
-  const asked = {
+  const statement = {
     name: 'verdict_replicated',
     text: `select current_setting('synchronous_standby_names') <> '' as replicated`,
   }
-  const { rows } = await connection.query<{ replicated: boolean }>(asked, operations.ask)
+  const { rows } = await connection.query<{ replicated: boolean }>(statement, operations.inspect)
   if (rows[0]?.replicated !== true) return
-  await connection.query({ text: `select pg_logical_emit_message(true, 'verdict', '')` }, operations.ask)
+  await connection.query({ text: `select pg_logical_emit_message(true, 'verdict', '')` }, operations.inspect)
 }

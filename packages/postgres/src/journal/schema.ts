@@ -102,7 +102,7 @@ end $repair$`
 /** The statements that migrate the journal from a version. From 0 on they create it. */
 export function migrationFrom(from: number, hasSchema: boolean): readonly string[] {
   return [
-    ...(hasSchema ? [] : ['create schema verdict']), // IF NOT EXISTS would ask for the right to create it also when it exists
+    ...(hasSchema ? [] : ['create schema verdict']), // IF NOT EXISTS would require the right to create it also when it exists
     'create table if not exists verdict.version (version integer not null)',
     // Without a key or full identity, a publication FOR ALL TABLES makes the server refuse deletions.
     'alter table verdict.version replica identity full',

@@ -32,11 +32,11 @@ export function follow<Db extends object>(database: Resource<{ readonly db: Db }
 
 /** Derives an object from the `db` of the current branch, once for each branch. */
 function derived<Db extends object>(ofBranch: () => Db | undefined, derive: (db: Db) => Db): () => Db | undefined {
-  const known = new WeakMap<Db, Db>()
+  const cache = new WeakMap<Db, Db>()
   return () => {
     const db = ofBranch()
-    if (db && !known.has(db)) known.set(db, derive(db))
-    return db && known.get(db)
+    if (db && !cache.has(db)) cache.set(db, derive(db))
+    return db && cache.get(db)
   }
 }
 
@@ -52,24 +52,24 @@ function switching<Db extends object>(own: Db, ofBranch: () => Db | undefined): 
     apply: (_, self, call) => Reflect.apply(current() as () => unknown, self, call),
     get(_, name) {
       if (name === '$extends' && name in own) return extended
-      // JavaScript itself asks for these, as when the object is awaited or printed.
+      // JavaScript itself reads these, as when the object is awaited or printed.
       const object = typeof name === 'symbol' || name === 'then' ? own : current()
       const member: unknown = Reflect.get(object, name)
       if (typeof member !== 'function') return member
       const begins = beginnings[String(name)]
       if (begins === undefined) return member.bind(object)
-      const wrap = (given: unknown): unknown =>
-        object === own ? withNote(allOf(given), begins) : asTransactionCallback(given)
+      const wrap = (argument: unknown): unknown =>
+        object === own ? withNote(allOf(argument), begins) : asTransactionCallback(argument)
       return (...call: readonly unknown[]) => Reflect.apply(member, object, call.map(wrap))
     },
   })
 }
 
 /** The callback of a transaction, which waits for a list of queries: postgres.js takes one as well. Anything else as it is. */
-function allOf(given: unknown): unknown {
-  if (typeof given !== 'function') return given
+function allOf(argument: unknown): unknown {
+  if (typeof argument !== 'function') return argument
   return (...own: readonly unknown[]): unknown => {
-    const result: unknown = Reflect.apply(given, undefined, own)
+    const result: unknown = Reflect.apply(argument, undefined, own)
     return Array.isArray(result) ? Promise.all(result) : result
   }
 }

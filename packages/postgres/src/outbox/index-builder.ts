@@ -57,7 +57,7 @@ export class IndexBuilder {
     return false
   }
 
-  /** Closes the session of a running build. The server may still finish that build. */
+  /** Closes the session of a running build. The server may still complete that build. */
   stop(): void {
     this.#isStopped = true
     this.#connection?.destroy()
@@ -84,7 +84,7 @@ const selectBuilds = `select from pg_stat_progress_create_index join pg_locks us
   where datname = current_database() and relation = 'verdict.call'::regclass`
 
 async function buildOn(connection: Connection): Promise<void> {
-  // Waiting for this lock would be a deadlock, because a concurrent build waits for every older statement to finish.
+  // Waiting for this lock would be a deadlock, because a concurrent build waits for every older statement to end.
   const { rowCount } = await connection.query({ text: `select where pg_try_advisory_lock(${buildLock})` })
   if (rowCount === 0) return
   // An index is also invalid while an administrator is building it, and must not be dropped then.

@@ -17,7 +17,7 @@ import { unindexed, withIndexScans } from './planner.ts'
 // transaction that makes the call deletes it.
 
 /** Whether the table is there, and this role may use it. */
-export async function keepsCalls(connection: Connection): Promise<boolean> {
+export async function hasCallTable(connection: Connection): Promise<boolean> {
   const text = `select from pg_class where oid = to_regclass('verdict.call') and has_table_privilege(oid, 'select')
     and has_table_privilege(oid, 'insert') and has_table_privilege(oid, 'update') and has_table_privilege(oid, 'delete')`
   return (await connection.query({ text })).rowCount === 1
@@ -67,8 +67,8 @@ export function valuesOfCalls(
 const insertion = callsInsertion(1)
 
 /** Writes the calls that a deferred call has deferred. The row of that call is deleted before: so no other session writes calls of the same keys. */
-export function insertCalls(...given: Parameters<typeof valuesOfCalls>): Statement {
-  return { name: 'verdict_defer', text: insertion, values: valuesOfCalls(...given) }
+export function insertCalls(...args: Parameters<typeof valuesOfCalls>): Statement {
+  return { name: 'verdict_defer', text: insertion, values: valuesOfCalls(...args) }
 }
 
 function storableTrace(trace: TraceContext | null | undefined): string | null {
@@ -149,7 +149,7 @@ export async function deleteCall(
   }
 }
 
-export const settleCall: StoreRequest<Connection, 'settle'> = async (connection, participant, of, to) => {
+export const recordAttempt: StoreRequest<Connection, 'settle'> = async (connection, participant, of, to) => {
   const { state, tries, isBegun } = shownTry(of)
   const { rowCount } = await connection.query({
     name: 'verdict_settle',

@@ -123,7 +123,7 @@ export const countCalls: StoreRequest<Connection, 'count'> = async (connection, 
   return rows[0]?.count ?? 0
 }
 
-/** Returns a function that changes those of the given jobs that meet a condition and are not locked. In `change`, `$3` is the operator's reason. */
+/** Returns a function that changes those of the given jobs that match a condition and are not locked. In `change`, `$3` is the operator's reason. */
 function changing(condition: string, change: string): StoreRequest<Connection, 'stop' | 'discard'> {
   return async (connection, participant, keys, reason) => {
     const { rows } = await connection.query<{ key: CallKey }>({

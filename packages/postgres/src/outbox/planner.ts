@@ -2,7 +2,7 @@ import type { Connection } from '../connection/connection.ts'
 
 /**
  * The planner settings for statements on `verdict.call`. A queue changes its size faster than its statistics and cached plans do, so a plan that was right
- * for an empty table may later read a whole backlog. With these settings, the planner uses the index that has the order that the statement asks for. JIT is
+ * for an empty table may later read a whole backlog. With these settings, the planner uses the index that has the order that the statement requests. JIT is
  * off because a sort that cannot be avoided now has a very high estimated cost.
  */
 export const indexScansOnly: Readonly<Record<string, string>> = {

@@ -8,7 +8,8 @@ import type { Connection } from '../connection/connection.ts'
 /** Each group reads its own part of an index, however many jobs of other groups are waiting. */
 const groups = 'unnest($2::text[]) as own (id)'
 
-const askedQueues = 'select group_id, operation from unnest($2::text[]) as group_id, unnest($3::text[]) as operation'
+const requestedQueues =
+  'select group_id, operation from unnest($2::text[]) as group_id, unnest($3::text[]) as operation'
 
 /** The rows of `call_queue` in one state. The subquery hides the state from the planner, which could otherwise choose one of the older partial indexes. */
 const inState = (state: 'waiting' | 'failed'): string =>
@@ -54,14 +55,14 @@ const nextQueue = (after: string): string =>
   `(select group_id, called, operation from ${inState('waiting')} ${after} order by group_id, called, operation limit 1)`
 
 // Each step of `stored` skips to the next queue in the index. A running attempt has deleted its row, so FOR KEY SHARE skips it, and that lock is too weak to
-// make a claim or a settlement skip the row.
+// make a claim or `recordAttempt` skip the row.
 const selectQueues = `with recursive stored as (
     ${nextQueue('')}
     union all
     select found.* from stored,
       lateral ${nextQueue('and (group_id, called, operation) > (stored.group_id, stored.called, stored.operation)')} found
   ), queue as (
-    select group_id, operation, true as asked from (${askedQueues}) queue, lateral (select from ${inQueue} order by begun, due limit 1) call
+    select group_id, operation, true as asked from (${requestedQueues}) queue, lateral (select from ${inQueue} order by begun, due limit 1) call
     union all
     (select group_id, operation, false from stored where called = $1 and not (group_id = any ($2) and operation = any ($3)) limit $4)
   )
@@ -91,7 +92,7 @@ function queueOf({ firstKey, dueForMs, interruptedKey, tries, ...queue }: QueueR
 }
 
 /** Without the index, the result has no `queues`, because finding them would read every waiting job. */
-export async function lookForCalls(
+export async function pollCalls(
   connection: Connection,
   participant: ParticipantName,
   { groups, operations }: DueOptions,
@@ -112,14 +113,14 @@ export async function lookForCalls(
     connection.query<QueueRow>({ name: 'verdict_queues', text: selectQueues, values }),
   ])
   const queues = rows.map(queueOf)
-  const asked = queues.filter(({ group, operation }) => groups.includes(group) && operations.includes(operation))
-  const count = asked.reduce((sum, queue) => sum + queue.count, 0)
-  const hasInterrupted = asked.some(({ interrupted }) => interrupted !== undefined)
+  const requested = queues.filter(({ group, operation }) => groups.includes(group) && operations.includes(operation))
+  const count = requested.reduce((sum, queue) => sum + queue.count, 0)
+  const hasInterrupted = requested.some(({ interrupted }) => interrupted !== undefined)
   return { ...onlyRow(backlog), count: Math.min(limit, count), hasInterrupted, queues }
 }
 
 function onlyRow<Row>({ rows: [row] }: { readonly rows: readonly Row[] }): Row {
-  if (row === undefined) throw new Error('broken invariant: a look for deferred calls has one row')
+  if (row === undefined) throw new Error('broken invariant: a poll for deferred calls has one row')
   return row
 }
 
@@ -129,7 +130,7 @@ export async function claimCall(
   { isInterrupted, leaseMs, ...of }: ClaimOptions,
   hasIndex: boolean,
 ): Promise<CallTry | undefined> {
-  const [parts, due] = hasIndex ? [`(${askedQueues}) queue`, dueInQueue] : [groups, dueInGroup]
+  const [parts, due] = hasIndex ? [`(${requestedQueues}) queue`, dueInQueue] : [groups, dueInGroup]
   const { rows } = await connection.query<Omit<CallTry, 'isCounted'>>({
     name: `verdict_${isInterrupted ? 'reclaim' : 'claim'}${hasIndex ? '_queue' : ''}`,
     text: `update verdict.call set tries = tries + 1, begun = true, due = now() + $4 * interval '1 millisecond'

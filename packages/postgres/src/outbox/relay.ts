@@ -4,7 +4,7 @@ import { passedCall, type StoreRequest, type TakenRow } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { withIndexScans } from './planner.ts'
 
-// Rows of `verdict.call` that this participant keeps for others. A branch deletes them, and the called participant writes them in the same transaction.
+// Rows of `verdict.call` that this participant stores for others. A branch deletes them, and the called participant writes them in the same transaction.
 
 /**
  * The participants that due calls wait for. Each step reads the next pair of participant and group from the index, so a million calls for one of them cost no

@@ -6,7 +6,7 @@ import { sqlState } from '../connection/server-error.ts'
 // The table `verdict.schedule` has the last time of each schedule. One statement moves it and writes the call that is due.
 
 /** Whether the table is there, and this role may use it. */
-export async function keepsSchedules(connection: Connection): Promise<boolean> {
+export async function hasScheduleTable(connection: Connection): Promise<boolean> {
   const text = `select from pg_class where oid = to_regclass('verdict.schedule') and has_table_privilege(oid, 'select')
     and has_table_privilege(oid, 'insert') and has_table_privilege(oid, 'update')`
   return (await connection.query({ text })).rowCount === 1
@@ -22,7 +22,7 @@ export const readSchedules: StoreRequest<Connection, 'read'> = async (connection
   return groupSchedules(rows, group)
 }
 
-/** A time in whole milliseconds. That of `infinity`, by which a person may have paused a schedule, is `Infinity`. */
+/** A time in whole milliseconds. That of `infinity`, by which an operator may have paused a schedule, is `Infinity`. */
 function inMs(time: string): string {
   return `round((extract(epoch from date_trunc('milliseconds', ${time})) * 1000)::float8)`
 }

@@ -1,3 +1,4 @@
+// Checks that the settings of a server make a prepared transaction, and so a vote, survive a crash.
 import type { ResourceUnfitError } from '@verdict/participant'
 import type { Durability } from '@verdict/protocol'
 import {

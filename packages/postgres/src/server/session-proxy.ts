@@ -5,7 +5,7 @@ import { unseen } from '@verdict/sql'
 import type pg from 'pg'
 import { noteTried } from '../connection/address.ts'
 import type { ClientFactory } from '../connection/client-factory.ts'
-import { ownTypes } from '../connection/type-parsers.ts'
+import { internalTypes } from '../connection/type-parsers.ts'
 
 /** @throws ResourceUnfitError if the option `proxy` has an unknown value, or lacks `capacity` */
 export function checkProxyOptions({
@@ -45,13 +45,14 @@ const selectSession = `
 
 /** Reads the session of a new connection, before anything else changes its settings. */
 export async function readProxiedSession(client: pg.Client): Promise<ProxiedSession> {
-  const [found] = (await client.query<{ pid: number; settings: string }>({ text: selectSession, types: ownTypes })).rows
+  const [found] = (await client.query<{ pid: number; settings: string }>({ text: selectSession, types: internalTypes }))
+    .rows
   if (found === undefined) throw new Error('broken invariant: an aggregate has one row')
   return { ...found, tag: randomInt(tagCount), check: `select 1 / (pg_backend_pid() = ${found.pid})::int` }
 }
 
 /**
- * The commands that precede the BEGIN of a branch, in the same message. They have a transaction of their own, so that the branch has no snapshot yet. If
+ * The commands that precede the BEGIN of a branch, in the same message. They have a separate transaction, so that the branch has no snapshot yet. If
  * the check fails, that transaction stays open and aborted, and the server rejects every statement of the branch.
  */
 export function claimSession({ check, tag }: ProxiedSession): readonly string[] {
@@ -70,17 +71,20 @@ export async function probeProxy(factory: ClientFactory): Promise<void> {
   const options = { binary: false, connectionTimeoutMillis: probeTimeoutMs, query_timeout: probeTimeoutMs }
   const [first, second] = [await factory.make(options), await factory.make(options)]
   const pidOf = async (client: pg.Client): Promise<number | undefined> =>
-    (await unseen(() => client.query<{ pid: number }>({ text: 'select pg_backend_pid() as pid', types: ownTypes })))
-      .rows[0]?.pid
-  let own: number | undefined
+    (
+      await unseen(() =>
+        client.query<{ pid: number }>({ text: 'select pg_backend_pid() as pid', types: internalTypes }),
+      )
+    ).rows[0]?.pid
+  let firstPid: number | undefined
   try {
     for (const client of [first, second]) await unseen(() => client.on('error', () => undefined).connect())
-    own = await pidOf(first)
+    firstPid = await pidOf(first)
     for (let round = 0; round < probeRounds; round += 1)
-      if ((await pidOf(first)) !== own || (await pidOf(second)) === own) throw sharesSessions(first)
+      if ((await pidOf(first)) !== firstPid || (await pidOf(second)) === firstPid) throw sharesSessions(first)
   } catch (cause) {
     noteTried(cause, first)
-    if (own === undefined || cause instanceof ResourceUnfitError) throw cause
+    if (firstPid === undefined || cause instanceof ResourceUnfitError) throw cause
     const message = `The proxy at ${first.host}:${first.port} provided one server session, but not a second one. Give its pool capacity + 10 connections for each instance.`
     throw new ResourceUnfitError(message, { cause })
   } finally {
@@ -88,7 +92,7 @@ export async function probeProxy(factory: ClientFactory): Promise<void> {
   }
 }
 
-/** The error for a proxy that does not keep sessions, although the option `proxy` says so. */
+/** The error for a proxy that does not keep sessions, although the option `proxy` declares that it does. */
 export function sharesSessions({ host, port }: pg.Client): ResourceUnfitError {
   return new ResourceUnfitError(
     `The proxy at ${host}:${port} does not keep one server session for each connection, as the option proxy: 'session' requires. It is probably a pooler in transaction mode. Use its session mode (pool_mode = session in PgBouncer), or connect to the database server directly.`,

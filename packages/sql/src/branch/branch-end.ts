@@ -31,17 +31,17 @@ export interface EndingSession {
 export class BranchEnd {
   readonly #session: EndingSession
   #ending: Promise<unknown> | undefined
-  #question: Promise<unknown> | undefined
+  #inspection: Promise<unknown> | undefined
 
   constructor(session: EndingSession) {
     this.#session = session
   }
 
-  /** Asks the server something before the end. The question may end the branch itself. */
-  ask<T>(question: () => Promise<T>): Promise<T> {
-    const answer = within(endTimeoutMs, this.#session, question)
-    this.#question = answer.catch(() => undefined)
-    return answer
+  /** Runs a query before the end, with the same time limit. The query may end the branch itself. */
+  inspect<T>(query: () => Promise<T>): Promise<T> {
+    const result = within(endTimeoutMs, this.#session, query)
+    this.#inspection = result.catch(() => undefined)
+    return result
   }
 
   /** Ends the branch by `work`. */
@@ -56,8 +56,8 @@ export class BranchEnd {
   /** Ends the branch by `undo`, unless it ends already. Resolves when it has ended. */
   async rollback(undo: () => Promise<void>): Promise<void> {
     this.#session.close()
-    // Without a question the rollback is sent at once, while the span of the call is open.
-    if (this.#question !== undefined) await this.#question
+    // Without an inspection the rollback is sent at once, while the span of the call is open.
+    if (this.#inspection !== undefined) await this.#inspection
     await (this.#ending ?? this.by(undo))
   }
 }

@@ -21,14 +21,14 @@ interface BranchAccess<Session, Client> {
 /** The branch that answers the requests of each joined pool. */
 const branchOfPool = new WeakMap<object, CallerBranch>()
 
-/** The branch of the code that asks a database object of the service for a connection. */
+/** The branch of the code that requests a connection from a database object of the service. */
 export class CallerBranch<Session extends object = object, Client extends BranchClient = BranchClient> {
   readonly #access: BranchAccess<Session, Client>
   /** Most objects have one. Several participants of one process may share an object, and tests may make one after another. */
   readonly #resources: SqlResource[] = []
   /** This branch, and those of other database objects that use one of its pools. */
   readonly #sharing = new Set<CallerBranch>([this])
-  /** How often a pool has asked for the session. */
+  /** How often a pool has requested the session. */
   #requests = 0
   #isPoolBypassed = false
 
@@ -96,10 +96,10 @@ export class CallerBranch<Session extends object = object, Client extends Branch
     return this.#resourceFor(surroundingWork()?.resource)?.isStrict === true
   }
 
-  /** @param own the resource of the running operation */
-  #resourceFor(own: object | undefined): SqlResource | undefined {
+  /** @param operationResource the resource of the running operation */
+  #resourceFor(operationResource: object | undefined): SqlResource | undefined {
     const resources = [...this.#sharing].flatMap((branch) => branch.#resources)
-    return resources.find((one) => one === own) ?? resources.findLast(isServed) ?? resources.at(-1)
+    return resources.find((one) => one === operationResource) ?? resources.findLast(isServed) ?? resources.at(-1)
   }
 
   #sessionIn({ sql }: SqlSession): Session {

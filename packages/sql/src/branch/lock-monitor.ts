@@ -1,7 +1,7 @@
 import type { LockHolder } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
 
-/** What a database tells of the locks that a session waits for. */
+/** Inspects the locks that a session waits for. */
 export interface LockInspector {
   /** The sessions that block this one now. Empty if there are none, or if the server does not reply soon. Never rejects. */
   holdersNow(): Promise<readonly LockHolder[]>
@@ -13,8 +13,8 @@ export interface LockInspector {
 }
 
 /**
- * Finds out which sessions block the statements of a branch. After a time-out the server does not know them any more. So it is asked while
- * a statement may be waiting: twice during each time-out, so that the last answer is about the wait that failed.
+ * Finds out which sessions block the statements of a branch. After a time-out the server does not know them any more. So it is queried while
+ * a statement may be waiting: twice during each time-out, so that the last result is about the wait that failed.
  */
 export class LockMonitor {
   readonly #inspector: LockInspector
@@ -24,7 +24,7 @@ export class LockMonitor {
 
   constructor(inspector: LockInspector, lockTimeoutMs: number) {
     this.#inspector = inspector
-    this.#pauseMs = lockTimeoutMs * lookShare
+    this.#pauseMs = lockTimeoutMs * pollShare
   }
 
   /** A statement begins to run. */
@@ -45,11 +45,11 @@ export class LockMonitor {
   }
 
   #pause(): void {
-    const timer = timers.setTimeout(() => void this.#ask(timer), this.#pauseMs)
+    const timer = timers.setTimeout(() => void this.#poll(timer), this.#pauseMs)
     this.#timer = timer
   }
 
-  async #ask(timer: NodeJS.Timeout): Promise<void> {
+  async #poll(timer: NodeJS.Timeout): Promise<void> {
     const found = await this.#inspector.holdersNow()
     if (this.#timer !== timer) return
     if (found.length > 0) this.#last = found
@@ -57,7 +57,7 @@ export class LockMonitor {
   }
 }
 
-const lookShare = 0.45
+const pollShare = 0.45
 
 /**
  * Tags the session of a branch that is idle between its calls with its transaction, for services in other processes. One that waits for its

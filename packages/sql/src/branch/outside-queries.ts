@@ -30,8 +30,8 @@ export interface OutsideRemedies {
   readonly refused: string
   /** In an operation. */
   readonly operation: string
-  /** In the function of a transaction. */
-  readonly function: string
+  /** In a transaction callback. */
+  readonly callback: string
 }
 
 const guarded = new Set<GuardedDatabase>()
@@ -60,13 +60,13 @@ export function checkOutsideQuery(describe: () => OutsideQuery): NoSessionError 
   }
   if (database?.others) warn(work.what, query)
   else if (isProduction()) return undefined
-  else if (work.transaction) warnFunction(work, database, query)
+  else if (work.transaction) warnOfCallback(work, database, query)
   // Operations on a database that takes part by itself may use others, which have nothing to do with it.
   else if (![...guarded].some(({ resource, others }) => others && resource === work.resource)) warn(work.what, query)
   return undefined
 }
 
-/** Warns of a statement that was sent already. Its driver tells only the name of the database. */
+/** Warns of a statement that was sent already. Its driver reports only the name of the database. */
 export function warnOfSentQuery(name: string, query: OutsideQuery): void {
   const run = runningOperation()
   if (run) {
@@ -75,16 +75,16 @@ export function warnOfSentQuery(name: string, query: OutsideQuery): void {
   }
   const work = surroundingWork()
   const database = [...guarded].find(({ endpoints }) => endpoints.some((one) => one.endsWith(`/${name}`)))
-  if (work?.transaction) warnFunction(work, database, query)
+  if (work?.transaction) warnOfCallback(work, database, query)
 }
 
 /**
- * Warns if the function of a transaction writes into a database of the old form, or into one that takes no part, while others take part by themselves. What
- * it reads there is its own affair.
+ * Warns if a transaction callback writes into a database of the old form, or into one that takes no part, while others take part by themselves. What
+ * it reads there is not checked.
  */
-function warnFunction({ what }: SurroundingWork, database: GuardedDatabase | undefined, query: OutsideQuery): void {
+function warnOfCallback({ what }: SurroundingWork, database: GuardedDatabase | undefined, query: OutsideQuery): void {
   if (query.isRead) return
-  if (database) warn(what, query, query.remedies.function)
+  if (database) warn(what, query, query.remedies.callback)
   else if ([...guarded].some(({ others }) => others)) warn(what, query, otherDatabaseRemedies)
 }
 
@@ -97,9 +97,9 @@ function refusal(work: SurroundingWork, { label, remedies }: OutsideQuery): NoSe
 const otherDatabaseRemedies =
   'That database is not part of the transaction. Define a participant for it and call that participant, or wrap the statement in outside(() => …) if it should commit separately.'
 
-function warn(who: string, { command, label, remedies }: OutsideQuery, cure: string = remedies.operation): void {
+function warn(sender: string, { command, label, remedies }: OutsideQuery, cure: string = remedies.operation): void {
   if (command !== undefined) return
-  const what = `${who} sends «${label}»`
+  const what = `${sender} sends «${label}»`
   warnOnce(`${what} through a separate connection, so the statement commits even if the transaction aborts. ${cure}`, {
     code: 'VERDICT_OUTSIDE_BRANCH',
     about: what,

@@ -1,6 +1,6 @@
 import { type CallbackSavepoint, currentCallbacks } from '@verdict/protocol/internal'
 import type { SharedSession } from '../clients/shared-session.ts'
-import { BranchMisuseError, parallelTransactions, takesOthersBack } from './branch-misuse.ts'
+import { BranchMisuseError, parallelTransactions, undoesOtherClients } from './branch-misuse.ts'
 import { differences } from './pool-differences.ts'
 
 /** Drizzle names savepoints by their depth alone. So the same name twice means two parallel transactions. */
@@ -21,7 +21,7 @@ export interface Savepoint {
   /** What `afterCommit` was given since. Undefined outside of transactions. */
   readonly callbacks: CallbackSavepoint | undefined
   /** Whether its client has rolled back to it, and set no other since. */
-  isTakenBack: boolean
+  isRolledBack: boolean
   /** Whether its client has released it. At the server it remains while later ones of other clients are open. */
   isReleased: boolean
 }
@@ -64,13 +64,13 @@ export class Savepoints {
 
   /** @throws BranchMisuseError if a library has two transactions at once that would be parts of each other */
   set(client: object | undefined, name?: string): Savepoint {
-    const known = client && name !== undefined && nameOfDrizzle.test(name) ? this.find(client, name) : undefined
-    if (known?.isTakenBack === false) throw new BranchMisuseError(parallelTransactions)
+    const existing = client && name !== undefined && nameOfDrizzle.test(name) ? this.find(client, name) : undefined
+    if (existing?.isRolledBack === false) throw new BranchMisuseError(parallelTransactions)
     this.#count += 1
     // A savepoint of the operation rolls back the work of all code.
     const examine = client ? this.#session.noteSavepoint(client, name === undefined) : () => () => true
     const callbacks = currentCallbacks()?.openSavepoint(examine)
-    const state = { work: new Set<Savepoint>(), callbacks, isTakenBack: false, isReleased: false }
+    const state = { work: new Set<Savepoint>(), callbacks, isRolledBack: false, isReleased: false }
     const savepoint = { client, name, id: `verdict_${this.#count}`, parent: this.#innermost(client), ...state }
     this.#open.push(savepoint)
     return savepoint
@@ -101,25 +101,25 @@ export class Savepoints {
    * Rolls back to a savepoint, and ends it if it is a transaction. Returns the commands for the server. Undefined if they would roll back
    * work of other clients.
    */
-  takeBack(savepoint: Savepoint): readonly string[] | undefined {
-    const commands = this.#takeBack(savepoint)
+  rollBackTo(savepoint: Savepoint): readonly string[] | undefined {
+    const commands = this.#rollBackTo(savepoint)
     const doubts = commands && savepoint.callbacks?.rollBack()
     if (doubts?.hasCall) this.#session.reportIfCommitted(differences.callInRollback)
     if (doubts?.hasForeignCallback) this.#session.reportIfCommitted(differences.callbackInRollback)
     return commands
   }
 
-  #takeBack(savepoint: Savepoint): readonly string[] | undefined {
+  #rollBackTo(savepoint: Savepoint): readonly string[] | undefined {
     const since = this.#since(savepoint)
     if (since.length === 0) return [] // the server has refused it
     const isPart = (one: Savepoint | undefined): boolean => one !== undefined && since.includes(one)
-    const isOwn = since.every(({ client, isReleased, work }) => {
-      return (isReleased || client === savepoint.client) && [...work].every((one) => isPart(present(one)))
+    const undoesOnlyItself = since.every(({ client, isReleased, work }) => {
+      return (isReleased || client === savepoint.client) && [...work].every((one) => isPart(currentOwner(one)))
     })
-    if (!isOwn) return undefined
+    if (!undoesOnlyItself) return undefined
     for (const later of this.#open.splice(this.#open.length - since.length + 1)) later.callbacks?.release()
     savepoint.work.clear()
-    savepoint.isTakenBack = true
+    savepoint.isRolledBack = true
     if (savepoint.name === undefined) markReleased(savepoint)
     return [`rollback to savepoint ${savepoint.id}`, ...this.#trim()]
   }
@@ -131,8 +131,8 @@ export class Savepoints {
 
   /** The savepoint that a client works in. */
   #innermost(client: object | undefined): Savepoint | undefined {
-    const own = this.#open.findLast((one) => one.client === client && !one.isReleased)
-    return own ?? (client && this.#innermost(undefined))
+    const innermost = this.#open.findLast((one) => one.client === client && !one.isReleased)
+    return innermost ?? (client && this.#innermost(undefined))
   }
 
   /** Removes the innermost released savepoints. Returns the commands that release them at the server. */
@@ -140,7 +140,7 @@ export class Savepoints {
     let outermost: Savepoint | undefined
     while (this.#open.at(-1)?.isReleased) {
       outermost = this.#open.pop()
-      for (const one of outermost?.work ?? []) this.#open.at(-1)?.work.add(present(one))
+      for (const one of outermost?.work ?? []) this.#open.at(-1)?.work.add(currentOwner(one))
     }
     return outermost ? [`release savepoint ${outermost.id}`] : []
   }
@@ -152,7 +152,7 @@ function markReleased(savepoint: Savepoint): void {
 }
 
 /** The savepoint that contains this one's work now, since released ones pass their work on. */
-function present(savepoint: Savepoint | undefined): Savepoint | undefined {
+function currentOwner(savepoint: Savepoint | undefined): Savepoint | undefined {
   let one = savepoint
   while (one?.isReleased) one = one.parent
   return one
@@ -173,10 +173,10 @@ export function rollBackTransaction(
   transaction: Savepoint,
 ): readonly string[] {
   if (transaction.client) shared.noteRollback(transaction.client)
-  const commands = savepoints.takeBack(transaction)
+  const commands = savepoints.rollBackTo(transaction)
   if (commands !== undefined) return commands
   savepoints.release(transaction) // its state at the server does not matter any more
-  shared.refuse(new BranchMisuseError(takesOthersBack))
+  shared.refuse(new BranchMisuseError(undoesOtherClients))
   return []
 }
 
@@ -189,9 +189,9 @@ export function rollBackToSavepoint(
   shared: SharedSession,
   savepoint: Savepoint,
 ): readonly string[] {
-  const commands = savepoints.takeBack(savepoint)
+  const commands = savepoints.rollBackTo(savepoint)
   if (commands !== undefined) return commands
-  const error = new BranchMisuseError(takesOthersBack)
+  const error = new BranchMisuseError(undoesOtherClients)
   shared.refuse(error) // otherwise an operation that ignores the error would commit what it wanted to roll back
   throw error
 }

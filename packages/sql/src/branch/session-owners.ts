@@ -7,9 +7,9 @@ export type SessionOwners = ReadonlyMap<number, TransactionId>
 const owners = new Map<string, Map<number, TransactionId>>()
 
 /** The transactions that sessions of this process work for, at one database. */
-export function ownersAt(place: string): Map<number, TransactionId> {
-  const found = owners.get(place) ?? new Map<number, TransactionId>()
-  owners.set(place, found)
+export function ownersAt(database: string): Map<number, TransactionId> {
+  const found = owners.get(database) ?? new Map<number, TransactionId>()
+  owners.set(database, found)
   return found
 }
 
@@ -24,20 +24,20 @@ export interface DescribedSession {
 
 /**
  * Names a session as precisely as possible: by its transaction, its program, or its role and address.
- * @param own the transaction that waits for it
+ * @param waiter the transaction that waits for it
  */
 export function nameSession(
   pid: number | null,
   session: DescribedSession | undefined,
   owners: SessionOwners,
-  own: TransactionId | undefined,
+  waiter: TransactionId | undefined,
 ): Pick<LockHolder, 'transaction' | 'other'> {
   const transaction = pid === null ? undefined : owners.get(pid)
   if (transaction !== undefined) return { transaction }
   const { marked = null, application = null } = session ?? {}
   const name = `session ${pid ?? 'without a process'}`
   // An earlier copy of a call is not another branch, so the transaction does not wait for itself.
-  if (marked !== null && marked === own) return { other: `${name} of an earlier copy of this call` }
+  if (marked !== null && marked === waiter) return { other: `${name} of an earlier copy of this call` }
   if (marked !== null && isId(marked)) return { transaction: marked }
   if (application !== null && application !== '') return { other: `${name} of ${JSON.stringify(application)}` }
   if (!session?.role) return { other: name }

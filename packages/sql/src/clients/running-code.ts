@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { sharedValue } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 
-// Finds out which client of a branch the running code works for. The asynchronous context alone cannot tell: after `await pool.connect()` the code that
+// Finds out which client of a branch the running code works for. The asynchronous context alone is not enough: after `await pool.connect()` the code that
 // has the client is in the same context as the code that runs in parallel to it. So there are two sources of evidence: the reply that has resumed the code,
 // and the callback of a library's transaction that surrounds it.
 
@@ -21,7 +21,7 @@ const resumed = sharedValue<{ by?: CodeOwner | undefined }>('resumed code', () =
 const surroundedBy = sharedValue('client of callback', () => new AsyncLocalStorage<CodeOwner>())
 
 /**
- * Delivers a reply in an event loop callback of its own. Node runs all promise reactions and ticks between two immediates, and nothing else. So all code
+ * Delivers a reply in a separate event loop callback. Node runs all promise reactions and ticks between two immediates, and nothing else. So all code
  * that runs until `after` was resumed by this reply.
  */
 export function deliverReply(owner: CodeOwner, deliver: () => void, after: () => void): void {
@@ -56,7 +56,7 @@ export function ownersOfRunningCode(): readonly CodeOwner[] {
 
 /**
  * Collects the evidence on whether the running code works for a checkout.
- * @returns a function that judges it, with undefined for "unknown". It is called later, because the callback of the transaction may not have started yet.
+ * @returns a function that evaluates it, with undefined for "unknown". It is called later, because the callback of the transaction may not have started yet.
  */
 export function examineRunningCode(owner: CodeOwner): () => boolean | undefined {
   const surrounding = surroundedBy.getStore()

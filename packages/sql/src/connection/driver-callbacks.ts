@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { loadedModules } from '../libraries/loaded-modules.ts'
 
-type Callback = (this: unknown, ...given: readonly unknown[]) => unknown
+type Callback = (this: unknown, ...args: readonly unknown[]) => unknown
 
 interface DriverClass {
   readonly prototype?: object
@@ -24,11 +24,11 @@ const replaced = new WeakMap<object, Set<string>>()
  * that opened the socket or released the connection, so a callback would leave its transaction, or enter that of another request. Both drivers are
  * changed, because a service on one kind of database may read from the other kind.
  *
- * @param known classes that the caller has imported, which are not found otherwise if they are bundled
+ * @param imported classes that the caller has imported, which are not found otherwise if they are bundled
  */
-export function bindDriverCallbacks(known: Partial<Record<keyof typeof methodsWithCallbacks, DriverClass>>): void {
+export function bindDriverCallbacks(imported: Partial<Record<keyof typeof methodsWithCallbacks, DriverClass>>): void {
   for (const [file, names] of Object.entries(methodsWithCallbacks)) {
-    for (const copy of [Reflect.get(known, file) as DriverClass | undefined, ...loadedModules<DriverClass>(file)])
+    for (const copy of [Reflect.get(imported, file) as DriverClass | undefined, ...loadedModules<DriverClass>(file)])
       for (const name of names) bindMethod(copy?.prototype, name)
   }
 }
@@ -46,24 +46,24 @@ function bindMethod(start: object | undefined, name: string): void {
   if (names.has(name)) return
   replaced.set(prototype, names.add(name))
   const method = Reflect.get(prototype, name) as Callback
-  Reflect.set(prototype, name, function (this: object, ...given: readonly unknown[]): unknown {
-    return Reflect.apply(method, this, wrapCallback(given, inCallersContext))
+  Reflect.set(prototype, name, function (this: object, ...args: readonly unknown[]): unknown {
+    return Reflect.apply(method, this, wrapCallback(args, inCallersContext))
   })
 }
 
 /** Wraps the callback among the arguments of a driver's method. A pool of `mysql2` passes on a command that contains the callback. */
-export function wrapCallback(given: readonly unknown[], wrap: (callback: Callback) => Callback): readonly unknown[] {
-  const at = given.findLastIndex((one) => typeof one === 'function')
-  if (at >= 0) return given.with(at, wrap(given[at] as Callback))
-  const command = given[0] as { onResult?: Callback } | null | undefined
+export function wrapCallback(args: readonly unknown[], wrap: (callback: Callback) => Callback): readonly unknown[] {
+  const at = args.findLastIndex((one) => typeof one === 'function')
+  if (at >= 0) return args.with(at, wrap(args[at] as Callback))
+  const command = args[0] as { onResult?: Callback } | null | undefined
   if (typeof command?.onResult === 'function') command.onResult = wrap(command.onResult)
-  return given
+  return args
 }
 
 /** Does what `AsyncResource.bind` does, without copying the properties of the function, which is slow. */
 function inCallersContext(callback: Callback): Callback {
   const context = new AsyncResource('VerdictDriverCallback')
-  return function (...given) {
-    return context.runInAsyncScope(callback, this, ...given)
+  return function (...args) {
+    return context.runInAsyncScope(callback, this, ...args)
   }
 }

@@ -11,7 +11,7 @@ const longestSweepMs = 5_000 // the interval at which idle connections are check
 export interface PooledConnection {
   /** Whether it has ended. */
   readonly lost: boolean
-  /** Whether it can be used again: it is alive, in no transaction, and was not told of anything that is missing on a standby. */
+  /** Whether it can be used again: it is alive, in no transaction, and has no commit that may be missing on a standby. */
   readonly idle: boolean
   /** Whether the server has no further connection for others. */
   isLast(): Promise<boolean>
@@ -33,8 +33,8 @@ export interface PoolOptions {
   /** Limit on the connections. */
   readonly limit: number
   /** How many are opened at the start, and stay. */
-  readonly kept?: number
-  /** How long an idle one is kept, unless others need it. */
+  readonly minimum?: number
+  /** How long an idle connection stays open, unless others need it. */
   readonly idleMs: number
 }
 
@@ -45,16 +45,16 @@ interface Idle<Connection> {
 }
 
 /**
- * Connections for one purpose, opened when needed, up to `limit`. Phase two has a pool of its own: the connections of open branches may all
+ * Connections for one purpose, opened when needed, up to `limit`. Phase two has a separate pool: the connections of open branches may all
  * wait for locks that only phase two releases (rule R14).
  *
- * The first `kept` connections are opened at the start, and stay. Further ones are opened only if the server has some to spare. They are
+ * The first `minimum` connections are opened at the start, and stay. Further ones are opened only if the server has some to spare. They are
  * closed when they are idle for long, and soon if others find none.
  */
 export class Pool<Connection extends PooledConnection> {
   readonly #connector: Connector<Connection>
   readonly #limit: number
-  readonly #kept: number
+  readonly #minimum: number
   readonly #idleMs: number
   readonly #all = new Set<Connection>()
   /** The last one was used last, and is used next. */
@@ -64,14 +64,14 @@ export class Pool<Connection extends PooledConnection> {
   #connecting = 0
   readonly #gated: { readonly resolve: () => void; readonly reject: (error: unknown) => void }[] = []
   #scarcity: unknown
-  #keeping: Promise<void> | undefined
+  #ensuring: Promise<void> | undefined
   #sweep: ReturnType<typeof timers.setTimeout> | undefined
   #stopped = false
 
-  constructor(connector: Connector<Connection>, { limit, kept = 0, idleMs }: PoolOptions) {
+  constructor(connector: Connector<Connection>, { limit, minimum = 0, idleMs }: PoolOptions) {
     this.#connector = connector
     this.#limit = limit
-    this.#kept = kept
+    this.#minimum = minimum
     this.#idleMs = idleMs
   }
 
@@ -81,7 +81,7 @@ export class Pool<Connection extends PooledConnection> {
   }
 
   /** Whether a connection is idle, or can be opened. */
-  get isAtHand(): boolean {
+  get isAvailable(): boolean {
     return this.#idle.length > 0 || (this.hasRoom && this.#scarcity === undefined)
   }
 
@@ -89,14 +89,14 @@ export class Pool<Connection extends PooledConnection> {
    * Ensures that at least one connection is open.
    * @throws the error of connecting
    */
-  async keep(): Promise<void> {
+  async ensureOpen(): Promise<void> {
     for (const connection of this.#all) if (!connection.lost) return
-    this.#keeping ??= this.acquire()
+    this.#ensuring ??= this.acquire()
       .then((connection) => this.release(connection))
       .finally(() => {
-        this.#keeping = undefined
+        this.#ensuring = undefined
       })
-    await this.#keeping
+    await this.#ensuring
   }
 
   /**
@@ -176,7 +176,7 @@ export class Pool<Connection extends PooledConnection> {
       this.#gated.shift()?.resolve() // the next caller may connect
       return connection
     }
-    const isSpare = this.#size >= this.#kept
+    const isSpare = this.#size >= this.#minimum
     this.#connecting += 1
     try {
       if (isSpare && this.#scarcity !== undefined) throw this.#scarcity
@@ -187,7 +187,7 @@ export class Pool<Connection extends PooledConnection> {
     } catch (error) {
       const isRefused = isSpare && this.#connector.isOutOfConnections(error)
       if (isRefused) this.#noteScarcity(error)
-      if (!isRefused || this.#kept === 0) {
+      if (!isRefused || this.#minimum === 0) {
         for (const { reject } of this.#gated.splice(0)) reject(error) // they would wait as long for the same result
         throw error
       }
@@ -209,7 +209,7 @@ export class Pool<Connection extends PooledConnection> {
   }
 
   #planSweep(): void {
-    if (this.#sweep !== undefined || this.#stopped || this.#idle.length === 0 || this.#all.size <= this.#kept) return
+    if (this.#sweep !== undefined || this.#stopped || this.#idle.length === 0 || this.#all.size <= this.#minimum) return
     this.#sweep = timers.setTimeout(() => void this.#sweepIdle(), Math.min(longestSweepMs, this.#idleMs)).unref()
   }
 
@@ -218,7 +218,7 @@ export class Pool<Connection extends PooledConnection> {
     const [oldest] = this.#idle
     const isNeeded = oldest !== undefined && oldest.sweeps > 0 && (await oldest.connection.isLast())
     const enough = isNeeded ? 1 : this.#idleMs / longestSweepMs
-    const surplus = this.#idle.filter(({ sweeps }) => sweeps >= enough).slice(0, this.#all.size - this.#kept)
+    const surplus = this.#idle.filter(({ sweeps }) => sweeps >= enough).slice(0, this.#all.size - this.#minimum)
     this.#idle.splice(0, surplus.length)
     for (const { connection } of surplus) {
       this.#all.delete(connection)

@@ -12,7 +12,7 @@ export interface ConnectionLimit {
 export class ScarceConnectionsError extends Error {
   override readonly name = 'ScarceConnectionsError'
 
-  /** @param database its kind, for people: `PostgreSQL` */
+  /** @param database its name in messages, such as `PostgreSQL` */
   constructor(database: string, { what, most, taken }: ConnectionLimit) {
     super(
       `${database} has no connection to spare for another branch: ${taken - 1} of ${most} are in use, and a fifth is reserved for finishing prepared branches. Raise ${what}, or run fewer instances`,

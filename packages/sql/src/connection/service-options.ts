@@ -1,6 +1,6 @@
 import { timers } from '@verdict/runtime'
 
-const timeoutMs = 10_000 // a service may ask a cloud provider for a new password
+const timeoutMs = 10_000 // a service may request a new password from a cloud provider
 
 /**
  * What a service computes for a new connection.

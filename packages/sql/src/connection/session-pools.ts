@@ -5,21 +5,21 @@ import { type Connector, Pool, type PooledConnection } from './pool.ts'
 import { type ErrorMeanings, isStoreError } from './store-error.ts'
 
 /** Sessions that end branches. They wait for flushes only, and one flush serves all of them. */
-export const finishConnections = 8
+export const phaseTwoConnections = 8
 
 /** Sessions for look-ups, lists and tombstones. A tombstone may wait for a row. */
-export const lookConnections = 2
+export const lookupConnections = 2
 
 /** The default of the option `idleSessionMs`. */
 export const defaultIdleMs = 30_000
 
 const controlTimeoutMs = 10_000 // for ending, look-ups, tombstones and cleanup, which are all retried
 
-const askTimeoutMs = 500 // catalogues are read within milliseconds, and an explanation is not worth a longer wait
+const explainTimeoutMs = 500 // catalogues are read within milliseconds, and an explanation is not worth a longer wait
 
 /** What the sessions of an instance need from their database. */
 export interface SessionPoolOptions<Connection extends PooledConnection> {
-  /** The function that makes the resource, for people: `postgres`. */
+  /** The function that creates the resource, as messages name it: `postgres`. */
   readonly resource: string
   /** Opens the sessions of branches. */
   readonly branches: Connector<Connection>
@@ -27,37 +27,37 @@ export interface SessionPoolOptions<Connection extends PooledConnection> {
   readonly phaseTwo: Connector<Connection>
   /** Limit on the open branches. */
   readonly capacity: number
-  /** How long a session is kept that no branch needs. */
+  /** How long an unused session stays open. */
   readonly idleMs: number
   readonly errors: ErrorMeanings
 }
 
 /**
- * The sessions of one instance. Open branches may all wait for locks that only phase two releases. So phase two has sessions of its own, and they are there
+ * The sessions of one instance. Open branches may all wait for locks that only phase two releases. So phase two has separate sessions, and they are there
  * before the first branch opens (rule R14).
  */
 export class SessionPools<Connection extends PooledConnection> {
   readonly #options: SessionPoolOptions<Connection>
   readonly #branches: Pool<Connection>
-  readonly #finishing: Pool<Connection>
-  readonly #looking: Pool<Connection>
-  /** Whether a question is being asked that only explains something: one at a time, since votes have priority. */
+  readonly #phaseTwo: Pool<Connection>
+  readonly #lookups: Pool<Connection>
+  /** Whether a query of `explain` is running. Only one runs at a time, since votes have priority. */
   #isExplaining = false
 
   constructor(options: SessionPoolOptions<Connection>) {
     const { branches, phaseTwo, capacity, idleMs } = options
     this.#options = options
     this.#branches = new Pool(branches, { limit: capacity, idleMs })
-    this.#finishing = new Pool(phaseTwo, { limit: finishConnections, kept: 1, idleMs })
-    this.#looking = new Pool(phaseTwo, { limit: lookConnections, kept: 1, idleMs })
+    this.#phaseTwo = new Pool(phaseTwo, { limit: phaseTwoConnections, minimum: 1, idleMs })
+    this.#lookups = new Pool(phaseTwo, { limit: lookupConnections, minimum: 1, idleMs })
   }
 
   /**
    * Ensures that phase two has its sessions.
    * @throws the error of connecting
    */
-  async keepPhaseTwo(): Promise<void> {
-    await Promise.all([this.#finishing.keep(), this.#looking.keep()])
+  async ensurePhaseTwo(): Promise<void> {
+    await Promise.all([this.#phaseTwo.ensureOpen(), this.#lookups.ensureOpen()])
   }
 
   /**
@@ -66,7 +66,7 @@ export class SessionPools<Connection extends PooledConnection> {
    */
   async lease(): Promise<Connection> {
     try {
-      await this.keepPhaseTwo()
+      await this.ensurePhaseTwo()
       if (!this.#branches.hasRoom) throw new ResourceRefusal(this.#full())
       return await this.#branches.acquire()
     } catch (cause) {
@@ -81,20 +81,20 @@ export class SessionPools<Connection extends PooledConnection> {
 
   /** Ends a branch, or cleans up, which uses one session at a time: the others remain for ending branches. */
   async runPhaseTwo<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
-    return this.#finishing.use(controlTimeoutMs, work)
+    return this.#phaseTwo.use(controlTimeoutMs, work)
   }
 
   /** Reads or writes a row on behalf of phase two. */
   async runLookup<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
-    return this.#looking.use(controlTimeoutMs, work)
+    return this.#lookups.use(controlTimeoutMs, work)
   }
 
-  /** Asks what only serves an explanation. Empty if there is no session at hand, or no reply soon. */
+  /** Runs a query that only adds detail to an error message. The result is empty if no session is available, or if the server does not reply soon. */
   async explain<T>(work: (connection: Connection) => Promise<readonly T[]>): Promise<readonly T[]> {
-    if (this.#isExplaining || !this.#looking.isAtHand) return []
+    if (this.#isExplaining || !this.#lookups.isAvailable) return []
     this.#isExplaining = true
     try {
-      return await this.#looking.use(askTimeoutMs, work)
+      return await this.#lookups.use(explainTimeoutMs, work)
     } catch (error) {
       if (!isStoreError(error)) throw error
       return []
@@ -103,13 +103,13 @@ export class SessionPools<Connection extends PooledConnection> {
     }
   }
 
-  /** The result, or `busy` after an error that a retry may not meet. `onBusy` takes that error. */
-  async busyWhilePassing<T>(answer: Promise<T>, onBusy?: (error: Error) => void): Promise<T | 'busy'> {
+  /** Returns the result, or `busy` after a transient error. `onBusy` receives that error. */
+  async busyIfTransient<T>(answer: Promise<T>, onBusy?: (error: Error) => void): Promise<T | 'busy'> {
     try {
       return await answer
     } catch (error) {
       // Thrown unchanged: the participant retries in any case.
-      if (!isStoreError(error) || !this.#options.errors.isPassing(error)) throw error
+      if (!isStoreError(error) || !this.#options.errors.isTransient(error)) throw error
       onBusy?.(error)
       return 'busy'
     }
@@ -117,7 +117,7 @@ export class SessionPools<Connection extends PooledConnection> {
 
   /** Ends all sessions. Statements that run fail. */
   async stop(): Promise<void> {
-    await Promise.all([this.#branches.stop(), this.#finishing.stop(), this.#looking.stop()])
+    await Promise.all([this.#branches.stop(), this.#phaseTwo.stop(), this.#lookups.stop()])
   }
 
   #full(): Reason {

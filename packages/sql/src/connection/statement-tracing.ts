@@ -36,7 +36,7 @@ export class StatementTracing {
   }
 
   /**
-   * Sends a statement in a span of its own, which ends with its result. Only below a recording span, since a sweep would otherwise make a
+   * Sends a statement in a separate span, which ends with its result. Only below a recording span, since a sweep would otherwise make a
    * trace for each statement. The instrumentation of the driver traces the operations' statements. Verdict's own are hidden from it, since they
    * would appear twice.
    */

@@ -25,8 +25,8 @@ export async function attempt<T>(answer: Promise<T>): Promise<T | Error> {
 
 /** What a database's errors mean. */
 export interface ErrorMeanings {
-  /** What the client is told. It never contains values of rows. */
+  /** The reason that the client receives. It never contains values of rows. */
   reasonOf(error: Error): Reason
   /** Whether a retry may succeed: the store is unreachable, or short of a resource. Other errors need an operator. */
-  isPassing(error: Error): boolean
+  isTransient(error: Error): boolean
 }

@@ -2,7 +2,7 @@ import { groupOf, parseGroupId, type StoreFinding, type TransactionId } from '@v
 import { testGroupPrefix, warnOnce } from '@verdict/protocol/internal'
 import type { Connector, PooledConnection } from '../connection/pool.ts'
 
-// A schema tool may drop Verdict's tables, because the service's schema does not mention them. An empty journal in their place would be taken for proof
+// A schema tool may drop Verdict's tables, because the service's schema does not mention them. An empty journal that replaces them would be taken for proof
 // that a transaction has not committed (rule R9). So a journal that is created again gets a new identity, and instances that started before cannot use it.
 
 /** What is lost with each table, by the last word of its name. */

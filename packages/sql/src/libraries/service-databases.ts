@@ -4,7 +4,7 @@ import { noteTransactions } from './own-transactions.ts'
 
 /** A database object of the service whose work takes part in transactions. */
 export interface JoinedDatabase<Source, Branch> {
-  /** What code gets that asks the object for a connection. */
+  /** Answers the requests for a connection that the object receives. */
   readonly branch: Branch
   /** @throws ResourceUnfitError if the object is not ready */
   readonly findSource: FindSource<Source>
@@ -58,8 +58,8 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
     }
     const library = this.#libraryOf(object)
     if (library === undefined) return undefined
-    const known = this.#joined.get(object)
-    if (known) return known
+    const existing = this.#joined.get(object)
+    if (existing) return existing
     const branch = this.#kind.branchOf(object)
     const database = { branch, findSource: library.join(object, branch) }
     this.#joined.set(object, database)

@@ -45,8 +45,8 @@ export function countByGroup(branches: readonly OldBranch[]): readonly OldBranch
   const groups = new Map<GroupId, OldBranches>()
   for (const { id, name, ageMs } of branches) {
     const group = groupOf(id)
-    const known = groups.get(group) ?? { group, count: 0, oldestMs: Math.max(0, ageMs), name }
-    groups.set(group, { ...known, count: known.count + 1 })
+    const counted = groups.get(group) ?? { group, count: 0, oldestMs: Math.max(0, ageMs), name }
+    groups.set(group, { ...counted, count: counted.count + 1 })
   }
   return [...groups.values()]
 }

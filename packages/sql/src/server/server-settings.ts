@@ -1,6 +1,6 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import type { Durability } from '@verdict/protocol'
-import { finishConnections, lookConnections } from '../connection/session-pools.ts'
+import { lookupConnections, phaseTwoConnections } from '../connection/session-pools.ts'
 import type { AllowedDurability } from '../database-options.ts'
 
 /** A setting or a right that keeps a server from being used, and how to change it. */
@@ -44,5 +44,5 @@ const reservedConnections = 10 // for superusers, migrations, and operators who 
 
 /** How many connections of a server one instance may use for branches. */
 export function connectionsForBranches(maxConnections: number): number {
-  return maxConnections - finishConnections - lookConnections - reservedConnections
+  return maxConnections - phaseTwoConnections - lookupConnections - reservedConnections
 }

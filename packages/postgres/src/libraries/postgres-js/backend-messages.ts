@@ -156,7 +156,7 @@ function message(letter: string, ...parts: readonly Buffer[]): Buffer {
 }
 
 /** Builds the server's messages. */
-export const say = {
+export const encode = {
   authenticated: (): Buffer => message('R', int32(0)),
   parameter: (name: string, value: string): Buffer => message('S', text(name), text(value)),
   key: (pid: number): Buffer => message('K', int32(pid), int32(0)),

@@ -7,7 +7,7 @@ import { copiesToClient } from '../../branch/statement.ts'
 import { sqlStates } from '../../connection/error-reason.ts'
 import type { ExtendedQuery, ExtendedResult } from '../../connection/extended-query.ts'
 import { isServerError } from '../../connection/server-error.ts'
-import { type ClientMessage, ClientMessages, keepOptions, readMessage, say } from './backend-messages.ts'
+import { type ClientMessage, ClientMessages, encode, keepOptions, readMessage } from './backend-messages.ts'
 
 /** A request of the client about its statement that has no reply yet. */
 type Question = 'parsed' | 'bound' | 'statement' | 'portal' | 'closed'
@@ -54,7 +54,7 @@ export class Backend extends EventEmitter {
     return true
   }
 
-  /** The last message of a client is its farewell, or a cancel request, which arrives too late, as it may at any server. */
+  /** The last message of a client is Terminate, or a cancel request, which arrives too late, as it may at any server. */
   end(): void {
     this.destroy()
   }
@@ -98,9 +98,9 @@ export class Backend extends EventEmitter {
     } catch (error) {
       this.#session.noteRefused(error)
       this.#questions.length = 0
-      if (message?.type === 'query') return [say.error(fieldsOf(error)), this.#ready()]
+      if (message?.type === 'query') return [encode.error(fieldsOf(error)), this.#ready()]
       this.#hasFailed = true
-      return [say.error(fieldsOf(error))]
+      return [encode.error(fieldsOf(error))]
     }
   }
 
@@ -112,7 +112,7 @@ export class Backend extends EventEmitter {
         return [Buffer.from('N')]
       case 'query': {
         const found = await this.#run({ text: message.text, oids: [], values: [] })
-        return [...(found.columns ? [say.columns(found.columns)] : []), ...rowsOf(found), this.#ready()]
+        return [...(found.columns ? [encode.columns(found.columns)] : []), ...rowsOf(found), this.#ready()]
       }
       case 'parse': {
         if (message.name !== '')
@@ -155,14 +155,14 @@ export class Backend extends EventEmitter {
 
   /** Replies to a Describe of a statement that has not run yet. */
   async #describe(): Promise<readonly Buffer[]> {
-    const isAsked = this.#questions.some((question) => question !== 'closed' && question !== 'bound')
-    return this.#answersBy(isAsked ? await this.#run(this.#statement) : nothing)
+    const needsDescription = this.#questions.some((question) => question !== 'closed' && question !== 'bound')
+    return this.#answersBy(needsDescription ? await this.#run(this.#statement) : nothing)
   }
 
   #answersBy({ parameters = [], columns }: Partial<ExtendedResult>): readonly Buffer[] {
     return this.#questions.splice(0).flatMap((question) => {
-      if (question === 'statement') return [say.parameters(parameters), say.columns(columns)]
-      return question === 'portal' ? say.columns(columns) : say[question]()
+      if (question === 'statement') return [encode.parameters(parameters), encode.columns(columns)]
+      return question === 'portal' ? encode.columns(columns) : encode[question]()
     })
   }
 
@@ -173,12 +173,12 @@ export class Backend extends EventEmitter {
 
   #greet(): readonly Buffer[] {
     const { parameters, pid } = this.#session.connection
-    // Outside a branch its sessions are read-only. Here a branch has begun, so the client is told the opposite.
-    const told = new Map([...parameters, ['default_transaction_read_only', 'off']])
+    // Outside a branch its sessions are read-only. Here a branch has begun, so the opposite is reported to the client.
+    const reported = new Map([...parameters, ['default_transaction_read_only', 'off']])
     return [
-      say.authenticated(),
-      ...[...told].map(([name, value]) => say.parameter(name, value)),
-      say.key(pid),
+      encode.authenticated(),
+      ...[...reported].map(([name, value]) => encode.parameter(name, value)),
+      encode.key(pid),
       this.#ready(),
     ]
   }
@@ -186,7 +186,7 @@ export class Backend extends EventEmitter {
   #ready(): Buffer {
     const status = this.#session.statusFor(this)
     if (status === 'I') this.#session.endTurn(this)
-    return say.ready(status)
+    return encode.ready(status)
   }
 }
 
@@ -197,17 +197,17 @@ const nothing: Partial<ExtendedResult> = {}
 const noCopies = 'COPY TO STDOUT is not supported in a Verdict transaction. Read the rows with SELECT.'
 
 function rowsOf({ rows = [], tag, command }: Partial<ExtendedResult>): readonly Buffer[] {
-  // A command that the branch handles itself, such as BEGIN, has no tag of its own.
+  // A command that the branch handles itself, such as BEGIN, has no tag from the server.
   const end = tag ?? command
-  return [...rows.map(say.row), end ? say.completed(end) : say.emptyQuery()]
+  return [...rows.map(encode.row), end ? encode.completed(end) : encode.emptyQuery()]
 }
 
 /** The fields of an error, as the server sent them. Other errors get their message, and a code by which `explain` recognises them. */
 function fieldsOf(error: unknown): Readonly<Record<string, string | undefined>> {
   if (!isServerError(error)) {
-    const known = isStoreError(error) ? sqlStates.connectionFailure : sqlStates.internalError
+    const fallback = isStoreError(error) ? sqlStates.connectionFailure : sqlStates.internalError
     const isMisuse = error instanceof BranchMisuseError || error instanceof NoSessionError
-    const code = isMisuse ? sqlStates.misused : known
+    const code = isMisuse ? sqlStates.misused : fallback
     return { S: 'ERROR', V: 'ERROR', C: code, M: messageOf(error) }
   }
   return {

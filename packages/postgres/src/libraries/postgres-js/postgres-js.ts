@@ -6,7 +6,7 @@ import { Backend } from './backend.ts'
 
 /** Options of postgres.js by which its `sql` works in a branch. Others may stand beside them. */
 export interface PostgresJsOptions {
-  /** Gives the branch in place of a connection. */
+  /** Gives the branch instead of a connection. */
   readonly socket: () => Backend
   readonly database: string
   readonly prepare: false
@@ -90,11 +90,11 @@ function guarded<Sql extends object>(sql: Sql, session: BranchSession, isPart = 
       : one
   return new Proxy(sql, {
     apply(target, self, call) {
-      session.refuseStrangers()
+      session.refuseOtherTransactions()
       return Reflect.apply(target as () => unknown, self, call)
     },
     get(target, name) {
-      session.refuseStrangers()
+      session.refuseOtherTransactions()
       const member: unknown = Reflect.get(target, name)
       if (!transactions.has(name) || typeof member !== 'function') return member
       return (...call: readonly unknown[]) => {
