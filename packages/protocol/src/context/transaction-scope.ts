@@ -1,10 +1,13 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { kindOf } from '../model/describe-value.ts'
-import { outsideDatabaseTransactions } from './database-transaction.ts'
+import type { TransactionId } from '../model/id.ts'
+import { reasonCodes } from '../model/reason.ts'
+import { sharedValue, shareInstanceOf } from './copies.ts'
+import { currentContext } from './current.ts'
 import { keepContext } from './lazy-query.ts'
-import { outsideOperations } from './nested-call.ts'
 import { announceVersion, outsideAllVersions } from './other-versions.ts'
 import { outsideOuterTransactions } from './outer-transaction.ts'
-import { type TransactionScope, transactionScope } from './scopes.ts'
+import { type OperationScope, operationScope, type TransactionScope, transactionScope } from './scopes.ts'
 
 /**
  * Runs a callback outside the current transaction: `await outside(() => this.attempts.save(attempt))`. Its writes remain even if the transaction
@@ -30,4 +33,71 @@ announceVersion((work) =>
  */
 export function inFunction<T>(scope: TransactionScope | undefined, work: () => T): T {
   return transactionScope.run(scope, () => outsideOperations(work))
+}
+
+/** Code of an operation tried to begin, call or commit a transaction from inside its branch. */
+export class NestedCallError extends Error {
+  override readonly name = 'NestedCallError'
+  readonly code: string = reasonCodes.nestedCall
+  readonly retryable = false
+
+  constructor(attempted: string, scope: OperationScope) {
+    super(
+      `${attempted} was requested inside the operation ${scope.participant}.${scope.operation}, which already runs in a ` +
+        'transaction. An operation can only use its own resource. Make the call from the client that began the transaction.',
+    )
+  }
+}
+shareInstanceOf(NestedCallError, 'NestedCallError')
+
+/**
+ * Refuses `attempted` (for example `a call to inventory.reserve`) if the code of an operation requests it.
+ * @param id of the transaction that makes the call: code of its own client may make it
+ * @throws NestedCallError
+ */
+export function forbidNested(attempted: string, id?: TransactionId): void {
+  const { kind, phase, operation } = currentContext()
+  if (kind === 'none' || kind === 'callback' || phase !== 'running') return
+  if (id === undefined || operation.localTo !== id) throw new NestedCallError(attempted, operation)
+}
+
+/** Runs code outside the scope of the surrounding operation. */
+export function outsideOperations<T>(work: () => T): T {
+  if (operationScope.getStore() === undefined) return work()
+  return (operationScope as AsyncLocalStorage<OperationScope | undefined>).run(undefined, work)
+}
+
+/** A transaction that a library has begun in the service's own database, while its callback runs. */
+export interface DatabaseTransaction {
+  /** Names the call that began it. */
+  readonly what: string
+  /** Code that its callback left behind is outside. */
+  readonly isOver: boolean
+}
+
+const surrounding = sharedValue('database transaction', () => new AsyncLocalStorage<DatabaseTransaction | undefined>())
+
+/** Runs the callback of a library's transaction, so that a transaction of Verdict that is begun in it can be refused. */
+export function inDatabaseTransaction<T>(transaction: DatabaseTransaction, work: () => T): T {
+  return surrounding.run(transaction, () => keepContext(work()))
+}
+
+/** The same for a callback whose end is that of the library's transaction. */
+export async function runInDatabaseTransaction<T>(what: string, work: () => T): Promise<Awaited<T>> {
+  const transaction = { what, isOver: false }
+  try {
+    return await inDatabaseTransaction(transaction, work)
+  } finally {
+    transaction.isOver = true
+  }
+}
+
+/** The call that began the library's transaction in which the code runs. Undefined outside of any. */
+export function surroundingDatabaseTransaction(): string | undefined {
+  const transaction = surrounding.getStore()
+  return transaction === undefined || transaction.isOver ? undefined : transaction.what
+}
+
+export function outsideDatabaseTransactions<T>(work: () => T): T {
+  return surrounding.run(undefined, work)
 }

@@ -1,9 +1,9 @@
 import { z } from 'zod'
-import type { Members } from '../model/schema.ts'
+import { maxTextLength } from '../model/limits.ts'
+import { boundedText, label, type Members, type MessageSchema, objectOf } from '../model/schema.ts'
 import { type Call, type CallResult, call, callResult, type Release, release } from './call.ts'
 import { type Abort, abort, type Commit, commit, type Decided, decided } from './commit.ts'
 import { type CallEnded, callEnded, type EndCall, endCall } from './end-call.ts'
-import { type Failure, failure } from './failure.ts'
 import { type Finish, type Finished, finish, finished } from './finish.ts'
 import { type Inquiry, type InquiryAnswer, inquiry, inquiryAnswer } from './inquiry.ts'
 import { type InstanceReport, instanceReport } from './instance-report.ts'
@@ -86,6 +86,21 @@ import {
   welcome,
 } from './status.ts'
 import { type Sweep, type SweepAnswer, sweep, sweepAnswer } from './sweep.ts'
+
+/** The reply to a request that cannot be read or used. */
+export interface Failure {
+  readonly type: 'failure'
+  /** `malformed-message`, `unsupported-version`, or another machine-readable code. */
+  readonly code: string
+  /** What was found, and what was expected. */
+  readonly message: string
+}
+
+const failure: MessageSchema<Failure> = objectOf<Failure>()({
+  type: z.literal('failure'),
+  code: label(),
+  message: boundedText(0, 2 * maxTextLength),
+})
 
 /** The schemas of all requests and replies. */
 const clientMessages: Members<Request | Answer> = [

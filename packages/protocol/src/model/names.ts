@@ -125,3 +125,6 @@ export const replica: z.ZodType<string> = matching(
 )
 
 export const owner: z.ZodType<OwnerName> = parsed(ownerName, nameOf(maxOwnerNameLength))
+
+/** The start of the incarnation of every group that `startInProcess` creates. */
+export const testGroupPrefix = 'test'

@@ -1,2 +1,0 @@
-/** The start of the incarnation of every group that `startInProcess` creates. */
-export const testGroupPrefix = 'test'
