@@ -34,7 +34,7 @@ async function settle(harness: LeaderHarness, applied: Ack['applied']): Promise<
   expect(record(harness)).toMatchObject({ settled: true })
 }
 
-describe('R8, R16: who has done the opposite of the outcome has a hazard', () => {
+describe('R8, R16: a participant that did the opposite of the outcome has a hazard', () => {
   test.each([
     ['committed', 'aborted', 'committed-met-aborted'],
     ['aborted', 'committed', 'aborted-met-committed'],
@@ -45,7 +45,7 @@ describe('R8, R16: who has done the opposite of the outcome has a hazard', () =>
     expect(hazards(harness)).toEqual([[p, kind, true]])
   })
 
-  test('what is aborted, and in a committed row that its participant would like to delete, whatever list it is of', async () => {
+  test('a sweep with a committed row of an aborted transaction records a hazard, whatever list the row has', async () => {
     const harness = decided('aborted')
     await settle(harness, 'aborted')
     const other = sealed(id(1), calledList(p, s)).digest
@@ -54,7 +54,7 @@ describe('R8, R16: who has done the opposite of the outcome has a hazard', () =>
     expect(hazards(harness)).toEqual([[s, 'aborted-met-committed', true]])
   })
 
-  test('but an acknowledgement for another list says nothing of this one', async () => {
+  test('an acknowledgement for another list records no hazard', async () => {
     const harness = decided('committed')
     harness.speak(p, { ...ack(p, 'aborted'), digest: sealed(id(1), calledList(p, s)).digest })
     await settled()
@@ -63,7 +63,7 @@ describe('R8, R16: who has done the opposite of the outcome has a hazard', () =>
 })
 
 describe('R11: the branch of a resolved hazard', () => {
-  test('is still told to commit when it is found, and lets the group forget once it has', async () => {
+  test('still receives the commit when it reappears, and the record can be deleted once it has committed', async () => {
     const harness = decided('committed')
     harness.speak(p, hazard('effects-lost'))
     await settled()
@@ -79,7 +79,7 @@ describe('R11: the branch of a resolved hazard', () => {
     expect(record(harness)?.ended).toEqual([p])
   })
 
-  test('that a late copy has opened again is rolled back: an operator has done its work', () => {
+  test('is rolled back if a late copy has opened it again, because an operator has done its work', () => {
     const harness = decided('committed')
     const copy = { id: id(1), digest, token: token(p, 7) }
     const ask = (): unknown => {
@@ -91,7 +91,7 @@ describe('R11: the branch of a resolved hazard', () => {
     expect(ask()).toBe('discard')
   })
 
-  test('is not waited for when an operator says that it is gone for good, at once or later', async () => {
+  test('is not awaited once an operator declares it permanently lost, in the same command or a later one', async () => {
     for (const orders of [[{ ...resolve, isGone: true }], [resolve, { ...resolve, isGone: true }]] as const) {
       const harness = decided('committed')
       const requests = orders.map((order) => harness.order(id(1), order))
@@ -102,8 +102,8 @@ describe('R11: the branch of a resolved hazard', () => {
   })
 })
 
-describe('R16: an order that names what it resolves', () => {
-  test('leaves open what was reported after it, however often it is heard', async () => {
+describe('R16: a resolution that names its hazards', () => {
+  test('leaves later hazards open, however often it is received', async () => {
     const harness = decided('committed')
     harness.speak(p, hazard('effects-lost'))
     await settled()
@@ -121,7 +121,7 @@ describe('R16: an order that names what it resolves', () => {
     ])
   })
 
-  test('and one that was given before anything was reported resolves no hazard', async () => {
+  test('resolves no hazard if it was issued before any was reported', async () => {
     const harness = decided('committed')
     harness.speak(p, hazard('effects-lost'))
     await settled()
@@ -130,7 +130,7 @@ describe('R16: an order that names what it resolves', () => {
     expect(hazards(harness)).toEqual([[p, 'effects-lost', true]])
   })
 
-  test('nor does any order resolve what is reported while it is on its way to the log', async () => {
+  test('does not resolve a hazard that is reported while it is being logged', async () => {
     const harness = decided('committed')
     harness.replica.held = true
     harness.speak(p, hazard('effects-lost'))
@@ -147,7 +147,7 @@ describe('R11: an abort that waits for a participant that may not have a branch'
     { participant: q, vote: 'unknown' },
   ] as const
 
-  test('need not be kept once the others have heard of it, and is told on', async () => {
+  test('need not be retained once the other participants have acknowledged it, and is still resent', async () => {
     const harness = LeaderHarness.leading({}, ({ replica }) =>
       replica.record({ ...decision(id(1), 'aborted'), branches }),
     )
@@ -163,7 +163,7 @@ describe('R11: an abort that waits for a participant that may not have a branch'
   })
 })
 
-test('in a group of the first format nothing is written that 0.1.0 does not read', async () => {
+test('writes nothing that 0.1.0 cannot read in a group of the first format', async () => {
   const harness = decided('committed', { format: firstFormat })
   harness.speak(p, hazard('effects-lost'))
   await settled()

@@ -149,18 +149,18 @@ async function playAtTwoLeaders(parameters: fc.Parameters<[[boolean, Step][]]>):
   return told
 }
 
-test('however two leaders of one log overlap, all outcomes that they tell are those of the records', async () => {
+test('all outcomes that two overlapping leaders of one log send match the records', async () => {
   await playAtTwoLeaders({ numRuns: 300 })
 })
 
-test('those histories tell each outcome in each kind of message', async () => {
+test('the generated histories contain each outcome in each kind of message', async () => {
   // One seed, so that it is the same each time.
   const told = await playAtTwoLeaders({ numRuns: 300, seed: 1 })
   const types = ['outcome', 'decided', 'looked', 'inquiryAnswer']
   expect([...told].toSorted()).toEqual(types.flatMap((type) => [`${type} aborted`, `${type} committed`]).toSorted())
 })
 
-test('when all is calm again, nothing stays under way and nothing is left unanswered', async () => {
+test('once the faults stop, no transaction stays pending and every request has a reply', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
       const harness = LeaderHarness.leading()

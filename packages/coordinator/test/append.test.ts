@@ -46,7 +46,7 @@ function start(): {
   return { simulation, events, say }
 }
 
-test('decisions that share an append are linked with it, and it with them; an entry that no client waits for is in none', async () => {
+test('decisions that share an append are linked with it both ways, and an entry that no client waits for is in no trace', async () => {
   using recorded = new Recorded()
   const { simulation, events, say } = start()
   recorded.follow(simulation)

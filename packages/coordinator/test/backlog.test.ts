@@ -22,8 +22,8 @@ function fill(backlog: Backlog, participant: typeof p, count: number): void {
   for (let told = 0; told < count; told += 1) backlog.told(participant, owed(told))
 }
 
-describe('what waits', () => {
-  test('comes out in the order in which it came, with whom it waits for', () => {
+describe('a waiting outcome', () => {
+  test('is returned in order of arrival, with the participants that it waits for', () => {
     const backlog = new Backlog(8, most)
     backlog.add(owed(3), [p])
     backlog.add(owed(1), [p])
@@ -36,7 +36,7 @@ describe('what waits', () => {
     expect([backlog.size, backlog.isReady]).toEqual([0, false])
   })
 
-  test('stays while none of those that it waits for has room', () => {
+  test('stays while none of its participants has room', () => {
     const backlog = new Backlog(2, most)
     fill(backlog, p, 2)
     backlog.add(owed(1), [p])
@@ -45,14 +45,14 @@ describe('what waits', () => {
     expect([backlog.isReady, backlog.take()?.index]).toEqual([true, 1])
   })
 
-  test('comes out when one of those that it waits for has room', () => {
+  test('is returned when one of its participants has room', () => {
     const backlog = new Backlog(1, most)
     fill(backlog, p, 1)
     backlog.add(owed(1), [p, q])
     expect(backlog.take()).toEqual({ index: 1, waitingFor: [p, q] })
   })
 
-  test('for one participant does not keep back what waits for another, and lanes of one take turns', () => {
+  test('does not delay outcomes for another participant, and the queues of one participant take turns', () => {
     const backlog = new Backlog(1, most)
     fill(backlog, p, 1)
     for (const number of [1, 2, 3]) backlog.add(owed(number), [p])
@@ -63,14 +63,14 @@ describe('what waits', () => {
     expect(takeAll(backlog)).toEqual([1, 2, 3])
   })
 
-  test('comes out in turns by its owners, however much one has', () => {
+  test('is returned in turn with those of other owners, however many one owner has', () => {
     const backlog = new Backlog(8, most)
     for (const number of [1, 2, 3, 4]) backlog.add(owed(number, other), [p])
     for (const number of [5, 6]) backlog.add(owed(number), [p])
     expect(takeAll(backlog)).toEqual([1, 5, 2, 6, 3, 4])
   })
 
-  test('takes no room that grows with what has come and gone', () => {
+  test('uses no memory after it was taken', () => {
     const backlog = new Backlog(1, most)
     for (let number = 0; number < 100_000; number += 1) {
       backlog.add(owed(number), [p])
@@ -82,7 +82,7 @@ describe('what waits', () => {
   })
 })
 
-test('one that has more to acknowledge than its window is crowded: what is on its way and what waits count', () => {
+test('a participant is crowded when its sent and waiting outcomes exceed its window', () => {
   const backlog = new Backlog(2, most)
   fill(backlog, p, 1)
   backlog.add(owed(1), [p])
@@ -91,8 +91,8 @@ test('one that has more to acknowledge than its window is crowded: what is on it
   expect([backlog.isCrowded(p), backlog.hasRoom(p), backlog.isCrowded(q)]).toEqual([true, true, false])
 })
 
-describe('debtors', () => {
-  test('names those that have most to catch up on first, with count, age and next attempt', () => {
+describe('participants with unacknowledged outcomes', () => {
+  test('are listed with count, age and next attempt, the one that is furthest behind first', () => {
     const backlog = new Backlog(8, most)
     backlog.add(owed(9), [q])
     backlog.told(p, owed(3))
@@ -113,7 +113,7 @@ describe('debtors', () => {
     expect(backlog.debtors(2)).toMatchObject([{ participant: q }])
   })
 
-  test('never make the oldest younger than it is, and follow one that keeps up', () => {
+  test('never have too low an age, and the age follows a participant that keeps up', () => {
     const numbers = fc.array(fc.record({ index: fc.nat(50), leaves: fc.nat(20) }), { maxLength: 60 })
     fc.assert(
       fc.property(numbers, (steps) => {

@@ -14,7 +14,7 @@ function send(harness: LeaderHarness, request?: number): number {
   return harness.ask(order, { subject: on.operate(group, ops), inbox, ...(request !== undefined && { request }) })
 }
 
-test('R34: an operator ends a deferred call by way of the leader, which says so in its log', async () => {
+test('R34: an operator ends a deferred call through the leader, which logs that', async () => {
   const harness = LeaderHarness.leading()
   const asked = send(harness)
   send(harness, asked)

@@ -41,7 +41,7 @@ interface Later {
 /** Of a release that reads formats 1 to 3, in which one kind came with format 2. */
 const later = commandCodec<Later>({ known: 1, later: 2 }, 3)
 
-test('a command says the format that it was written in, and a later release reads all up to its own', () => {
+test('a command carries its format, and a later release reads all formats up to its own', () => {
   expect(later.encode({ kind: 'known' }, 1)[0]).toBe(1)
   expect(later.encode({ kind: 'known' }, 3)[0]).toBe(3)
   expect([1, 2, 3].map((format) => later.decode(later.encode({ kind: 'known' }, format)).kind)).toEqual(
@@ -55,13 +55,13 @@ test('no kind or format is written that the group does not have yet', () => {
   expect(() => later.encode({ kind: 'known' }, 4)).toThrow(/Broken invariant/)
 })
 
-test('a kind in a format that it came after stops the replica: its writer broke the rule', () => {
+test('a command whose kind is newer than its format stops the replica', () => {
   const bytes = later.encode({ kind: 'later' }, 2)
   bytes[0] = 1
   expect(() => later.decode(bytes)).toThrow(UnreadableCommandError)
 })
 
-test('the error says what was met, what is read, and what to do', () => {
+test('the error names the format that was found, the newest readable format, and the remedy', () => {
   const bytes = encodeCommand({ kind: 'forget' })
   bytes[0] = newestFormat + 1
   expect(() => decodeCommand(bytes)).toThrow(

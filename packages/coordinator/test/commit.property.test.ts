@@ -146,7 +146,7 @@ test('committed names every branch of the list that its digest binds', () => {
   )
 })
 
-test('whatever is proposed is well formed, and an id of the caller is never answered without a record', () => {
+test('every proposal is well formed, and a reply for an idempotency key always has a record', () => {
   fc.assert(
     fc.property(histories, (history) => {
       const { proposals, answeredReadOnly } = run(history)
@@ -160,7 +160,7 @@ test('whatever is proposed is well formed, and an id of the caller is never answ
   )
 })
 
-test('a commit that has begun ends: woken whenever it asks, it decides by the end of its budget', () => {
+test('a commit whose timer fires on time decides by the end of its budget', () => {
   fc.assert(
     fc.property(histories, ({ of, steps }) => {
       const commit = newCommit(of, false)

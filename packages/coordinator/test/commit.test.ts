@@ -107,7 +107,7 @@ function proposed(effects: readonly CommitEffect[]): Extract<CommitEffect, { kin
 }
 
 describe('from list to decision', () => {
-  test('a commit asks every branch at its instance, and proposes committed when all have voted prepared', () => {
+  test('a commit sends a prepare to the instance of every branch, and proposes committed when all have voted prepared', () => {
     const desk = new Desk()
     expect(desk.ask()).toEqual([prepareTo(p, instance(p)), prepareTo(q, instance(q))])
     expect(desk.vote(p)).toEqual([])
@@ -123,7 +123,7 @@ describe('from list to decision', () => {
     })
   })
 
-  test('one refusal proposes aborted at once, with whose reason it is and the votes so far', () => {
+  test('one refusal proposes aborted at once, with the refusing participant and the votes so far', () => {
     const desk = asked()
     desk.vote(p)
     expect(proposed(desk.vote(q, refused(q)))).toMatchObject({
@@ -148,7 +148,7 @@ describe('from list to decision', () => {
     expect(desk.commit.endsAtMs).toBe(10_000)
   })
 
-  test('silent branches are asked again with growing pauses, at the named instance and at any in turn', () => {
+  test('prepares to silent branches are resent with growing pauses, alternately to the named instance and to any', () => {
     const desk = asked()
     desk.vote(q)
     const rounds: unknown[] = []
@@ -165,7 +165,7 @@ describe('from list to decision', () => {
     expect(wakeAtMs(desk.commit)).toBe(10_000)
   })
 
-  test('a spent budget proposes aborted and names the silent ones', () => {
+  test('a spent budget proposes aborted and names the silent participants', () => {
     const desk = asked()
     desk.vote(p)
     const decision = proposed(desk.at(10_000).wake())
@@ -174,14 +174,14 @@ describe('from list to decision', () => {
     expect(decision.reason?.message).not.toContain(p)
   })
 
-  test('a budget of nothing is spent at once, not never', () => {
+  test('a budget of zero expires at once', () => {
     const desk = new Desk().at(7)
     desk.ask(pair, 7)
     expect(wakeAtMs(desk.commit)).toBe(7)
     expect(proposed(desk.wake())).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('the owner may abort what it asked to commit', () => {
+  test('the owner may abort a transaction whose commit it requested', () => {
     const desk = asked()
     desk.vote(p)
     expect(proposed(desk.abort())).toMatchObject({ outcome: 'aborted', reason: refusal, actor: { kind: 'owner' } })
@@ -200,18 +200,18 @@ describe('from list to decision', () => {
 })
 
 describe('R4: a vote counts only for its own list', () => {
-  test('a vote with another digest is nothing, be it good or bad', () => {
+  test('a vote with another digest is ignored, whether it is prepared or refused', () => {
     const desk = asked()
     expect(desk.vote(p, prepared(p), otherDigest(id(1)))).toEqual([])
     expect(desk.vote(p, refused(p), otherDigest(id(1)))).toEqual([])
     expect(desk.commit.branches.map(({ vote }) => vote)).toEqual(['awaited', 'awaited'])
   })
 
-  test('a vote of a participant that is not listed is nothing', () => {
+  test('a vote of a participant that is not listed is ignored', () => {
     expect(asked().vote(s, refused(s))).toEqual([])
   })
 
-  test('a request under another list neither asks nor aborts: it waits for the record', () => {
+  test('a request with another list sends no prepare and does not abort, but waits for the record', () => {
     const desk = asked()
     const other = sealed(id(1), calledList(p, s))
     expect([...desk.ask(other), ...desk.abort(other)]).toEqual([])
@@ -221,7 +221,7 @@ describe('R4: a vote counts only for its own list', () => {
 })
 
 describe('R5: a vote counts only for the opening that the list names', () => {
-  test.each([prepared(p, { token: token(p, 1) }), { ...readOnly(p), token: token(p, 1) }])('%o is nothing', (vote) => {
+  test.each([prepared(p, { token: token(p, 1) }), { ...readOnly(p), token: token(p, 1) }])('%o is ignored', (vote) => {
     const desk = asked()
     expect(desk.vote(p, vote)).toEqual([])
     expect(desk.vote(q)).toEqual([])
@@ -243,14 +243,14 @@ describe('R5: a vote counts only for the opening that the list names', () => {
     expect(desk.commit.branches[0]?.results).toEqual([value('first')])
   })
 
-  test('a one-shot is asked with its own operations', () => {
+  test('each prepare of a one-shot carries the operations of its branch', () => {
     expect(new Desk().ask(shots)).toMatchObject([
       { participant: p, instance: undefined, operations },
       { participant: q, instance: undefined, operations },
     ])
   })
 
-  test('busy is no vote', () => {
+  test('busy does not count as a vote', () => {
     const desk = asked()
     const busy = { kind: 'busy', instance: instance(p, 1), found: 'underway' } as const
     expect(desk.vote(p, busy)).toEqual([])
@@ -259,10 +259,10 @@ describe('R5: a vote counts only for the opening that the list names', () => {
   })
 })
 
-describe('R13: a promise that is taken back', () => {
+describe('R13: a withdrawn vote', () => {
   const gone = { ...refusal, code: reasonCodes.unknownBranch }
 
-  test('aborts while others are still awaited, and says whose it was', () => {
+  test('aborts the transaction while other votes are awaited, and names its participant', () => {
     const desk = asked()
     desk.vote(p)
     const reason = { ...gone, participant: p }
@@ -271,7 +271,7 @@ describe('R13: a promise that is taken back', () => {
     ])
   })
 
-  test('is one that a late copy of the one-shot was prepared in place of', () => {
+  test('is detected when a late copy of the one-shot has replaced the prepared branch', () => {
     const desk = asked(new Desk(), shots)
     desk.vote(p)
     const reason = { code: reasonCodes.unknownBranch, participant: p }
@@ -283,14 +283,14 @@ describe('R13: a promise that is taken back', () => {
   test.each([
     ['another reason', { ...gone, code: reasonCodes.lockTimeout }, pair.digest],
     ['another list', gone, otherDigest(id(1))],
-  ])('is none for %s', (_, reason, digest) => {
+  ])('is not assumed for %s', (_, reason, digest) => {
     const desk = asked()
     desk.vote(p)
     expect(desk.vote(p, { kind: 'refused', instance: instance(p), reason }, digest)).toEqual([])
   })
 })
 
-describe('R5: a branch that died with its instance is given up early, and no other', () => {
+describe('R5: a branch whose instance has died', () => {
   const nothing = (number: number): ReturnType<typeof prepared> => ({
     kind: 'busy',
     instance: instance(p, number),
@@ -310,7 +310,7 @@ describe('R5: a branch that died with its instance is given up early, and no oth
     }
   }
 
-  test('when the named instance has not listened for longer than a connection takes to be back, and another one found nothing', () => {
+  test('is given up when the named instance is absent for longer than a reconnect takes and another instance found nothing', () => {
     const desk = asked()
     desk.vote(q)
     expect(absent(desk)).toEqual([50, 100, 200, 400, 800, 1_300, 1_500])
@@ -320,7 +320,7 @@ describe('R5: a branch that died with its instance is given up early, and no oth
     })
   })
 
-  test('not while the named instance may be on its way to another NATS server', () => {
+  test('is not given up while the named instance may be switching to another NATS server', () => {
     const desk = asked()
     desk.vote(q)
     expect(desk.unreachable(p)).toEqual([prepareTo(p, undefined)])
@@ -329,7 +329,7 @@ describe('R5: a branch that died with its instance is given up early, and no oth
     expect(proposed(desk.vote(p))).toMatchObject({ outcome: 'committed' })
   })
 
-  test('nor when it was heard in between: each absence counts for itself', () => {
+  test('is not given up if the instance was reachable in between, because each absence is measured separately', () => {
     const desk = asked()
     desk.unreachable(p)
     desk.at(50).wake()
@@ -339,7 +339,7 @@ describe('R5: a branch that died with its instance is given up early, and no oth
     expect(desk.vote(p, nothing(1))).toEqual([])
   })
 
-  test('however often another one says meanwhile that it found nothing: that begins no new absence', () => {
+  test('is given up on time, however often another instance reports that it found nothing', () => {
     const desk = asked()
     desk.vote(q)
     desk.unreachable(p)
@@ -353,7 +353,7 @@ describe('R5: a branch that died with its instance is given up early, and no oth
     expect(proposed(desk.vote(p, nothing(1)))).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('not before the named instance was seen to be gone: it is asked at once, and that changes no pause', () => {
+  test('is not given up before the named instance is known to be absent, which an immediate prepare checks', () => {
     const desk = asked()
     const wakesAtMs = wakeAtMs(desk.commit)
     expect(desk.vote(p, nothing(1))).toEqual([prepareTo(p, instance(p, 0))])
@@ -363,7 +363,7 @@ describe('R5: a branch that died with its instance is given up early, and no oth
     expect(proposed(desk.vote(p, nothing(1)))).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('and as long as another one is there it is not said that none is', () => {
+  test('is not reported as unreachable while another instance is connected', () => {
     const toldAtTheEnd = (isAnotherThere: boolean): string | undefined => {
       const desk = asked()
       desk.vote(q)
@@ -377,25 +377,25 @@ describe('R5: a branch that died with its instance is given up early, and no oth
     expect(toldAtTheEnd(false)).toContain(`${p} could not be reached: no instance of it was connected`)
   })
 
-  test('not when the named instance itself answers', () => {
+  test('is not given up when the named instance itself replies', () => {
     const desk = asked()
     desk.unreachable(p)
     expect(desk.vote(p, nothing(0))).toEqual([])
   })
 
-  test('not when the other one finds something under way', () => {
+  test('is not given up when another instance finds a write in progress', () => {
     const desk = asked()
     desk.unreachable(p)
     expect(desk.vote(p, { kind: 'busy', instance: instance(p, 1), found: 'underway' })).toEqual([])
   })
 
-  test('not for a one-shot, which any instance may open', () => {
+  test('is not given up if it is a one-shot, which any instance may open', () => {
     const desk = asked(new Desk(), shots)
     desk.on({ kind: 'unreachable', participant: p, instance: undefined })
     expect(desk.vote(p, nothing(1))).toEqual([])
   })
 
-  test('a missing receiver at another or at no named instance is no sign; a repeated report asks once', () => {
+  test('is not inferred from a missing receiver at another instance, and a repeated report causes one prepare', () => {
     const desk = asked()
     expect(desk.unreachable(p, instance(p, 1))).toEqual([])
     expect(desk.on({ kind: 'unreachable', participant: p, instance: undefined })).toEqual([])
@@ -403,7 +403,7 @@ describe('R5: a branch that died with its instance is given up early, and no oth
     expect(desk.unreachable(p)).toEqual([])
   })
 
-  test('from then on only any instance is asked', () => {
+  test('gets further prepares only through the queue group', () => {
     const desk = asked()
     desk.vote(q)
     absent(desk)
@@ -420,7 +420,7 @@ function sentAgain(): Desk {
   return desk
 }
 
-describe('R5: any instance may take a one-shot, so before another copy is sent all are asked who has', () => {
+describe('R5: before another copy of a one-shot is sent, all instances are queried', () => {
   const busy = (place: number, found: 'nothing' | 'underway', atWork?: boolean): Vote => ({
     kind: 'busy',
     instance: instance(p, place),
@@ -432,14 +432,14 @@ describe('R5: any instance may take a one-shot, so before another copy is sent a
   const question = { ...prepareTo(p, undefined), instance: 'all' }
   const copyTo = (at: ReturnType<typeof instance> | undefined) => ({ ...prepareTo(p, at), operations })
 
-  test('where no instance replies, any may get the next copy', () => {
+  test('any instance may get the next copy if none replies', () => {
     const desk = asked(new Desk(), shots)
     expect(toP(desk.at(500).wake())).toEqual([question])
     expect(toP(desk.at(699).wake())).toEqual([])
     expect(toP(desk.at(700).wake())).toEqual([copyTo(undefined)])
   })
 
-  test('one of those who would take it gets the next copy', () => {
+  test('an instance that has offered to run it gets the next copy', () => {
     const desk = asked(new Desk(), shots)
     expect(desk.vote(p, busy(3, 'nothing'))).toEqual([]) // that was before they were asked
     desk.at(500).wake()
@@ -447,7 +447,7 @@ describe('R5: any instance may take a one-shot, so before another copy is sent a
     expect(toP(desk.at(700).wake())).toEqual([copyTo(instance(p, 1))])
   })
 
-  test('while one is at work on it no copy is sent, and all are asked once a second', () => {
+  test('no copy is sent while an instance runs it, and the query is repeated once a second', () => {
     const desk = asked(new Desk(), shots)
     desk.vote(q)
     const askedAtMs: number[] = []
@@ -461,7 +461,7 @@ describe('R5: any instance may take a one-shot, so before another copy is sent a
     expect(askedAtMs).toEqual([500, 1_500, 2_500, 3_500])
   })
 
-  test('that a lock was not free is no refusal while another one is at work on it', () => {
+  test('a lock timeout is not a refusal while another instance runs it', () => {
     const desk = sentAgain()
     for (const atMs of [2_000, 4_000]) {
       desk.at(atMs).wake()
@@ -470,7 +470,7 @@ describe('R5: any instance may take a one-shot, so before another copy is sent a
     }
   })
 
-  test('one that would have taken it, and stops by now, refuses nothing: all are asked again', () => {
+  test('the query is repeated if an instance that offered to run it is now stopping', () => {
     const desk = asked(new Desk(), shots)
     desk.at(500).wake()
     desk.vote(p, { kind: 'busy', instance: instance(p), found: 'nothing' })
@@ -478,11 +478,11 @@ describe('R5: any instance may take a one-shot, so before another copy is sent a
     expect(desk.vote(p, refused(p, reasonCodes.draining))).toEqual([question])
   })
 
-  test('any other one does, and so does an operation with the same word', () => {
+  test('a draining refusal counts if it comes from any other instance or from an operation', () => {
     expect(proposed(sentAgain().vote(p, refused(p, reasonCodes.draining)))).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('so they are when the one that would have taken it is gone', () => {
+  test('the query is repeated if the instance that offered to run it is gone', () => {
     const desk = asked(new Desk(), shots)
     desk.at(500).wake()
     desk.vote(p, busy(1, 'nothing'))
@@ -491,24 +491,24 @@ describe('R5: any instance may take a one-shot, so before another copy is sent a
   })
 })
 
-describe('R5: a resend must not kill a healthy one-shot', () => {
+describe('R5: a lock timeout of a resent one-shot', () => {
   const lockTimeout = refused(p, reasonCodes.lockTimeout)
 
-  test('a copy that waited in vain for the locks of another copy is no refusal', () => {
+  test('is not a refusal if the copy may have waited for another copy', () => {
     const desk = sentAgain()
     expect(desk.vote(p, lockTimeout)).toEqual([])
     desk.vote(p)
     expect(proposed(desk.vote(q))).toMatchObject({ outcome: 'committed' })
   })
 
-  test('nor where the copies were an earlier leader’s, until the same instance says so again', () => {
+  test('is not a refusal if an earlier leader sent the copies, until the same instance reports it again', () => {
     const desk = new Desk()
     desk.hold(q, shots, shots.digest)
     expect(desk.vote(p, lockTimeout)).toEqual([])
     expect(proposed(desk.vote(p, lockTimeout))).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('a copy that was refused may have left another one prepared: that one is to hear of the abort', () => {
+  test('may leave another copy prepared, which must receive the abort', () => {
     const votes = (desk: Desk) => proposed(desk.vote(p, refused(p))).branches.map(({ vote }) => vote)
     expect([votes(asked(new Desk(), shots)), votes(sentAgain())]).toEqual([
       ['refused', 'unknown'],
@@ -516,13 +516,13 @@ describe('R5: a resend must not kill a healthy one-shot', () => {
     ])
   })
 
-  test('it is one when every copy waited in vain', () => {
+  test('is a refusal when every copy has timed out', () => {
     const desk = sentAgain()
     desk.vote(p, lockTimeout)
     expect(proposed(desk.vote(p, { ...lockTimeout, instance: instance(q) }))).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('it is one when the same instance says so again, though more copies were sent: they met there', () => {
+  test('is a refusal when the same instance reports it twice, even if more copies were sent', () => {
     const desk = sentAgain()
     desk.at(1_700).wake()
     desk.at(1_900).wake()
@@ -530,7 +530,7 @@ describe('R5: a resend must not kill a healthy one-shot', () => {
     expect(proposed(desk.vote(p, lockTimeout))).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('it is one at once when others are known to hold the locks, and none when this transaction does, or the holder is unknown', () => {
+  test('is a refusal at once if other transactions hold the locks, but not if this transaction or an unknown holder does', () => {
     const told = (...holders: (TransactionId | undefined)[]): boolean => {
       const heldBy = holders.map((holder) => ({
         what: 'k',
@@ -546,22 +546,22 @@ describe('R5: a resend must not kill a healthy one-shot', () => {
     expect(told(other, other, other, other)).toBe(false)
   })
 
-  test('it is one when only one copy was sent', () => {
+  test('is a refusal when only one copy was sent', () => {
     expect(proposed(asked(new Desk(), shots).vote(p, lockTimeout))).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('another reason refuses, however many copies were sent', () => {
+  test('is the only exception: any other reason is a refusal, however many copies were sent', () => {
     expect(proposed(sentAgain().vote(p, refused(p)))).toMatchObject({ outcome: 'aborted' })
   })
 
-  test('a called branch is not run again, so its lock time-out refuses', () => {
+  test('does not apply to a called branch, which is never run again, so its lock timeout is a refusal', () => {
     const desk = asked()
     desk.at(500).wake()
     expect(proposed(desk.vote(p, lockTimeout))).toMatchObject({ outcome: 'aborted' })
   })
 })
 
-describe('R10, R17: what only read', () => {
+describe('R10, R17: read-only transactions', () => {
   test('nothing is proposed when every called branch only read', () => {
     const desk = asked()
     desk.vote(p, readOnly(p))
@@ -569,7 +569,7 @@ describe('R10, R17: what only read', () => {
     expect(desk.abort()).toEqual([])
   })
 
-  test('one branch that wrote has all of them recorded', () => {
+  test('all branches are recorded if one of them wrote', () => {
     const desk = asked()
     desk.vote(p, readOnly(p))
     expect(proposed(desk.vote(q))).toMatchObject({
@@ -578,28 +578,28 @@ describe('R10, R17: what only read', () => {
     })
   })
 
-  test('a one-shot is recorded: executed again it may write', () => {
+  test('a one-shot is recorded, because it may write when it is executed again', () => {
     const desk = asked(new Desk(), shots)
     desk.vote(p, readOnly(p))
     expect(proposed(desk.vote(q, readOnly(q)))).toMatchObject({ outcome: 'committed' })
   })
 
-  test('an id of the caller is always recorded', () => {
+  test('a transaction with an idempotency key is always recorded', () => {
     const desk = asked(new Desk(true))
     desk.vote(p, readOnly(p))
     expect(proposed(desk.vote(q, readOnly(q)))).toMatchObject({ outcome: 'committed' })
   })
 })
 
-describe('R6: taking up', () => {
-  test('with the list of a holder: all are asked, and the votes decide as for a commit', () => {
+describe('R6: resuming a transaction after an inquiry', () => {
+  test('prepares are sent to all branches if the inquiry has the list, and the votes decide', () => {
     const desk = new Desk()
     expect(desk.hold(p, pair)).toEqual([prepareTo(p, instance(p)), prepareTo(q, instance(q))])
     desk.vote(p)
     expect(proposed(desk.vote(q))).toMatchObject({ outcome: 'committed', actor: { kind: 'holder', participant: p } })
   })
 
-  test('without a list: no prepare is sent and nothing is proposed until the budget is spent', () => {
+  test('no prepare is sent without a list, and nothing is proposed until the budget is spent', () => {
     const desk = new Desk()
     expect(desk.hold(p, undefined)).toEqual([])
     expect(desk.vote(p)).toEqual([])
@@ -615,7 +615,7 @@ describe('R6: taking up', () => {
     })
   })
 
-  test('a holder that asks again does not put the end off', () => {
+  test('a repeated inquiry does not extend the budget', () => {
     const desk = new Desk()
     desk.hold(p, undefined)
     desk.at(4_000).on({
@@ -638,7 +638,7 @@ describe('R6: taking up', () => {
     }
   })
 
-  test('the owner that comes back brings its own budget, and the operations', () => {
+  test('an owner that returns supplies its budget and the operations', () => {
     const desk = new Desk()
     desk.hold(p, shots, shots.digest)
     desk.vote(p)
@@ -647,19 +647,19 @@ describe('R6: taking up', () => {
     expect(proposed(desk.vote(q))).toMatchObject({ outcome: 'committed', actor: { kind: 'owner' } })
   })
 
-  test('a holder changes nothing of what is under way', () => {
+  test('an inquiry does not change a commit in progress', () => {
     const desk = asked()
     expect(desk.hold(s, sealed(id(1), calledList(p, s)), otherDigest(id(1)))).toEqual([])
     expect(desk.commit).toMatchObject({ actor: { kind: 'owner' }, endsAtMs: 10_000, sealed: { digest: pair.digest } })
   })
 })
 
-describe('R20: what the log is to do with a commit', () => {
+describe('R20: the branch of log operations', () => {
   const steps = encodeLogOperations([{ kind: 'hold', place: makeKey('lock', 'stock'), token: 7 as Revision }])
   const list = sealList([...calledList(p, q), logBranch('called', steps)])
   const under = { ...sealed(id(1), list), steps }
 
-  test('is requested from no participant, and commits when all others have voted', () => {
+  test('gets no prepare, and commits when all other branches have voted', () => {
     const desk = new Desk()
     expect(desk.ask(under)).toHaveLength(2)
     desk.vote(p)
@@ -667,7 +667,7 @@ describe('R20: what the log is to do with a commit', () => {
     expect([outcome, branches.find(isLogBranch)?.vote]).toEqual(['committed', 'read-only'])
   })
 
-  test('is known to the owner alone: a leader that has the list from a holder waits for it, and aborts at the end', () => {
+  test('is known only to the owner, so a leader that has the list from an inquiry waits for it and finally aborts', () => {
     const held = (): Desk => {
       const desk = new Desk()
       desk.hold(p, under, under.digest)

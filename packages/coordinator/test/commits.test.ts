@@ -45,10 +45,10 @@ function shots(): Commit {
 
 const committed = { kind: 'committed', applied: false, hazards: [] }
 
-describe('what its client calls a transaction', () => {
+describe('the label of a transaction', () => {
   const about = 'order <b>4711</b>\n'
 
-  test('is shown while votes are collected, stored with the outcome, and found there', async () => {
+  test('is shown while votes are collected, stored with the outcome, and returned by a lookup', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit(id(1), { about }))
     harness.ask(commit(id(2)))
@@ -76,7 +76,7 @@ describe('what its client calls a transaction', () => {
 })
 
 describe('a commit', () => {
-  test('is prepared at each named instance, decided by the log, told to its owner and to the branches', async () => {
+  test('is prepared at each named instance, decided by the log, and reported to its owner and the branches', async () => {
     const harness = LeaderHarness.leading()
     const request = harness.ask(commit())
     const prepares = harness.take('prepare')
@@ -111,7 +111,7 @@ describe('a commit', () => {
     expect(harness.take('outcome').map(({ message }) => message.unhurried)).toEqual([unhurried, unhurried])
   })
 
-  test('is answered on the sender its own inbox, under the name of the replica', async () => {
+  test('is answered in the inbox of its sender, under the name of the replica', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(abort())
     await settled()
@@ -120,7 +120,7 @@ describe('a commit', () => {
     expect(answer?.subject).toBe(answerSubject(inbox, { kind: 'replica', group, replica: replicaId }))
   })
 
-  test('says nothing before the log has spoken (R1)', async () => {
+  test('gets no reply before the decision is applied (R1)', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
     const request = harness.ask(commit())
@@ -134,7 +134,7 @@ describe('a commit', () => {
     expect(harness.decided(request)).toEqual([committed])
   })
 
-  test('no participant hears of an abort before its record is there (R2)', async () => {
+  test('sends an abort to no participant before its record exists (R2)', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
     harness.ask(commit())
@@ -152,7 +152,7 @@ describe('a commit', () => {
   test.each([
     ['aborted', 'committed'],
     ['committed', 'aborted'],
-  ] as const)('everybody is told the earlier %s, though %s was proposed (R1)', async (standing, proposed) => {
+  ] as const)('reports the earlier %s to all, although %s was proposed (R1)', async (standing, proposed) => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
     const requests = [
@@ -171,7 +171,7 @@ describe('a commit', () => {
     expect(harness.events).toContainEqual({ kind: 'decided', id: id(1), outcome: standing })
   })
 
-  test('is answered expired, and nothing is told, when the log says so', async () => {
+  test('gets the reply expired, and sends no outcome, when the log finds it expired', async () => {
     const harness = LeaderHarness.leading()
     const request = harness.ask(commit())
     harness.replica.space.put('group/horizon', Uint8Array.of(1))
@@ -182,7 +182,7 @@ describe('a commit', () => {
     expect(harness.take('outcome')).toEqual([])
   })
 
-  test('a spent budget aborts', async () => {
+  test('aborts when its budget is spent', async () => {
     const harness = LeaderHarness.leading()
     const request = harness.ask(commit(id(1), { leftMs: 3_000 }))
     harness.speak(p, vote(p))
@@ -190,14 +190,14 @@ describe('a commit', () => {
     expect(harness.decided(request)).toMatchObject([{ kind: 'aborted', reason: { code: reasonCodes.budgetSpent } }])
   })
 
-  test('a budget of nothing aborts at once', async () => {
+  test('aborts at once with a budget of zero', async () => {
     const harness = LeaderHarness.leading()
     const request = harness.ask(commit(id(1), { leftMs: 0 }))
     await harness.clock.pass(0)
     expect(harness.decided(request)).toMatchObject([{ kind: 'aborted' }])
   })
 
-  test('the largest budget asks with what is left of it', async () => {
+  test('sends the remaining time in its prepares, even with the largest budget', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit(id(1), { leftMs: maxBudgetMs }))
     await harness.clock.pass(500)
@@ -209,7 +209,7 @@ describe('a commit', () => {
     ])
   })
 
-  test('a gone instance is asked elsewhere at once', () => {
+  test('is sent to another instance at once if the named one is gone', () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit())
     const [first] = harness.take('prepare')
@@ -229,7 +229,7 @@ describe('a commit', () => {
     expect(harness.leader.commits.size).toBe(0)
   })
 
-  test('an id of the caller is recorded all the same (R17)', async () => {
+  test('is recorded even if it only read, when it has an idempotency key (R17)', async () => {
     const harness = LeaderHarness.leading()
     const kept = id(1, { mark: 'kept' })
     const request = harness.ask(commit(kept))
@@ -256,7 +256,7 @@ describe('results of a one-shot', () => {
     expect(harness.decided(harness.ask(shots()))).toEqual([answer])
   })
 
-  test('are not lost when the record was taken from the store before its proposer heard of it', async () => {
+  test('are not lost when the record is read from the store before its proposal resolves', async () => {
     const harness = LeaderHarness.leading({ waveSize: 1 }, ({ replica }) => replica.record(decision(id(9), 'aborted')))
     harness.replica.slow = true
     const request = harness.ask(shots())
@@ -280,7 +280,7 @@ describe('results of a one-shot', () => {
     expect(harness.decided(request)).toEqual([{ ...committed, results: 'pending' }])
   })
 
-  test('are pending when the bus cannot carry them, and the outcome is told all the same', async () => {
+  test('are pending when the bus cannot carry them, and the outcome is still reported', async () => {
     const harness = LeaderHarness.leading()
     const request = harness.ask(shots())
     harness.speak(p, voted(p, 'x'.repeat(50_000)))
@@ -300,7 +300,7 @@ describe('results of a one-shot', () => {
     expect(harness.decided(request)).toEqual([{ ...committed, results: 'pending' }])
   })
 
-  test('are pending for a repeated request when too many are kept', async () => {
+  test('are pending for a repeated request when too many are retained', async () => {
     const harness = LeaderHarness.leading({ maxResultsHeldBytes: 3 })
     const request = harness.ask(shots())
     harness.speak(p, voted(p, 'first'))
@@ -311,7 +311,7 @@ describe('results of a one-shot', () => {
   })
 })
 
-describe('who may decide (R3, R15)', () => {
+describe('permission to decide (R3, R15)', () => {
   const other = ownerName('reporting')
 
   test.each([commit(), abort()])('no owner commits or aborts the transaction of another: $type', async (message) => {
@@ -336,7 +336,7 @@ describe('who may decide (R3, R15)', () => {
     ['a subject below an inbox', `${on.inbox(ownerName('checkout'), inboxToken(1))}.p.payments`],
     ['an inbox of another installation', 'other.v1.ans.checkout.aaaaaaaaaaaaaaaaaaaa'],
     ['nothing', ''],
-  ])('a request that wants its answer at %s is neither answered nor acted upon', async (_, inbox) => {
+  ])('a request with the reply subject %s is neither answered nor processed', async (_, inbox) => {
     const harness = LeaderHarness.leading()
     harness.take('announce')
     harness.ask(commit(), { inbox })
@@ -357,7 +357,7 @@ describe('a one-shot that only read', () => {
     expect(harness.proposals('decide')).toHaveLength(1)
   })
 
-  test('is not when each of its operations is declared to, and its values are told (R10)', async () => {
+  test('is not recorded when all its operations are declared read-only, and its values are returned (R10)', async () => {
     const harness = LeaderHarness.leading()
     const request = harness.ask(shots())
     const read = (of: typeof p, text: string) => ({ ...readOnly(of), declared: true, results: [value(text)] })
@@ -368,7 +368,7 @@ describe('a one-shot that only read', () => {
     expect(harness.replica.proposed).toEqual([])
   })
 
-  test('is when one of them is not', async () => {
+  test('is recorded when one of its operations is not declared read-only', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(shots())
     harness.speak(p, vote(p, { ...readOnly(p), declared: true }, id(1), shots().list))
@@ -378,7 +378,7 @@ describe('a one-shot that only read', () => {
   })
 })
 
-test('what a commit cost is told with its outcome', async () => {
+test('the cost of a commit is reported with its outcome', async () => {
   const harness = LeaderHarness.leading()
   const request = harness.ask(commit())
   await harness.clock.pass(5)
@@ -387,7 +387,7 @@ test('what a commit cost is told with its outcome', async () => {
   expect(harness.answers(request)).toMatchObject([{ answer: { took: { messages: 4, votesMs: 5, logMs: 0 } } }])
 })
 
-test('a lone transaction is not decided here: commit and abort of one branch are refused (R9)', async () => {
+test('the leader refuses commit and abort of a one-phase transaction (R9)', async () => {
   const harness = LeaderHarness.leading()
   const only = calledList(p)
   const requests = [harness.ask(commit(id(1), { list: only })), harness.ask(abort(id(1), only))]
@@ -397,8 +397,8 @@ test('a lone transaction is not decided here: commit and abort of one branch are
   expect(harness.take('prepare')).toEqual([])
 })
 
-describe('one work for one transaction', () => {
-  test('a repeated commit joins it, and each asker is told once', async () => {
+describe('concurrent requests for one transaction', () => {
+  test('a repeated commit joins the pending one, and each request gets one reply', async () => {
     const harness = LeaderHarness.leading()
     const second = { inbox: on.inbox(ownerName('checkout'), inboxToken(2)), request: 70 }
     harness.ask(commit(), { request: 50 })
@@ -429,7 +429,7 @@ describe('one work for one transaction', () => {
     expect(harness.decided(otherAbort)).toEqual([conflict])
   })
 
-  test('read-only is told for the list that only read, and no other: the other has its own turn', async () => {
+  test('only the list that read gets the reply read-only, and another list is processed separately', async () => {
     const harness = LeaderHarness.leading()
     const own = harness.ask(commit())
     const others = calledList(p, s)
@@ -477,7 +477,7 @@ describe('one work for one transaction', () => {
 })
 
 describe('limits', () => {
-  test('beyond the number of transactions under way new ones are refused, and those under way go on', async () => {
+  test('new transactions are refused above the limit, and pending ones continue', async () => {
     const harness = LeaderHarness.leading({ maxUnderway: 1 })
     const first = harness.ask(commit())
     const second = harness.ask(commit(id(2)))
@@ -494,7 +494,7 @@ describe('limits', () => {
     expect(harness.leader.commits.size).toBe(1)
   })
 
-  test('beyond the bytes that are held new ones are refused, and there is room again when those end', async () => {
+  test('new transactions are refused above the byte limit, and accepted again when the pending ones end', async () => {
     const harness = LeaderHarness.leading({ maxUnderwayBytes: 200 })
     harness.ask(commit())
     for (let repeated = 0; repeated < 3; repeated += 1) harness.ask(commit())
@@ -505,14 +505,14 @@ describe('limits', () => {
     expect(harness.leader.commits.size).toBe(1)
   })
 
-  test('a request that comes again and again is counted once', () => {
+  test('a repeated request is counted once', () => {
     const harness = LeaderHarness.leading({ maxUnderwayBytes: 4_000 })
     for (let repeated = 0; repeated < 40; repeated += 1) harness.ask(commit())
     expect(harness.decided(harness.ask(commit(id(2))))).toEqual([])
     expect(harness.leader.commits.size).toBe(2)
   })
 
-  test('an epoch that the group has not reached is refused for good', () => {
+  test('an epoch that the group has not reached is refused permanently', () => {
     const harness = LeaderHarness.leading()
     expect(harness.decided(harness.ask(commit(id(1, { epoch: 2 }))))).toMatchObject([
       { kind: 'refused', reason: { code: reasonCodes.futureEpoch, retryable: false } },
@@ -521,7 +521,7 @@ describe('limits', () => {
   })
 })
 
-describe('a proposal that the log did not take', () => {
+describe('a proposal that the log rejected', () => {
   test('leaves nothing behind: waiting clients are asked to retry, and a retry works', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.refusal = new Error('The log is overloaded.')
@@ -552,7 +552,7 @@ test('a leader that steps down asks waiting clients to retry, and drops the work
   expect(harness.replica.proposed).toEqual([])
 })
 
-test('R10: a late copy of a commit that only read is answered as the first one was, and nothing is asked or recorded', async () => {
+test('R10: a late copy of a read-only commit gets the same reply as the first, without prepares or a record', async () => {
   const harness = LeaderHarness.leading()
   const first = harness.ask(commit(id(1)))
   const { digest } = sealed(id(1), calledList(p, q))

@@ -60,7 +60,7 @@ function commitUnder(number: number, steps: readonly LogOperation[], by = owner)
   return applied.kind === 'recorded' ? applied.record : applied
 }
 
-describe('R18: what a session does takes effect once', () => {
+describe('R18: a request of a session takes effect once', () => {
   test('the last request is answered again from memory, and an earlier one not at all', () => {
     const session = enter()
     const claimed = claim(session, 1)
@@ -79,7 +79,7 @@ describe('R18: what a session does takes effect once', () => {
   })
 })
 
-describe('R19: a place has a queue', () => {
+describe('R19: a key has a queue of claims', () => {
   test('the first claim holds, and tokens grow with each claim', () => {
     const [one, other] = [enter(), enter()]
     const first = claim(one, 1)
@@ -89,7 +89,7 @@ describe('R19: a place has a queue', () => {
     expect(holders()).toEqual([second])
   })
 
-  test('tokens grow though the clock of the proposer goes back, and also where a group is made anew', () => {
+  test('tokens grow even if the clock of the proposer goes back or the group is recreated', () => {
     const before = claim(enter(), 1)
     clockUs = 5
     expect(claim(enter(), 1, makeKey('lock', 'other'))).toBeGreaterThan(before)
@@ -98,7 +98,7 @@ describe('R19: a place has a queue', () => {
     expect(claim(enter(), 1)).toBeGreaterThan(before)
   })
 
-  test('as many hold as the first one permits, and no claim may have another number meanwhile', () => {
+  test('as many claims hold the key as the first one permits, and a claim with another number is refused', () => {
     const sessions = [enter(), enter(), enter()]
     const tokens = sessions.map((session) => claim(session, 1, stock, 2))
     expect(holders()).toEqual(tokens.slice(0, 2))
@@ -106,7 +106,7 @@ describe('R19: a place has a queue', () => {
     expect(other).toMatchObject({ done: [{ refused: { code: 'other-permits' } }] })
   })
 
-  test('with its session all claims end, those too that wait; places of like names are not touched', () => {
+  test('all claims end with their session, including waiting ones, and keys with similar names are not affected', () => {
     const [one, other] = [enter(), enter()]
     const near = makeKey('lock', 'stock/recount')
     claim(one, 1)
@@ -146,7 +146,7 @@ describe('R19: a place has a queue', () => {
 })
 
 describe('R20: a transaction under leases and settings is decided with them', () => {
-  test('it commits while its lease holds, and is aborted once another one has the place', () => {
+  test('it commits while its lease holds, and is aborted once another claim holds the key', () => {
     const [one, other] = [enter(), enter()]
     const first = claim(one, 1)
     const second = claim(other, 1)
@@ -158,7 +158,7 @@ describe('R20: a transaction under leases and settings is decided with them', ()
     expect(commitUnder(4, under(second))).toMatchObject({ outcome: 'committed' })
   })
 
-  test('a lease of another owner is no lease', () => {
+  test('a lease of another owner does not count', () => {
     const stranger = ownerName('stranger')
     const held = claim(enter(), 1)
     expect(commitUnder(1, [{ kind: 'hold', place: stock, token: held }], stranger)).toMatchObject({
@@ -182,7 +182,7 @@ describe('R20: a transaction under leases and settings is decided with them', ()
     expect(settingAt(log.space, routing)).toBeUndefined()
   })
 
-  test('who commits such a list and has not looked at its steps commits nothing', () => {
+  test('a commit of such a list without its log operations commits nothing', () => {
     const decided = decision(id(1), 'committed')
     const branches = [...decided.branches, { participant: logParticipant, vote: 'read-only', token: token(p) } as const]
     expect(log.decide({ ...decided, branches })).toMatchObject({ kind: 'malformed' })
@@ -191,7 +191,7 @@ describe('R20: a transaction under leases and settings is decided with them', ()
     })
   })
 
-  test('in a group of an earlier format the name of the log is one like any other', () => {
+  test('in a group of an earlier format, the name of the log is an ordinary participant name', () => {
     log = new Log(2)
     const decided = decision(id(1), 'committed')
     const branches = [...decided.branches, { participant: logParticipant, vote: 'prepared', token: token(q) } as const]
@@ -202,7 +202,7 @@ describe('R20: a transaction under leases and settings is decided with them', ()
   })
 })
 
-test('R21: what was committed under a place is found there until all have applied it', () => {
+test('R21: a transaction that committed under a key is listed for that key until all branches have applied it', () => {
   const held = claim(enter(), 1)
   commitUnder(1, [{ kind: 'hold', place: stock, token: held }])
   expect(unsettledUnder(log.space, stock)?.id).toBe(id(1))
@@ -211,13 +211,13 @@ test('R21: what was committed under a place is found there until all have applie
   expect(unsettledUnder(log.space, stock)).toBeUndefined()
 })
 
-describe('what is too much is refused, and takes nothing from others', () => {
+describe('limits refuse the excess without affecting others', () => {
   const refusalOf = (acted: ReturnType<typeof act>) =>
     acted.kind === 'done'
       ? acted.done.flatMap(({ refused }) => (refused === undefined ? [] : [refused.message]))
       : acted
 
-  test('sessions: one owner has at most half of them', () => {
+  test('one owner has at most half of the sessions', () => {
     const [one, other, third] = ['one', 'other', 'third'].map((name) => ownerName(name)) as [
       OwnerName,
       OwnerName,
@@ -233,7 +233,7 @@ describe('what is too much is refused, and takes nothing from others', () => {
     expect(() => enter(third)).toThrow('no session was made')
   })
 
-  test('claims of one client', () => {
+  test('the claims of one client are limited', () => {
     const [greedy, modest] = [enter(), enter()]
     for (let nth = 1; nth <= 1_024; nth += 1) claim(greedy, nth, makeKey('lock', `shard-${nth}`))
     const refused = act(greedy, 1_025, { kind: 'claim', place: stock, permits: 1 })
@@ -247,7 +247,7 @@ describe('what is too much is refused, and takes nothing from others', () => {
     claim(greedy, 1_027)
   })
 
-  test('claims of one place', () => {
+  test('the claims on one key are limited', () => {
     const sessions = [enter(), enter()]
     for (let nth = 0; nth < 1_024; nth += 1) claim(sessions[nth % 2] as Revision, 1 + Math.floor(nth / 2))
     const refused = act(enter(), 1, { kind: 'claim', place: stock, permits: 1 })
@@ -255,7 +255,7 @@ describe('what is too much is refused, and takes nothing from others', () => {
     claim(enter(), 1, makeKey('lock', 'other'))
   })
 
-  test('what claims of one place say, and those of a group', () => {
+  test('the values of claims are limited for each key and for the group', () => {
     const said = encodePayload(new Uint8Array(60 * 1024), 'A value')
     const instances = (place: Key, count: number) => {
       const session = enter()
@@ -270,7 +270,7 @@ describe('what is too much is refused, and takes nothing from others', () => {
     expect(instances(makeKey('service', 'one-more'), 8)).toHaveLength(8 - 1)
   })
 
-  test('settings, and their bytes', () => {
+  test('the number and the size of settings are limited', () => {
     const session = enter()
     const small = value('x')
     for (let nth = 0; nth < 1_000; nth += 1) {

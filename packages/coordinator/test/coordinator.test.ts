@@ -114,8 +114,8 @@ beforeEach(() => {
   scene = new Scene()
 })
 
-describe('R15: it serves only while it leads', () => {
-  test('from becameLeader to lostLeadership, and again in a later term', async () => {
+describe('R15: a replica serves only while it leads', () => {
+  test('it serves from becameLeader to lostLeadership, and again in a later term', async () => {
     await scene.start()
     expect(scene.serves).toBe(false)
     scene.raft(became(3))
@@ -139,14 +139,14 @@ describe('R15: it serves only while it leads', () => {
     expect(scene.serves).toBe(serves)
   })
 
-  test('one that failed tells nothing any more: it may hold what it cannot read', async () => {
+  test('a failed replica no longer replies, because it may hold state that it cannot read', async () => {
     await scene.start()
     expect(scene.ask({ type: 'status' })).toMatchObject([{ type: 'statusReport', format: newestFormat, newestFormat }])
     scene.raft({ kind: 'failed', error: new Error('unreadable') })
     expect(scene.ask({ type: 'status' })).toEqual([])
   })
 
-  test('a new term starts anew: nothing of the old one is done twice', async () => {
+  test('a new term repeats no work of the previous term', async () => {
     scene.replica.record(decision(id(1), 'committed'))
     await scene.start([became(1)])
     scene.raft(lost(1))
@@ -186,7 +186,7 @@ describe('hello while no replica leads', () => {
     expect(welcomes()).toEqual([])
   })
 
-  test('is answered only if it allows that: clients of earlier releases take every answer for a leader', async () => {
+  test('is answered only if it allows that, because clients of earlier releases assume that every reply is from a leader', async () => {
     await scene.start()
     await scene.clock.pass(1_000)
     expect(welcomes({ type: 'hello' })).toEqual([])
@@ -228,7 +228,7 @@ test('a replica of a group that was made with a later format is refused, before 
   )
 })
 
-test('the record that it has applied is there, leading or not', async () => {
+test('a replica returns an applied record whether it leads or not', async () => {
   scene.replica.record(decision(id(1), 'aborted'))
   const coordinator = await scene.start()
   expect(coordinator.record(id(1))).toMatchObject({ outcome: 'aborted' })
@@ -236,7 +236,7 @@ test('the record that it has applied is there, leading or not', async () => {
 })
 
 describe('status', () => {
-  test('is told by every replica, leading or not', async () => {
+  test('is reported by every replica, leading or not', async () => {
     scene.replica.record(decision(id(1), 'committed'))
     await scene.start()
     expect(scene.ask({ type: 'status' })).toMatchObject([
@@ -281,7 +281,7 @@ describe('status', () => {
     expect(scene.ask({ type: 'status', instances: true }).at(-1)).toMatchObject({ instances: [] })
   })
 
-  test('is told into the own inbox of who asks only', async () => {
+  test('is sent only to an inbox of the requester', async () => {
     await scene.start()
     expect(scene.ask({ type: 'status' }, on.inbox(ownerName('reporting'), inboxToken(1)))).toEqual([])
   })
@@ -292,7 +292,7 @@ describe('status', () => {
     [1_000, 1],
     [330, 0],
   ])(
-    'is told with as much of the lists as a message of %i bytes carries, and with all counts',
+    'is reported with all counts, and with as much of the lists as a message of %i bytes carries',
     async (most, listed) => {
       for (let number = 0; number < 40; number += 1) scene.replica.record(decision(id(number), 'committed'))
       await scene.start()
@@ -303,7 +303,7 @@ describe('status', () => {
     },
   )
 
-  test('what is damaged is dropped and counted, with its sender', async () => {
+  test('counts and drops a damaged request, and names its sender', async () => {
     const replyTo = on.inbox(owner, inboxToken(1))
     using recorded = new Recorded()
     await scene.start()
@@ -314,14 +314,14 @@ describe('status', () => {
     expect(point).toMatchObject({ value: 1, attributes: { 'verdict.replica': replicaId, 'verdict.sender': owner } })
   })
 
-  test('what is readable but wrong is counted, and answered as a failure', async () => {
+  test('counts a readable but invalid request, and replies with a failure', async () => {
     await scene.start()
     expect(scene.ask({ type: 'look', ids: [id(1)] })).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
     expect(scene.events).toMatchObject([{ kind: 'unusableMessage' }])
   })
 })
 
-describe('what is in doubt', () => {
+describe('the gauges of transactions in doubt', () => {
   let recorded: Recorded
   beforeEach(() => {
     recorded = new Recorded()
@@ -334,7 +334,7 @@ describe('what is in doubt', () => {
     return points.map(([point]) => point?.value)
   }
 
-  test('is told by the leader alone: how many, and how old the oldest is', async () => {
+  test('are reported only by the leader, with the count and the age of the oldest', async () => {
     const nowMs = scene.clock.wallMs()
     scene.replica.record({ ...decision(id(1), 'committed'), decidedAtMs: nowMs - 5_000 })
     scene.replica.record({ ...decision(id(2), 'committed'), decidedAtMs: nowMs - 9_000 })
@@ -346,12 +346,12 @@ describe('what is in doubt', () => {
     expect(await valuesOf()).toEqual([0, 0, 0])
   })
 
-  test('is nothing when there is nothing', async () => {
+  test('are zero when no transaction is in doubt', async () => {
     await scene.start([became(1)])
     expect(await valuesOf()).toEqual([0, 0, 0])
   })
 
-  test('is not asked for any more after a stop', async () => {
+  test('are no longer read after a stop', async () => {
     const end = vi.fn()
     vi.spyOn(CoordinatorMetrics.prototype, 'observe').mockReturnValueOnce(end)
     const coordinator = await scene.start([became(1)])
@@ -360,7 +360,7 @@ describe('what is in doubt', () => {
     expect(end).toHaveBeenCalledOnce()
   })
 
-  test('is not asked for after a start that failed', async () => {
+  test('are not read after a failed start', async () => {
     const end = vi.fn()
     vi.spyOn(CoordinatorMetrics.prototype, 'observe').mockReturnValueOnce(end)
     const failing = (): never => {
@@ -374,7 +374,7 @@ describe('what is in doubt', () => {
 })
 
 describe('stopping', () => {
-  test('it hears nothing any more, leads no more, and stops Raft once', async () => {
+  test('a stopped replica receives no messages, no longer leads, and stops Raft once', async () => {
     const coordinator = await scene.start([became(1)])
     await Promise.all([coordinator.stop(), coordinator.stop()])
     scene.raft(became(2))

@@ -18,7 +18,7 @@ describe('R1: the first decision applied for an id is its record', () => {
   test.each([
     ['committed', 'aborted'],
     ['aborted', 'committed'],
-  ] as const)('%s stands when %s is applied later, and is what the later proposer is told', (first, second) => {
+  ] as const)('%s stands when %s is applied later, and the later proposer receives it', (first, second) => {
     const log = new Log()
     const recorded = log.decide(decision(id(1), first))
     const hash = log.space.hash()
@@ -27,7 +27,7 @@ describe('R1: the first decision applied for an id is its record', () => {
     expect(log.space.hash()).toBe(hash)
   })
 
-  test('a record that is there stands, even behind the horizon', () => {
+  test('an existing record stands, even behind the horizon', () => {
     const log = new Log()
     const recorded = log.decide(decision(id(1), 'committed'))
     log.space.put('group/horizon', packedHorizon(1))
@@ -77,7 +77,7 @@ describe('R17: a run without calls', () => {
     branches: [],
   })
 
-  test('is recorded as committed under an id that its caller keeps, and settled at once', () => {
+  test('is recorded as committed under an idempotency key, and settled at once', () => {
     expect(new Log().decide(idle('kept'))).toMatchObject({ kind: 'recorded', record: { settled: true } })
   })
 
@@ -89,7 +89,7 @@ describe('R17: a run without calls', () => {
 })
 
 describe('settling', () => {
-  test('a record with a branch to tell is unsettled until a settled entry names it (R10)', () => {
+  test('a record with a branch to notify is unsettled until a settled entry names it (R10)', () => {
     const log = new Log()
     log.decide(decision(id(1), 'committed'))
     log.decide(decision(id(2), 'aborted'))
@@ -100,7 +100,7 @@ describe('settling', () => {
     expect(recordOf(log.space, id(1))).toMatchObject({ outcome: 'committed', settled: true })
   })
 
-  test('one branch is malformed from any proposer, but under an idempotency key (R9)', () => {
+  test('a decision with one branch is malformed from any proposer, except under an idempotency key (R9)', () => {
     const log = new Log()
     for (const outcome of ['committed', 'aborted'] as const) {
       expect(log.decide(decision(id(1), outcome, calledList(p)))).toMatchObject({ kind: 'malformed' })
@@ -158,7 +158,7 @@ describe('R16: hazards', () => {
     expect(hazardousCount(log.space, 10)).toBe(1)
   })
 
-  test('an aborted record that met a committed row becomes unsettled again', () => {
+  test('an aborted record becomes unsettled again when a committed row is reported', () => {
     const log = new Log()
     log.decide(decision(id(1), 'aborted'))
     log.apply({ kind: 'settled', ids: [id(1)] })
@@ -178,7 +178,7 @@ describe('R16: hazards', () => {
     expect(log.space.hash()).toBe(hash)
   })
 
-  test('what is lost after all have acknowledged is a hazard: no row of a recorded commit is ever deleted', () => {
+  test('effects that are lost after all have acknowledged are a hazard, because no row of a recorded commit is deleted', () => {
     const log = new Log()
     log.decide(decision(id(1), 'committed'))
     log.apply({ kind: 'settled', ids: [id(1)] })
@@ -194,7 +194,7 @@ describe('R16: hazards', () => {
     expect(recordOf(log.space, id(1))).toMatchObject({ hazards: [{ participant: q, kind: 'aborted-met-committed' }] })
   })
 
-  test('a log of the first format takes neither, as 0.1.0 did', () => {
+  test('a log of the first format records neither of these hazards, like 0.1.0', () => {
     const log = new Log(firstFormat)
     log.decide(decision(id(1), 'committed'))
     log.apply({ kind: 'settled', ids: [id(1)] })
@@ -217,7 +217,7 @@ describe('R16: hazards', () => {
 })
 
 describe('for every log', () => {
-  test('two replicas that apply it hold the same space and are told the same', () => {
+  test('two replicas that apply it have the same state and return the same results', () => {
     fc.assert(
       fc.property(fc.array(commands, { maxLength: 40 }), (log) => {
         const [one, two] = [new Log(), new Log()]
@@ -227,7 +227,7 @@ describe('for every log', () => {
     )
   })
 
-  test('what was told of an id once is told for ever, and the record never changes but in settled and hazards', () => {
+  test('the result for an id never changes, and its record changes only in settled and hazards', () => {
     fc.assert(
       fc.property(fc.array(commands, { maxLength: 60 }), (commandsOfLog) => {
         const log = new Log()

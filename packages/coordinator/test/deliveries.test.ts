@@ -46,7 +46,7 @@ const patient = (harness: LeaderHarness): Promise<number> => commitOf(harness, 1
 const told = (harness: LeaderHarness): string[] => harness.take('outcome').map(({ subject }) => subject)
 
 describe('outcomes', () => {
-  test('of earlier leaders are told by a new one, in waves (R6)', async () => {
+  test('of earlier leaders are sent by a new leader, in waves (R6)', async () => {
     const harness = inheriting(5, { takeUpsPerWave: 2 })
     expect(told(harness)).toHaveLength(4)
     await harness.clock.pass(defaultSettings.waveMs)
@@ -57,7 +57,7 @@ describe('outcomes', () => {
     expect(told(harness)).toEqual([])
   })
 
-  test('are told again until they are acknowledged, at the voter and at any instance in turn', async () => {
+  test('are resent until they are acknowledged, alternately to the voter and to any instance', async () => {
     const harness = inheriting(1)
     harness.speak(q, ack(q))
     expect(told(harness)).toEqual([
@@ -81,7 +81,7 @@ describe('outcomes', () => {
     expect(told(harness)).toEqual([on.control(group, p)])
   })
 
-  test('a fresh one is not kept waiting by the long pauses of an old one', async () => {
+  test('are not delayed by the long pauses of older outcomes', async () => {
     const harness = inheriting(1)
     await harness.clock.pass(60_000)
     told(harness)
@@ -91,7 +91,7 @@ describe('outcomes', () => {
     expect(harness.take('outcome').filter(({ message }) => message.id === id(3))).toHaveLength(2)
   })
 
-  test('beyond what fits into memory wait in the store, and follow as others settle', async () => {
+  test('that do not fit into memory wait in the store, and follow as others settle', async () => {
     const harness = inheriting(5, { maxDelivering: 2 })
     expect(told(harness)).toHaveLength(4)
     await harness.clock.pass(400)
@@ -106,7 +106,7 @@ describe('outcomes', () => {
     expect(unsettledCount(harness.replica.space, 10)).toBe(0)
   })
 
-  test('a new one that finds no room is told once, and insisted on when there is room', async () => {
+  test('that find no room are sent once, and resent only when there is room', async () => {
     const harness = LeaderHarness.leading({ maxDelivering: 1 })
     await commitOf(harness, 1)
     told(harness)
@@ -122,7 +122,7 @@ describe('outcomes', () => {
 })
 
 describe('settling', () => {
-  test('one entry for many (R10)', async () => {
+  test('one entry settles many transactions (R10)', async () => {
     const harness = inheriting(50, { takeUpsPerWave: 50 })
     acknowledgeAll(harness, range(1, 50))
     await harness.clock.pass(defaultSettings.settleDelayMs)
@@ -130,7 +130,7 @@ describe('settling', () => {
     expect(harness.events).toContainEqual({ kind: 'settled', count: 50 })
   })
 
-  test('a full entry goes at once', async () => {
+  test('a full entry is proposed at once', async () => {
     const harness = inheriting(maxSettledIds + 3, { takeUpsPerWave: 1_000, deliveryWindow: 1_000 })
     acknowledgeAll(harness, range(1, maxSettledIds + 3))
     expect(harness.proposals('settled').map(({ ids }) => ids.length)).toEqual([maxSettledIds])
@@ -138,7 +138,7 @@ describe('settling', () => {
     expect(harness.proposals('settled').map(({ ids }) => ids.length)).toEqual([maxSettledIds, 3])
   })
 
-  test('is tried again when the log did not take it', async () => {
+  test('an entry is proposed again if the log rejected it', async () => {
     const harness = inheriting(1)
     harness.replica.refusal = new Error('The log is overloaded.')
     acknowledgeAll(harness, [1])
@@ -163,7 +163,7 @@ describe('settling', () => {
 })
 
 describe('a client that waits until all have applied', () => {
-  test('is told by the last acknowledgement, once', async () => {
+  test('gets one reply, after the last acknowledgement', async () => {
     const harness = LeaderHarness.leading()
     const request = await patient(harness)
     expect(harness.decided(request)).toEqual([])
@@ -173,7 +173,7 @@ describe('a client that waits until all have applied', () => {
     expect(harness.decided(request)).toEqual([{ kind: 'committed', applied: true, hazards: [] }])
   })
 
-  test('is told at once when they had already', async () => {
+  test('gets the reply at once if all had applied before', async () => {
     const harness = LeaderHarness.leading()
     await patient(harness)
     acknowledgeAll(harness, [1])
@@ -181,7 +181,7 @@ describe('a client that waits until all have applied', () => {
     expect(harness.decided(again)).toEqual([{ kind: 'committed', applied: true, hazards: [] }])
   })
 
-  test('waits also for what an earlier leader left and this one has not come to yet', async () => {
+  test('also waits for an outcome of an earlier leader that this leader has not read yet', async () => {
     const harness = inheriting(3, { takeUpsPerWave: 1 })
     const { digest } = sealed(id(3), list)
     const request = harness.ask({ type: 'commit', id: id(3), list, digest, leftMs: 1, wait: 'applied' })
@@ -190,7 +190,7 @@ describe('a client that waits until all have applied', () => {
     expect(harness.decided(request)).toEqual([{ kind: 'committed', applied: true, hazards: [] }])
   })
 
-  test('waits once, however often it asks, and gives way to newer ones', async () => {
+  test('waits once, however often it repeats its request, and is displaced by newer clients', async () => {
     const harness = LeaderHarness.leading({ maxWaiters: 2 })
     const { digest } = sealed(id(1), list)
     await patient(harness)
@@ -200,7 +200,7 @@ describe('a client that waits until all have applied', () => {
     expect([60, 61, 62].map((request) => harness.decided(request).length)).toEqual([0, 1, 1])
   })
 
-  test('hears of a hazard instead, and that is no success (R16)', async () => {
+  test('receives a hazard instead, which is not a success (R16)', async () => {
     const harness = LeaderHarness.leading()
     const request = await patient(harness)
     harness.speak(p, ack(p))
@@ -244,7 +244,7 @@ describe('hazards', () => {
     expect(harness.proposals('hazard')).toHaveLength(1)
   })
 
-  test('a report is noted where it came from once it is on record, each time that it comes', async () => {
+  test('each report is confirmed to its sender once it is recorded', async () => {
     const harness = inheriting(1)
     const noted = (): unknown[] => harness.take('hazardNoted').map(({ subject, message }) => [subject, message.kind])
     const report = hazard(1, { instance: instance(p) })
@@ -260,7 +260,7 @@ describe('hazards', () => {
     expect(noted()).toEqual([])
   })
 
-  test('an aborted record that met a committed row is told again', async () => {
+  test('an abort is resent after a committed row was reported', async () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => {
       const over = decision(id(1), 'aborted')
       replica.record({ ...over, branches: over.branches.map((branch) => ({ ...branch, vote: 'prepared' })) })
@@ -277,7 +277,7 @@ describe('hazards', () => {
   })
 })
 
-test('a leader that stopped says nothing, sets no timer and leaves no promise unhandled', async () => {
+test('a stopped leader sends nothing, sets no timer and leaves no promise unhandled', async () => {
   const harness = inheriting(3)
   const waiting = await patient(harness)
   harness.replica.held = true

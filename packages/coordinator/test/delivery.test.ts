@@ -43,7 +43,7 @@ function acknowledge(delivery: Delivery, participant: ParticipantName, over: obj
   return advanceDelivery(delivery, event, 0, timing)
 }
 
-describe('R8: who is told', () => {
+describe('R8: the recipients of an outcome', () => {
   test.each([
     ['committed', ['prepared', 'read-only', 'prepared'], [p, s]],
     ['aborted', ['prepared', 'refused', 'unknown'], [p, s]],
@@ -53,7 +53,7 @@ describe('R8: who is told', () => {
     expect(effects.flatMap((effect) => (effect.kind === 'tell' ? [effect.participant] : []))).toEqual(told)
   })
 
-  test('first the instance that voted, then any and that one in turn, with growing pauses', () => {
+  test('the instance that voted comes first, then any instance and that one alternate, with growing pauses', () => {
     const delivery = newDelivery(committed)
     wake(delivery, 0)
     acknowledge(delivery, s)
@@ -71,7 +71,7 @@ describe('R8: who is told', () => {
     ])
   })
 
-  test('any instance is told at once whenever the one that voted does not listen', () => {
+  test('the outcome goes to any instance at once if the one that voted is not connected', () => {
     const delivery = newDelivery(committed)
     const gone = { kind: 'unreachable', participant: p, instance: instance(p) } as const
     expect(advanceDelivery(delivery, gone, 0, timing)).toEqual([])
@@ -86,14 +86,14 @@ describe('R8: who is told', () => {
 })
 
 describe('a delivery from the store', () => {
-  test('tells those alone that have not acknowledged, with long pauses', () => {
+  test('is sent only to participants that have not acknowledged, with long pauses', () => {
     const delivery = newDelivery(committed, { waitingFor: [s], patient: true })
     expect(wake(delivery, 0)).toEqual([{ ...again(s, instance(s)), first: true }])
     expect(deliveryWakeAtMs(delivery)).toBe(timing.maxResendMs)
     expect(acknowledge(delivery, s)).toEqual([heard(s), { kind: 'settled' }])
   })
 
-  test('leaves out those that are held back, until the longest pause is over', () => {
+  test('skips participants that are held back, until the longest pause is over', () => {
     const delivery = newDelivery(committed)
     expect(wake(delivery, 0, [p])).toEqual([{ ...again(s, instance(s)), first: true }])
     expect(acknowledge(delivery, s)).toEqual([heard(s)])
@@ -101,7 +101,7 @@ describe('a delivery from the store', () => {
     expect(wake(delivery, timing.maxResendMs)).toEqual([{ ...again(p, instance(p)), first: true }])
   })
 
-  test('takes the acknowledgement of one that it has not told: an earlier leader did', () => {
+  test('accepts an acknowledgement of an outcome that an earlier leader sent', () => {
     const delivery = newDelivery(committed)
     wake(delivery, 0, [p])
     expect(acknowledge(delivery, p)).toEqual([heard(p, false)])
@@ -109,7 +109,7 @@ describe('a delivery from the store', () => {
 })
 
 describe('acknowledgements', () => {
-  test('settle it once, when the last branch that was told has acknowledged', () => {
+  test('settle the transaction once, when the last recipient has acknowledged', () => {
     const delivery = newDelivery(committed)
     wake(delivery, 0)
     expect(acknowledge(delivery, p)).toEqual([heard(p)])
@@ -142,7 +142,7 @@ describe('acknowledgements', () => {
   })
 })
 
-describe('R7: a branch that has only locks to keep', () => {
+describe('R7: a branch that holds only locks', () => {
   const guarded: DecisionRecord = {
     ...committed,
     branches: committed.branches.map((branch) => (branch.participant === p ? { ...branch, locksOnly: true } : branch)),
@@ -150,14 +150,14 @@ describe('R7: a branch that has only locks to keep', () => {
   const toldBy = (effects: readonly DeliveryEffect[]): readonly ParticipantName[] =>
     effects.flatMap((effect) => (effect.kind === 'tell' ? [effect.participant] : []))
 
-  test('is told committed once those have acknowledged who changed something', () => {
+  test('receives the commit once the branches with changes have acknowledged', () => {
     const delivery = newDelivery(guarded)
     expect(toldBy(wake(delivery, 0))).toEqual([s])
     expect(toldBy(acknowledge(delivery, s))).toEqual([p])
     expect(acknowledge(delivery, p)).toEqual([heard(p), { kind: 'settled' }])
   })
 
-  test('waits no longer than until a silent one is told again', () => {
+  test('waits only until the outcome is resent to a silent participant', () => {
     const delivery = newDelivery(guarded)
     wake(delivery, 0)
     expect(toldBy(wake(delivery, 4_999))).toEqual([s])
@@ -171,7 +171,7 @@ describe('R7: a branch that has only locks to keep', () => {
   })
 })
 
-describe('R16: hazards and what operators say of them', () => {
+describe('R16: hazards and their resolutions', () => {
   const resolved = { by: 'alice', as: owner, because: 'mended', atMs: 1 }
   const lost = { participant: p, kind: 'effects-lost', note: 'gone' } as const
   const marked = (delivery: Delivery, hazards: DecisionRecord['hazards']): DeliveryEffect[] =>
@@ -196,14 +196,14 @@ describe('R16: hazards and what operators say of them', () => {
     expect(deliveryWakeAtMs(delivery)).toBeUndefined()
   })
 
-  test('a leader that finds all of them resolved settles it, without sending it', () => {
+  test('a leader that finds all hazards resolved settles the transaction without sending the outcome', () => {
     const hazards = [p, s].map((participant) => ({ ...lost, participant, resolved }))
     const delivery = newDelivery({ ...committed, hazards })
     expect(wake(delivery, 0)).toEqual([{ kind: 'settled' }])
     expect(wake(delivery, 0)).toEqual([])
   })
 
-  test('whom an operator wants told now is told, whatever pause is under way', () => {
+  test('a retry by an operator sends the outcome at once, even during a pause', () => {
     const delivery = newDelivery(committed)
     wake(delivery, 0)
     acknowledge(delivery, p)

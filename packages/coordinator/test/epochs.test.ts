@@ -46,7 +46,7 @@ async function refuse(harness: LeaderHarness, number: number, epoch: number): Pr
 }
 
 describe('R11: the epoch', () => {
-  test('moves until the horizon has passed what an earlier leader may have told, is announced each time, and rests', async () => {
+  test('advances until the horizon has passed every epoch that an earlier leader may have sent, and is announced each time', async () => {
     const harness = leading()
     harness.take('announce')
     await harness.clock.pass(100 * epochMs)
@@ -74,7 +74,7 @@ describe('R11: the epoch', () => {
     expect(position(harness)).toEqual([epoch + keptEpochs, epoch])
   })
 
-  test('is proposed again, after a while, by whom the log refused', async () => {
+  test('is proposed again later if the log refused it', async () => {
     const harness = leading()
     harness.replica.refusal = new Error('The log is overloaded.')
     await harness.clock.pass(epochMs)
@@ -99,8 +99,8 @@ describe('R11: the epoch', () => {
   })
 })
 
-describe('R11: forgetting', () => {
-  test('goes on entry by entry, without waiting for the next epoch, until nothing is left', async () => {
+describe('R11: deleting old records', () => {
+  test('continues entry by entry, without waiting for the next epoch, until nothing is left', async () => {
     const many = 2 * maxForgottenPerEntry + 1
     const harness = leading({}, ({ replica }) => {
       for (let number = 1; number <= many; number += 1) replica.record(unheard(id(number)))
@@ -113,7 +113,7 @@ describe('R11: forgetting', () => {
     expect(counts).toEqual([maxForgottenPerEntry, maxForgottenPerEntry, 1])
   })
 
-  test('an epoch moves, too, for what an old transaction leaves when it is settled at last', async () => {
+  test('advances the epoch for an old transaction that is finally settled', async () => {
     const harness = leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
     await resting(harness)
     expect(recordOf(harness.replica.space, id(1))).toMatchObject({ settled: false })
@@ -123,7 +123,7 @@ describe('R11: forgetting', () => {
     expect(recordOf(harness.replica.space, id(1))).toBeUndefined()
   })
 
-  test('an abort whose record was deleted is sent no more, and its memory is free', async () => {
+  test('ends the delivery of an abort, and frees its memory', async () => {
     const harness = leading()
     const oneShots = sealList([oneShot(p), oneShot(q)])
     const { digest } = sealed(id(1), oneShots)
@@ -138,7 +138,7 @@ describe('R11: forgetting', () => {
     expect(harness.take('outcome')).toEqual([])
   })
 
-  test('an unsettled commit is told on, however old it is', async () => {
+  test('spares an unsettled commit, which is resent however old it is', async () => {
     const harness = leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
     await resting(harness)
     harness.take('outcome')
@@ -163,7 +163,7 @@ describe('R11: a commit behind the horizon', () => {
     expect(harness.leader.commits.size).toBe(0)
   })
 
-  test('is not answered by a leader that is none any more', async () => {
+  test('is not answered by a leader that has lost leadership', async () => {
     const harness = leading()
     await resting(harness)
     harness.replica.unconfirmed = true
@@ -173,13 +173,13 @@ describe('R11: a commit behind the horizon', () => {
     expect(harness.decided(request)).toEqual([])
   })
 
-  test('is answered from a record that stands', async () => {
+  test('is answered from an existing record', async () => {
     const harness = leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
     await resting(harness)
     expect(harness.decided(harness.ask(commit))).toMatchObject([{ kind: 'committed' }])
   })
 
-  test('a decision that the horizon overtakes is told as what the log made of it', async () => {
+  test('reports the result of the log if the horizon overtakes its decision', async () => {
     const harness = leading()
     const request = harness.ask(commit)
     for (let times = 0; times < keptEpochs; times += 1)

@@ -70,7 +70,7 @@ describe('only a sender with more than its share is refused', () => {
     await goesOn(harness)
   })
 
-  test('and has all the room while it is alone', () => {
+  test('a single sender may use the whole capacity', () => {
     const harness = LeaderHarness.leading({ maxUnderway: many })
     expect(flood(harness).flatMap((request) => harness.decided(request))).toEqual([])
     expect(harness.leader.commits.size).toBe(many)
@@ -88,7 +88,7 @@ test('a participant that inquires about more than can be resumed does not block 
   await goesOn(harness)
 })
 
-test('a participant that has not acknowledged too many outcomes of one owner is asked to vote for others', async () => {
+test('a participant with too many unacknowledged outcomes of one owner still gets prepares for other owners', async () => {
   const harness = LeaderHarness.leading({ maxUnacknowledged: 5 })
   const reason = { code: reasonCodes.clientAborted, message: 'Given up.', retryable: true }
   for (let number = 0; number < 5; number += 1) {

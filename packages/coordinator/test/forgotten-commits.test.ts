@@ -14,7 +14,7 @@ function forget(log: Log, of: TransactionId, outcome: 'committed' | 'aborted', .
   for (let times = 0; times < keptEpochs; times += 1) log.advance(keptEpochs)
 }
 
-test('R13: a group remembers up to which epoch it has forgotten commits of each participant, and of no other', () => {
+test('R13: a group remembers for each participant up to which epoch it has deleted its commits', () => {
   const log = new Log()
   forget(log, id(1), 'committed', p, q)
   forget(log, id(2, { epoch: 4 }), 'committed', p, s)
@@ -25,7 +25,7 @@ test('R13: a group remembers up to which epoch it has forgotten commits of each 
   expect(marks).toEqual([[1, 4], [1], [1, 4], []])
 })
 
-test('R13: of what a group forgot before it was raised to format 2 it does not know whose it was', () => {
+test('R13: commits that were deleted before the upgrade to format 2 count for every participant', () => {
   const log = new Log(1)
   forget(log, id(1), 'committed', p, q)
   expect(mayHaveCommitted(log.space, p, id(1))).toBe(false)

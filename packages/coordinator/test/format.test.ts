@@ -33,7 +33,7 @@ test('a replica that cannot follow stops at the entry that raises the format, be
   expect(space.hash()).toBe(hash)
 })
 
-test('what would stop every replica that applies it is refused before it enters the log', () => {
+test('a command that would stop every replica is refused before it enters the log', () => {
   const check = (command: Uint8Array): void => decisions.checkCommand?.(command)
   expect(() => check(encodeCommand({ kind: 'upgrade', to: newestFormat }))).not.toThrow()
   expect(() => check(encodeCommand({ kind: 'upgrade', to: newestFormat + 1 }))).toThrow(UnreadableStateError)
@@ -46,13 +46,13 @@ test('what would stop every replica that applies it is refused before it enters 
   expect(() => check(bytes)).toThrow(UnreadableCommandError)
 })
 
-test('raising it to what it is changes nothing', () => {
+test('raising the format to its current value changes nothing', () => {
   const space = new MemorySpace()
   apply(space, { kind: 'upgrade', to: 1 })
   expect(space.hash()).toBe(new MemorySpace().hash())
 })
 
-test('a space of a later format is not begun with', () => {
+test('a replica does not start on a state of a later format', () => {
   const space = new MemorySpace()
   expect(() => decisions.check?.(space)).not.toThrow()
   raiseFormat(space, newestFormat, newestFormat + 1)
@@ -63,7 +63,7 @@ test('a space of a later format is not begun with', () => {
   )
 })
 
-test('a record of a later form is not told, and nothing is applied to it', () => {
+test('a record of a later form is not returned, and nothing is applied to it', () => {
   const space = new MemorySpace()
   apply(space, { kind: 'decide', decision: decision(id(1), 'committed') })
   const [[key, value] = ['', new Uint8Array()]] = space.list('record/', 1)

@@ -13,7 +13,7 @@ function record(outcome: DecisionRecord['outcome'], vote: DecidedBranch['vote'],
   return { ...made, branches: made.branches.map((branch) => ({ ...branch, vote })), settled, hazards: [] }
 }
 
-describe('R8: what a group answers to the holder of a prepared branch', () => {
+describe('R8: the answer to the holder of a prepared branch', () => {
   const mine = { id: id(1), digest }
   const other = { id: id(1), digest: otherDigest(id(1)) }
   test.each([
@@ -42,17 +42,17 @@ describe('R8: what a group answers to the holder of a prepared branch', () => {
     expect(answerHolder(of, noHorizon, asker, held)).toEqual({ ...held, ...answer })
   })
 
-  test('no record behind the horizon is expired; before it the transaction is to be taken up', () => {
+  test('is expired without a record behind the horizon, and otherwise the transaction must be resumed', () => {
     expect(answerHolder(undefined, 1 as Epoch, p, mine)).toEqual({ ...mine, answer: 'expired' })
     expect(answerHolder(undefined, noHorizon, p, mine)).toBe('unknown')
   })
 
-  test('an abort of every list is the answer to any holder of a branch', () => {
+  test('is aborted for every holder if the abort covers every list', () => {
     const ofAll = { ...record('aborted', 'unknown'), branches: [] }
     expect(answerHolder(ofAll, noHorizon, p, other)).toEqual({ ...other, answer: 'aborted' })
   })
 
-  test('an operator lets go of a branch only where there is no outcome for it (R13)', () => {
+  test('is released after a forced rollback, but only if there is no outcome (R13)', () => {
     const answer = (of: DecisionRecord | undefined, held = mine, asker = p): unknown =>
       answerHolder(of, 1 as Epoch, asker, held, () => true)
     expect(answer(undefined)).toEqual({ ...mine, answer: 'released' })
@@ -62,15 +62,15 @@ describe('R8: what a group answers to the holder of a prepared branch', () => {
     expect(answerHolder(undefined, noHorizon, p, mine, () => true)).toBe('unknown')
   })
 
-  test('a record is told, even behind the horizon', () => {
+  test('comes from the record, even behind the horizon', () => {
     expect(answerHolder(record('committed', 'prepared'), 9 as Epoch, p, mine)).toMatchObject({ answer: 'committed' })
   })
 })
 
-describe('R6: a holder is believed in its list', () => {
+describe('R6: the list in an inquiry', () => {
   const held: HeldBranch = { id: id(1), digest, token: token(p), list }
 
-  test('when its digest binds the list and the list names the branch that it holds', () => {
+  test('is trusted if its digest matches and it names the branch that the participant holds', () => {
     expect(trustedList(p, held)).toBe(list)
   })
 
@@ -79,23 +79,23 @@ describe('R6: a holder is believed in its list', () => {
     ['its digest binds another list', { ...held, digest: otherDigest(id(1)) }],
     ['its digest binds another transaction', { ...held, id: id(2) }],
     ['it names another opening', { ...held, token: token(p, 1) }],
-  ])('not when %s', (_, of) => {
+  ])('is not trusted when %s', (_, of) => {
     expect(trustedList(p, of)).toBeUndefined()
   })
 
-  test('not when it does not name the asker', () => {
+  test('is not trusted if it does not name the inquiring participant', () => {
     expect(trustedList(s, held)).toBeUndefined()
   })
 
-  test('a one-shot names no opening, so any token of the asker will do', () => {
+  test('is trusted with any token if it is a one-shot, which names no opening', () => {
     const shots = sealList([oneShot(p), oneShot(q)])
     expect(trustedList(p, { id: id(1), digest: digestOf(id(1), shots), token: token(p, 3), list: shots })).toBe(shots)
     expect(called(p).token).toBe(token(p))
   })
 })
 
-describe('R3: what a look finds', () => {
-  test('a record, or that nothing is recorded and whether that can still change', () => {
+describe('R3: a lookup', () => {
+  test('returns the record, or that there is none and whether that can still change', () => {
     expect(lookUp(record('committed', 'prepared'), 9 as Epoch, id(1))).toMatchObject({
       kind: 'recorded',
       outcome: 'committed',

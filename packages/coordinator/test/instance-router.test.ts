@@ -22,12 +22,12 @@ beforeEach(() => {
 const outcome = () => ({ type: 'outcome', horizon }) as unknown as OutcomeMessage
 const places = () => told.map(({ to }) => to)
 
-test('of those that were heard the last ones are told first, never the silent one, and then any', () => {
+test('the instance with the latest message is tried first, the silent one never, and finally any instance', () => {
   for (const nth of [0, 1, 2, 3]) instances.sendToAnother(p, instance(p, 2), nth, outcome)
   expect(places()).toEqual([instance(p, 3), instance(p, 1), undefined, instance(p, 3)])
 })
 
-test('where one is gone the next is told what is so by then: no horizon that was told goes back', () => {
+test('if an instance is gone, the next one gets a new message, so the horizon never goes back', () => {
   instances.sendToAnother(p, undefined, 0, outcome)
   horizon = 1
   told[0]?.unheard()
@@ -38,7 +38,7 @@ test('where one is gone the next is told what is so by then: no horizon that was
   ])
 })
 
-test('after the end of a leadership nothing is told, and no store is read, for word that comes late', () => {
+test('a late report of a missing receiver sends nothing and reads no store after leadership has ended', () => {
   instances.sendToAnother(p, undefined, 0, outcome)
   context.isStopped = true
   told[0]?.unheard()

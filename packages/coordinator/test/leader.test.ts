@@ -52,11 +52,11 @@ function inquire(harness: LeaderHarness, ...branches: HeldBranch[]): void {
 const inquiryAnswers = (harness: LeaderHarness): unknown[] =>
   harness.take('inquiryAnswer').flatMap(({ message }) => message.answers.map(({ answer }) => answer))
 
-describe('R15: who is heard', () => {
+describe('R15: accepted messages', () => {
   const subjects = [on.hello('main' as never, owner), on.group(group, owner), on.look(group, owner), on.vote(group, p)]
   const ignored = { payload: Uint8Array.of(0), replyTo: undefined }
 
-  test.each(subjects)('%s is heard while leading, and only then', (subject) => {
+  test.each(subjects)('%s is subscribed to only while leading', (subject) => {
     const harness = new LeaderHarness()
     expect(harness.bus.bring({ subject, ...ignored })).toBe(0)
     harness.leader.start()
@@ -65,14 +65,14 @@ describe('R15: who is heard', () => {
     expect(harness.bus.bring({ subject, ...ignored })).toBe(0)
   })
 
-  test('a new leader says so', () => {
+  test('a new leader announces itself', () => {
     const harness = LeaderHarness.leading()
     expect(harness.take('announce')).toMatchObject([
       { subject: on.news(group), message: { term: 3, epoch: 1, horizon: 0 } },
     ])
   })
 
-  test('a hello is answered with who the group is now', () => {
+  test('a hello is answered with the current description of the group', () => {
     const harness = LeaderHarness.leading()
     const request = harness.ask({ type: 'hello' }, { subject: on.hello('main' as never, owner) })
     expect(harness.answers(request)).toEqual([
@@ -84,12 +84,12 @@ describe('R15: who is heard', () => {
     { type: 'status' },
     { type: 'announce', term: 9, epoch: 1 as never, horizon: 0 as never },
     { type: 'vote', id: id(1), digest: otherDigest(id(1)), vote: prepared(p) },
-  ])('a $type is nothing to ask a leader', (message) => {
+  ])('a leader refuses a $type request', (message) => {
     const harness = LeaderHarness.leading()
     expect(harness.answers(harness.ask(message))).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
   })
 
-  test('a client cannot vote, whatever it asks where', async () => {
+  test('a client cannot vote on any subject', async () => {
     const harness = LeaderHarness.leading()
     harness.ask({ type: 'commit', ...sealedCommit(), leftMs: 1_000, wait: 'decided' })
     const { digest } = sealed(id(1), list)
@@ -112,8 +112,8 @@ function sealedCommit(): { id: ReturnType<typeof id>; list: typeof list; digest:
   return { id: id(1), list, digest: sealed(id(1), list).digest }
 }
 
-describe('R3: a look', () => {
-  test('a record is told at once, without asking whether we still lead', () => {
+describe('R3: a lookup', () => {
+  test('returns a record at once, without a leadership check', () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
     harness.replica.unconfirmed = true
     expect(harness.answers(harness.look([id(1)]))).toMatchObject([
@@ -121,7 +121,7 @@ describe('R3: a look', () => {
     ])
   })
 
-  test('that nothing is recorded is told only once leadership is confirmed, as it stands then', async () => {
+  test('reports a missing record only after a leadership check, from the state at that time', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.unconfirmed = true
     const request = harness.look([id(1), id(2)])
@@ -133,7 +133,7 @@ describe('R3: a look', () => {
     expect(harness.answers(request)).toMatchObject([{ found: [{ kind: 'none' }, { kind: 'recorded' }] }])
   })
 
-  test.each(['depose', 'stop'] as const)('nothing is told when leadership is lost meanwhile: %s', async (how) => {
+  test.each(['depose', 'stop'] as const)('gets no reply if leadership is lost meanwhile: %s', async (how) => {
     const harness = LeaderHarness.leading()
     harness.replica.unconfirmed = true
     const request = harness.look([id(1)])
@@ -144,7 +144,7 @@ describe('R3: a look', () => {
     expect(harness.answers(request)).toEqual([])
   })
 
-  test('it changes nothing, whatever it finds', async () => {
+  test('changes nothing, whatever it finds', async () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
     const hash = harness.replica.space.hash()
     harness.look([id(1), id(2), id(3, { epoch: 9 })])
@@ -152,7 +152,7 @@ describe('R3: a look', () => {
     expect([harness.replica.space.hash(), harness.replica.proposed, harness.leader.commits.size]).toEqual([hash, [], 0])
   })
 
-  test('any owner may look', () => {
+  test('is allowed for any owner', () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
     expect(harness.answers(harness.look([id(1)], ownerName('reporting')))).toMatchObject([{ type: 'looked' }])
   })
@@ -164,7 +164,7 @@ describe('R3: a look', () => {
     expect(harness.answers(request)).toMatchObject([{ type: 'failure' }])
   })
 
-  test('that finds more than a message carries is told the first part', () => {
+  test('returns the first part if the records do not fit into one message', () => {
     const names = Array.from({ length: maxBranches }, (_, number) => participant(`${'p'.repeat(26)}-${100 + number}`))
     const large = sealList(names.map((name) => called(name)))
     const ids = Array.from({ length: maxIdsPerMessage }, (_, number) => id(number))
@@ -189,7 +189,7 @@ describe('R3: a look', () => {
 })
 
 describe('R8: an inquiry', () => {
-  test('a record answers at once', () => {
+  test('is answered at once from a record', () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => {
       replica.record(decision(id(1), 'committed'))
       replica.record(decision(id(2), 'aborted'))
@@ -206,7 +206,7 @@ describe('R8: an inquiry', () => {
     ])
   })
 
-  test('expired and pending are told only once leadership is confirmed', async () => {
+  test('gets the answers expired and pending only after a leadership check', async () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.space.put('group/horizon', Uint8Array.of(1)))
     harness.replica.unconfirmed = true
     inquire(harness, held(1), withoutList(2, { id: id(2, { epoch: 2 }) }))
@@ -217,7 +217,7 @@ describe('R8: an inquiry', () => {
     expect(inquiryAnswers(harness)).toEqual(['expired', 'pending'])
   })
 
-  test('is not answered by one who lost leadership', async () => {
+  test('is not answered by a replica that lost leadership', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.unconfirmed = true
     inquire(harness, withoutList(1))
@@ -226,7 +226,7 @@ describe('R8: an inquiry', () => {
     expect(inquiryAnswers(harness)).toEqual([])
   })
 
-  test('of another group alone is not answered; mixed, only for ours', async () => {
+  test('is answered only for the transactions of this group', async () => {
     const harness = LeaderHarness.leading()
     const foreign = { ...withoutList(1), id: foreignId(1) }
     inquire(harness, foreign)
@@ -239,8 +239,8 @@ describe('R8: an inquiry', () => {
   })
 })
 
-describe('R6: taking up', () => {
-  test('with a list: all are asked, and the outcome is that of their votes', async () => {
+describe('R6: resuming a transaction after an inquiry', () => {
+  test('prepares are sent to all branches if the inquiry has the list, and their votes decide', async () => {
     const harness = LeaderHarness.leading()
     inquire(harness, held(1))
     await settled()
@@ -254,7 +254,7 @@ describe('R6: taking up', () => {
     expect(harness.events).toContainEqual({ kind: 'takenUp', id: id(1) })
   })
 
-  test('without one: pending, nothing is asked, and aborted only after the budget', async () => {
+  test('the answer is pending without a list, no prepare is sent, and the abort follows only after the budget', async () => {
     const harness = LeaderHarness.leading()
     inquire(harness, withoutList(1))
     await harness.clock.pass(defaultSettings.takeUpBudgetMs - 1)
@@ -269,7 +269,7 @@ describe('R6: taking up', () => {
     expect(harness.events.filter(({ kind }) => kind === 'takenUp')).toHaveLength(1)
   })
 
-  test('the owner that comes back meanwhile has its transaction decided by the votes', async () => {
+  test('the votes decide if the owner returns meanwhile', async () => {
     const harness = LeaderHarness.leading()
     inquire(harness, withoutList(1))
     const request = harness.ask({ type: 'commit', ...sealedCommit(), leftMs: 9_000, wait: 'decided' })
@@ -279,21 +279,21 @@ describe('R6: taking up', () => {
     expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
   })
 
-  test('an invented list is not believed', async () => {
+  test('an invented list is not trusted', async () => {
     const harness = LeaderHarness.leading()
     inquire(harness, held(1, { digest: otherDigest(id(1)) }))
     await settled()
     expect(harness.take('prepare')).toEqual([])
   })
 
-  test('an id of an epoch that the group has not reached is not taken up', async () => {
+  test('an id of an epoch that the group has not reached is not resumed', async () => {
     const harness = LeaderHarness.leading()
     inquire(harness, withoutList(1, { id: id(1, { epoch: 2 }) }))
     await settled()
     expect(harness.leader.commits.size).toBe(0)
   })
 
-  test('beyond the limit nothing is taken up, and the holder is told to ask again', async () => {
+  test('nothing is resumed above the limit, and the holder gets the answer pending', async () => {
     const harness = LeaderHarness.leading({ maxUnderway: 1 })
     inquire(harness, withoutList(1), withoutList(2))
     await settled()
@@ -301,7 +301,7 @@ describe('R6: taking up', () => {
     expect(harness.leader.commits.size).toBe(1)
   })
 
-  test('a proposal that the log did not take is made again by the next inquiry', async () => {
+  test('a proposal that the log rejected is repeated after the next inquiry', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.refusal = new Error('The log is overloaded.')
     inquire(harness, withoutList(1))
@@ -315,8 +315,8 @@ describe('R6: taking up', () => {
   })
 })
 
-describe('what cannot be used', () => {
-  test('is dropped, and answered with a failure where the sender can be told', () => {
+describe('an unusable message', () => {
+  test('is dropped, and answered with a failure if it has a reply address', () => {
     const harness = LeaderHarness.leading()
     const packet = encodePacket({ request: 7, message: { type: 'look', ids: [] } })
     harness.bus.bring({ subject: on.look(group, owner), payload: packet, replyTo: inbox })

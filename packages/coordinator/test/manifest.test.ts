@@ -16,7 +16,7 @@ test('a group that is made again under its old name is another group (R15)', () 
   expect(groupIdOf(makeManifest('main', replicas, random))).not.toBe(groupIdOf(makeManifest('main', replicas, other)))
 })
 
-test('a group keeps what is settled for an hour, unless its manifest says otherwise (R11)', () => {
+test('a group retains settled transactions for an hour, unless its manifest sets another time (R11)', () => {
   expect(makeManifest('main', replicas, random).keptEpochs).toBe(360)
   const shorter = makeManifest('main', replicas, random, 3)
   expect(parseManifest(JSON.stringify(shorter)).keptEpochs).toBe(3)
@@ -24,14 +24,14 @@ test('a group keeps what is settled for an hour, unless its manifest says otherw
   expect(parseManifest(JSON.stringify(older)).keptEpochs).toBe(360)
 })
 
-test('a new group has the newest format, one whose manifest says none the first (as 0.1.0 made it)', () => {
+test('a new group has the newest format, and a manifest without a format, as from 0.1.0, means the first', () => {
   const made = makeManifest('main', replicas, random)
   expect(made.format).toBe(newestFormat)
   const { format: _, ...older } = made
   expect(parseManifest(JSON.stringify(older))).toEqual(older)
 })
 
-describe('refuses, and says what to do about,', () => {
+describe('a manifest is refused, with a remedy, for', () => {
   test.each([
     ['a name of other characters', 'Main', replicas],
     ['a name that is too long', 'a'.repeat(15), replicas],
@@ -44,7 +44,7 @@ describe('refuses, and says what to do about,', () => {
     expect(() => makeManifest(name, ids, random)).toThrow(ManifestError)
   })
 
-  test.each([2, 0, -1, 1.5, Number.NaN, 2 ** 30 + 1])('%s epochs to keep', (keptEpochs) => {
+  test.each([2, 0, -1, 1.5, Number.NaN, 2 ** 30 + 1])('a retention of %s epochs', (keptEpochs) => {
     expect(() => makeManifest('main', replicas, random, keptEpochs)).toThrow(ManifestError)
   })
 
@@ -61,7 +61,7 @@ describe('refuses, and says what to do about,', () => {
   })
 })
 
-test('a manifest of a later version says which program to start, and nothing of its fields', () => {
+test('the error for a manifest of a later version names the program to start, and none of its fields', () => {
   const later = JSON.stringify({ ...makeManifest('main', replicas, random), version: 2, replicas: 'elsewhere' })
   expect(() => parseManifest(later)).toThrow(
     "The group's manifest is of version 2, but this program reads version 1. Start the newer release here.",

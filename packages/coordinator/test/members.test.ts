@@ -19,8 +19,8 @@ async function ordered(harness: LeaderHarness, change: 'add' | 'promote' | 'remo
   return harness.answers(request)
 }
 
-describe('an operator changes who is in the group', () => {
-  test('and a replica that is added is told what it starts from', async () => {
+describe('a change of membership by an operator', () => {
+  test('returns the manifest for an added replica', async () => {
     const harness = stageOfThree()
     const [answer] = await ordered(harness, 'add', 'r5-2abcdef')
     expect(harness.replica.changes).toEqual([{ kind: 'addLearner', replica: 'r5-2abcdef' }])
@@ -41,7 +41,7 @@ describe('an operator changes who is in the group', () => {
     expect(harness.replica.changes).toEqual([{ kind: change, replica }])
   })
 
-  test('and who leads it', async () => {
+  test('can transfer leadership', async () => {
     const harness = stageOfThree()
     expect(await ordered(harness, 'lead', 'r2')).toEqual([{ type: 'reconfigured', ...three }])
     expect(harness.replica.transfers).toEqual(['r2'])
@@ -76,13 +76,13 @@ describe('an operator changes who is in the group', () => {
     ])
   })
 
-  test('and a successor that is about to lead is not ordered again', async () => {
+  test('does not repeat a transfer that is in progress', async () => {
     const harness = stageOfThree()
     harness.replica.refusal = new TransferError('underWay')
     expect(await ordered(harness, 'lead', 'r2')).toEqual([])
   })
 
-  test('but never by a message on a subject that is not for operators', async () => {
+  test('is accepted only on the subject for operators', async () => {
     const harness = stageOfThree()
     const request = harness.ask({ type: 'reconfigure', change: 'remove', replica: 'r2' })
     await settled()
@@ -91,8 +91,8 @@ describe('an operator changes who is in the group', () => {
   })
 })
 
-describe('an order is refused, with the reason', () => {
-  test('that would give an empty store the id of one which may have voted', async () => {
+describe('a change of membership is refused, with the reason,', () => {
+  test('if it would give an empty store the id of a replica that may have voted', async () => {
     const harness = stageOfThree()
     harness.replica.members = { voters: ['r2', 'r3'] as ReplicaId[], learners: [] }
     const [answer] = await ordered(harness, 'add', replicaId)
@@ -100,12 +100,12 @@ describe('an order is refused, with the reason', () => {
     expect(harness.replica.changes).toEqual([])
   })
 
-  test('and so it is while that one is a member: its store is another one', async () => {
+  test('if that id is still a member, because the member has another store', async () => {
     const harness = stageOfThree()
     expect(await ordered(harness, 'add', replicaId)).toMatchObject([{ refused: { code: 'used-before' } }])
   })
 
-  test('that would give an eighth replica a vote', async () => {
+  test('if it would give an eighth replica a vote', async () => {
     const harness = stageOfThree()
     const voters = ['r1', 'r2', 'r3', 'r4', 'r5', 'r6', 'r7'] as ReplicaId[]
     harness.replica.members = { voters, learners: [joined] }
@@ -142,13 +142,13 @@ test.each([
   expect(harness.answers(request)).toHaveLength(1)
 })
 
-test('without an answer from a leader that lost its leadership, since the next one may have taken it', async () => {
+test('but gets no reply from a leader that lost its leadership, because the next leader may have applied it', async () => {
   const harness = stageOfThree()
   harness.replica.refusal = new NotLeaderError(undefined)
   expect(await ordered(harness, 'remove', 'r2')).toEqual([])
 })
 
-test('clients of 0.1.0 are told of as many replicas as they can hear of, those first that vote', () => {
+test('clients of 0.1.0 receive as many replicas as they can read, voters first', () => {
   const harness = stageOfThree()
   const learners = ['r5', 'r6', 'r7', 'r8', 'r9'] as ReplicaId[]
   harness.replica.members = { voters: three.voters, learners }

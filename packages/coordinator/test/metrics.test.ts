@@ -23,7 +23,7 @@ async function counted(name: string): Promise<unknown[]> {
   })
 }
 
-test('votes are counted by participant and kind, and what they refuse for by the codes that the protocol knows', async () => {
+test('votes are counted by participant and kind, and refusals by the codes that the protocol defines', async () => {
   const harness = LeaderHarness.leading()
   harness.ask(commit(1))
   vote(harness, p)
@@ -41,7 +41,7 @@ test('votes are counted by participant and kind, and what they refuse for by the
   ])
 })
 
-test('decisions are counted by outcome and cause, and what its owner waited for them is measured', async () => {
+test('decisions are counted by outcome and cause, and the waiting time of the owner is measured', async () => {
   const harness = LeaderHarness.leading()
   harness.ask(commit(1))
   await harness.clock.pass(10)
@@ -94,7 +94,7 @@ test('hazards are counted, once each', async () => {
   ])
 })
 
-test('what is refused for want of room is counted by the name of the bound, and nothing else is', async () => {
+test('only refusals for lack of capacity are counted, by the name of the limit', async () => {
   const byNumber = LeaderHarness.leading({ maxUnderway: 1 })
   byNumber.ask(commit(1))
   byNumber.ask(commit(1))
@@ -109,7 +109,7 @@ test('what is refused for want of room is counted by the name of the bound, and 
   ])
 })
 
-test('participants beyond what a chart can show become one', async () => {
+test('participants above the limit of label values share one value', async () => {
   const metering = new CoordinatorMetrics(replicaId)
   for (let number = 0; number < 2 * maxLabelValues; number += 1) {
     const of = participant(`p${number}`)
@@ -121,7 +121,7 @@ test('participants beyond what a chart can show become one', async () => {
   }
 })
 
-test('what is under way and in doubt is read at each collection, until that is ended', async () => {
+test('pending and in-doubt transactions are read at each collection, until the gauges are stopped', async () => {
   const metering = new CoordinatorMetrics(replicaId)
   let reads = 0
   const end = metering.observe({

@@ -23,7 +23,7 @@ function misspeak(harness: LeaderHarness, of: typeof p, change: (bytes: Uint8Arr
 
 const complaints = (harness: LeaderHarness) => harness.events.filter(({ kind }) => kind === 'unusableMessage')
 
-describe('an abort for want of a vote that came and could not be read', () => {
+describe('an abort because a vote was unreadable', () => {
   test.each([
     ['of a later version', (bytes: Uint8Array) => bytes.set([2]), 'unsupported-version', false],
     ['damaged on its way', (bytes: Uint8Array) => bytes.set([0xff], bytes.length - 1), 'malformed-message', true],
@@ -47,7 +47,7 @@ describe('an abort for want of a vote that came and could not be read', () => {
     expect(complaints(harness)).toMatchObject([{ sender: q }])
   })
 
-  test('is none where the vote came in the end: the silent one is named', async () => {
+  test('names the silent participant instead if the vote arrived later', async () => {
     const harness = LeaderHarness.leading()
     const request = ask(harness)
     misspeak(harness, q, (bytes) => bytes.set([2]))
@@ -57,7 +57,7 @@ describe('an abort for want of a vote that came and could not be read', () => {
   })
 })
 
-describe('is told with its sender, and changes nothing:', () => {
+describe('an invalid message is reported with its sender, and changes nothing:', () => {
   test.each<[string, (harness: LeaderHarness) => void, string]>([
     ['a vote on another list', (harness) => vote(harness, q, prepared(q), otherDigest(id(1))), q],
     ['a vote of a participant that takes no part', (harness) => vote(harness, s), s],

@@ -7,7 +7,7 @@ import { id } from './samples.ts'
 
 const every = 10
 
-test('a leader keeps the notes of unusual transactions, and of some usual ones', () => {
+test('a leader retains the notes of unusual transactions, and of some ordinary ones', () => {
   let nowMs = 0
   const notes = new NoteStore({ nowMs: () => nowMs, wallMs: () => nowMs, after: () => ({ cancel() {} }) }, every)
   const run = (

@@ -35,7 +35,7 @@ function committing(harness: LeaderHarness): void {
 }
 
 describe('R16: a forced abort', () => {
-  test('of what is under way is recorded with who and why, and told to owner, operator and participants', async () => {
+  test('of a pending commit is recorded with its author and reason, and sent to owner, operator and participants', async () => {
     const harness = LeaderHarness.leading()
     const asked = commitOf(harness)
     const ordered = harness.order(id(1), abort, ops)
@@ -50,7 +50,7 @@ describe('R16: a forced abort', () => {
     expect(harness.events).toContainEqual({ kind: 'forced', id: id(1), outcome: 'aborted', by: 'alice', as: ops })
   })
 
-  test('that meets a decision on its way to the log is told that decision', async () => {
+  test('returns the decision that is already being logged', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
     commitOf(harness)
@@ -63,14 +63,14 @@ describe('R16: a forced abort', () => {
     expect(harness.proposals('decide')).toHaveLength(1)
   })
 
-  test('of what is decided changes nothing, and tells what stands', () => {
+  test('of a decided transaction changes nothing, and returns the record', () => {
     const harness = LeaderHarness.leading({}, committing)
     const ordered = harness.order(id(1), abort)
     expect(harness.answers(ordered)).toMatchObject([{ done: 'recorded', found: { outcome: 'committed' } }])
     expect(harness.proposals('decide')).toEqual([])
   })
 
-  test('of an idempotency key whose commit was not requested keeps it from ever being committed', async () => {
+  test('of an idempotency key whose commit was not requested prevents any later commit', async () => {
     const harness = LeaderHarness.leading()
     const kept = id(1, { mark: 'kept' })
     const ordered = harness.order(kept, abort)
@@ -93,7 +93,7 @@ describe('R16: a forced abort', () => {
     expect(harness.replica.proposed).toEqual([])
   })
 
-  test('of what a holder asked about, with a list or without, is recorded for the branch that is known', async () => {
+  test('of a resumed transaction, with or without a list, is recorded for the known branch', async () => {
     const harness = LeaderHarness.leading()
     const { digest } = sealed(id(1), list)
     harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [{ id: id(1), digest, token: token(p) }] })
@@ -106,7 +106,7 @@ describe('R16: a forced abort', () => {
     })
   })
 
-  test('of another group’s transaction, and what is no order, is refused', () => {
+  test('of another group’s transaction is refused, and so is a message that is not a command', () => {
     const harness = LeaderHarness.leading()
     expect(harness.answers(harness.order(foreignId(1), abort))).toMatchObject([{ type: 'failure' }])
     const look = harness.ask(
@@ -117,7 +117,7 @@ describe('R16: a forced abort', () => {
     expect(harness.replica.proposed).toEqual([])
   })
 
-  test('is heard on its own subject only: who may commit may not force', () => {
+  test('is accepted only on the subject for operators, not from a client that may commit', () => {
     const harness = LeaderHarness.leading()
     const message = { type: 'operate', id: id(1), order: abort } as const
     expect(harness.answers(harness.ask(message))).toMatchObject([{ type: 'failure' }])
@@ -171,7 +171,7 @@ describe('R16: a resolution', () => {
     expect(harness.take('outcome')).toEqual([])
   })
 
-  test('given twice is one, also when the first is still on its way to the log', async () => {
+  test('is recorded once if it is sent twice, even while the first is being logged', async () => {
     const harness = LeaderHarness.leading({}, committing)
     harness.replica.held = true
     const requests = [harness.order(id(1), resolve), harness.order(id(1), { ...resolve, by: 'bob' })]
@@ -197,7 +197,7 @@ describe('R16: a resolution', () => {
     expect(harness.proposals('resolve')).toEqual([])
   })
 
-  test('a leader to come settles what was resolved before it', async () => {
+  test('lets the next leader settle the transaction', async () => {
     const harness = LeaderHarness.leading({}, committing)
     harness.order(id(1), resolve)
     harness.order(id(1), { ...resolve, participant: q })
@@ -223,7 +223,7 @@ describe('R13, R16: a branch in quarantine', () => {
     return harness.take('inquiryAnswer').flatMap(({ message }) => message.answers)
   }
 
-  test('is let go of once an operator says so, and only if its participant has said that it holds it', async () => {
+  test('is released by an operator, but only if its participant has reported that it holds it', async () => {
     const harness = LeaderHarness.leading({}, committing)
     harness.speak(q, report('quarantined'))
     harness.speak(p, report('failing'))
@@ -253,7 +253,7 @@ describe('R13, R16: a branch in quarantine', () => {
 })
 
 describe('R16: a retry', () => {
-  test('tells now whom the transaction waits for, and decides nothing', async () => {
+  test('sends the outcome at once to the awaited participants, and decides nothing', async () => {
     const harness = LeaderHarness.leading({}, committing)
     await harness.clock.pass(20_000)
     harness.take('outcome')
@@ -264,7 +264,7 @@ describe('R16: a retry', () => {
     expect(harness.replica.proposed.filter(({ kind }) => kind !== 'advance')).toEqual([])
   })
 
-  test('lets holders of an unknown transaction ask now', async () => {
+  test('makes the holders of an unknown transaction inquire at once', async () => {
     const harness = LeaderHarness.leading()
     harness.take('announce')
     const ordered = harness.order(id(1), { kind: 'retry' })

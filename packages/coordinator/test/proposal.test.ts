@@ -43,8 +43,8 @@ function asked(list: BranchList, ordered = false): CommitEvent {
   return { kind: 'asked', sealed: what, endsAtMs: 2_000, begunAtMs: -500, trace: undefined }
 }
 
-describe('who ran out of time is told how much it was, and what is known of those who were silent:', () => {
-  test('who was asked to run something had not done it, and who voted is not named', () => {
+describe('the reason of a timeout has the budget and the state of the silent participants, and', () => {
+  test('names the unfinished operations, but not the participants that voted', () => {
     const shots = sealList([oneShot(p), oneShot(q)])
     const { digest } = sealed(id(1), shots)
     expect(whySpent([asked(shots), { kind: 'voted', participant: p, digest, vote: prepared(p) }])).toBe(
@@ -52,14 +52,14 @@ describe('who ran out of time is told how much it was, and what is known of thos
     )
   })
 
-  test('who asks when the time is over is told how long ago it began: how much it was the group does not know', () => {
+  test('has the age of the transaction if the request arrived after the end of a budget that the group does not know', () => {
     const late = { ...asked(calledList(p)), endsAtMs: 0 } as CommitEvent
     expect(whySpent([late], 10)).toBe(
       `Not all have voted within the budget (budgetMs), which was over when the group was asked for the commit, 510 ms after the transaction began: ${p} did not answer.`,
     )
   })
 
-  test('who had waited in vain for a lock, perhaps that of an earlier copy', () => {
+  test('mentions a lock timeout, which an earlier copy may have caused', () => {
     const shots = sealList([oneShot(p), oneShot(q)])
     const { digest } = sealed(id(1), shots)
     const events: CommitEvent[] = [asked(shots), { kind: 'woke' }, { kind: 'woke' }]
@@ -71,7 +71,7 @@ describe('who ran out of time is told how much it was, and what is known of thos
     expect(message).toContain(`${p} was not done with debit, which had waited in vain for a lock; ${q}`)
   })
 
-  test('who could not be reached, and who did not answer', () => {
+  test('distinguishes unreachable participants from those that did not reply', () => {
     const none: CommitEvent = { kind: 'unreachable', participant: p, instance: undefined }
     const named: CommitEvent = { ...none, instance: instance(p) }
     expect(whySpent([asked(calledList(p, q)), named, none])).toMatch(
@@ -81,12 +81,12 @@ describe('who ran out of time is told how much it was, and what is known of thos
     expect(whySpent([asked(calledList(p, q)), none])).toContain(`: ${p} did not answer; ${q} did not answer`)
   })
 
-  test('who was not asked yet, since those before were not done', () => {
+  test('names participants that got no prepare because earlier ones had not voted', () => {
     const ordered = asked(sealList([oneShot(p), oneShot(q), oneShot(s)]), true)
     expect(whySpent([ordered])).toMatch(/not done with debit; .* was not asked yet; .* was not asked yet\./)
   })
 
-  test('a transaction that its client has left has a time of its own', () => {
+  test('names the fixed time limit for a transaction that its client has abandoned', () => {
     const list = calledList(p, q)
     const holder = { participant: p, digest: sealed(id(1), list).digest, token: token(p) }
     const held: CommitEvent = { kind: 'held', holder, list: undefined, endsAtMs: 2_000, trace: undefined }

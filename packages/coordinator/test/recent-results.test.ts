@@ -4,20 +4,20 @@ import { id, value } from './samples.ts'
 
 const whole = [[value('first')], [value('second')]]
 
-test('whole results are kept, as they are', () => {
+test('complete results are stored unchanged', () => {
   const recent = new RecentResults(10_000)
   recent.keep(id(1), whole)
   expect(recent.get(id(1))).toEqual(whole)
   expect(recent.get(id(2))).toBeUndefined()
 })
 
-test('incomplete results are not kept: no reply could use them', () => {
+test('incomplete results are not stored, because no reply could use them', () => {
   const recent = new RecentResults(10_000)
   recent.keep(id(1), [[value('first')], undefined])
   expect(recent.get(id(1))).toBeUndefined()
 })
 
-test('the oldest give way when there are too many', () => {
+test('the oldest results are dropped when there are too many', () => {
   const recent = new RecentResults(10_000)
   for (let number = 1; number <= 100; number += 1) recent.keep(id(number), whole)
   const kept = Array.from({ length: 100 }, (_, place) => recent.get(id(place + 1)) !== undefined)
@@ -25,7 +25,7 @@ test('the oldest give way when there are too many', () => {
   expect(kept.lastIndexOf(false)).toBe(kept.indexOf(true) - 1)
 })
 
-test('what is kept does not change with the message that it came in', () => {
+test('stored results do not change with the message that carried them', () => {
   const recent = new RecentResults(10_000)
   const bytes = Uint8Array.from(value('first'))
   recent.keep(id(1), [[bytes as ReturnType<typeof value>]])
@@ -33,7 +33,7 @@ test('what is kept does not change with the message that it came in', () => {
   expect(recent.get(id(1))).toEqual([[value('first')]])
 })
 
-test('what is forgotten is not kept, and makes room', () => {
+test('deleted results are gone, and free their memory', () => {
   const recent = new RecentResults(10_000)
   for (let round = 0; round < 100; round += 1) {
     recent.keep(id(1), whole)

@@ -8,7 +8,7 @@ import { decision, id, otherDigest, owner, p, q, s } from './samples.ts'
 
 const operator = { kind: 'operator', by: 'alice', as: owner } as const
 
-describe('R16: what operators decide', () => {
+describe('R16: decisions of operators', () => {
   const abortOfAll = (of: TransactionId): Decision => ({
     ...decision(of, 'aborted'),
     digest: otherDigest(of),
@@ -16,7 +16,7 @@ describe('R16: what operators decide', () => {
     actor: operator,
   })
 
-  test.each(['committed', 'aborted'] as const)('an abort loses against a record that says %s', (outcome) => {
+  test.each(['committed', 'aborted'] as const)('an abort loses against a record with the outcome %s', (outcome) => {
     const log = new Log()
     const standing = log.decide(decision(id(1), outcome))
     const hash = log.space.hash()
@@ -24,7 +24,7 @@ describe('R16: what operators decide', () => {
     expect(log.space.hash()).toBe(hash)
   })
 
-  test('an abort that names no branch is of every list, and settled at once', () => {
+  test('an abort that names no branch covers every list, and is settled at once', () => {
     const log = new Log()
     const kept = id(1, { mark: 'kept' })
     const applied = log.decide(abortOfAll(kept))
@@ -34,11 +34,11 @@ describe('R16: what operators decide', () => {
     expect(log.decide(decision(kept, 'committed'))).toEqual(applied)
   })
 
-  test('but only of a kept id: any other may be decided without the group', () => {
+  test('an abort without branches needs an idempotency key, because any other id may be decided without the group', () => {
     expect(new Log().decide(abortOfAll(id(1)))).toMatchObject({ kind: 'malformed' })
   })
 
-  test('and only by an operator, and never a commit', () => {
+  test('a decision without branches is accepted only from an operator, and only as an abort', () => {
     const kept = id(1, { mark: 'kept' })
     const byOwner: Decision = { ...abortOfAll(kept), actor: { kind: 'owner' } }
     expect(new Log().decide(byOwner)).toMatchObject({ kind: 'malformed' })
@@ -101,7 +101,7 @@ describe('R16: what operators decide', () => {
     expect(log.space.hash()).toBe(hash)
   })
 
-  test('a quarantined branch is let go of only where no outcome can come any more (R13)', () => {
+  test('a quarantined branch is released only if no outcome can follow (R13)', () => {
     const log = new Log()
     const release = { kind: 'release', id: id(1), participant: p, resolution } as const
     expect(log.apply(release)).toEqual({ kind: 'done' })
@@ -111,7 +111,7 @@ describe('R16: what operators decide', () => {
     expect([isRollbackForced(log.space, id(1), p), isRollbackForced(log.space, id(1), q)]).toEqual([true, false])
   })
 
-  test('a release is kept as long as anything of the epoch in which it was given, and forgotten with that (R11)', () => {
+  test('a release is retained as long as the records of its epoch, and deleted with them (R11)', () => {
     const log = new Log()
     log.advance(1)
     log.apply({ kind: 'release', id: id(1), participant: p, resolution })
@@ -124,7 +124,7 @@ describe('R16: what operators decide', () => {
     expect(hasMoreToDelete(log.space)).toBe(false)
   })
 
-  test('a record whose hazards are all resolved is forgotten once it is settled and the branch has ended (R11)', () => {
+  test('a record whose hazards are all resolved is deleted once it is settled and the branch has ended (R11)', () => {
     const log = new Log()
     log.decide(decision(id(1), 'committed'))
     log.hazard(id(1), 'effects-lost')
@@ -160,7 +160,7 @@ describe('R16: what operators decide', () => {
     ['committed', false],
     ['aborted', true],
   ] as const)(
-    'a branch without an acknowledgement may still be prepared: told to be %s, its record is deleted: %s',
+    'a branch without an acknowledgement may still be prepared: with the outcome %s, its record is deleted: %s',
     (outcome, is) => {
       const log = new Log()
       log.decide(decision(id(1), outcome))

@@ -79,7 +79,7 @@ const told = (harness: LeaderHarness): string[] =>
   harness.take('outcome').map(({ subject, message }) => `${message.outcome} ${subject.split('.')[4]}`)
 
 describe('R13: a restored group', () => {
-  test('goes on in an epoch that no id of before can have, and takes nothing new under an older one', async () => {
+  test('continues in an epoch that no earlier id can have, and accepts no new transaction of an older epoch', async () => {
     const harness = restored()
     const { space } = harness.replica
     expect([epochOf(space), horizonOf(space)]).toEqual([1 + skippedEpochs, skippedEpochs])
@@ -91,7 +91,7 @@ describe('R13: a restored group', () => {
     expect(recordOf(space, fresh)).toMatchObject({ outcome: 'committed' })
   })
 
-  test('keeps what its backup has for as long as if nothing had happened', () => {
+  test('retains the records of its backup for the usual time', () => {
     const { replica } = new LeaderHarness({ keptEpochs })
     replica.record(decision(id(1), 'committed'))
     replica.apply(encodeCommand({ kind: 'settled', ids: [id(1)] }))
@@ -122,7 +122,7 @@ describe('R13: a restored group', () => {
     },
   )
 
-  test('tells again what was decided lately: a database may have lost its branch in the accident that took the group', async () => {
+  test('resends recent outcomes, because a database may have lost its branch in the same accident', async () => {
     const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => {
       replica.record(decision(id(1), 'committed'))
       replica.apply(encodeCommand({ ...restoring, rowsSinceMs: decision(id(1), 'committed').decidedAtMs }, 2))
@@ -134,7 +134,7 @@ describe('R13: a restored group', () => {
     expect(await kept(harness, p, id(1))).toBe('kept')
   })
 
-  test('lets rows go of what was settled, though it has a record: else millions would be asked about again and again', async () => {
+  test('lets participants delete the rows of settled transactions despite the record, so that millions are not swept repeatedly', async () => {
     const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => {
       replica.record(decision(id(1), 'committed'))
       replica.apply(encodeCommand({ kind: 'settled', ids: [id(1)] }))
@@ -144,7 +144,7 @@ describe('R13: a restored group', () => {
     expect(recordOf(harness.replica.space, id(1))).toMatchObject({ outcome: 'committed' })
   })
 
-  test('records a hazard of what it has from its backup, and sends it to no other participant again: their rows may be gone', async () => {
+  test('records a hazard of a restored record, but does not resend it to other participants, whose rows may be gone', async () => {
     const harness = restored(1)
     const { digest: of } = decision(id(1), 'committed')
     const lostThere = { type: 'hazard', id: id(1), digest: of, kind: 'effects-lost', note: 'gone' } as const
@@ -156,7 +156,7 @@ describe('R13: a restored group', () => {
     expect(told(harness)).toEqual([])
   })
 
-  test('tells a holder what the backup has, and nothing of what it may lack: any answer could be the wrong one', async () => {
+  test('answers an inquiry from the backup, but gives no outcome that the backup may lack', async () => {
     const harness = restored(1)
     const known = decision(id(1), 'committed')
     const branches = [{ id: id(1), digest: known.digest, token: token(p) }]
@@ -170,7 +170,7 @@ describe('R13: a restored group', () => {
     expect(harness.leader.unaccounted.list(10)).toEqual([{ id: lost, heldBy: [p], ageMs: 0 }])
   })
 
-  test('says what its old log has of a transaction, until there is an outcome', async () => {
+  test('shows the outcome in its old log, until the transaction has an outcome', async () => {
     const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => {
       const later = [{ id: lost, outcome: 'committed' }] as const
       replica.apply(encodeCommand({ ...restoring, rowsSinceMs: 0, later }, 2))
@@ -189,7 +189,7 @@ describe('R13: a restored group', () => {
     expect(logTailOutcomes.get(harness.replica.space, lost)).toBeUndefined()
   })
 
-  test('says who took part and holds nothing, where a holder has the list', async () => {
+  test('shows the participants that hold no branch, if a holder has the list', async () => {
     const harness = restored()
     const branches = [{ id: lost, digest, token: token(p), list }]
     harness.speak(p, { type: 'inquiry', instance: instance(p), branches })
@@ -224,7 +224,7 @@ describe('R13: a restored group', () => {
     expect(harness.leader.unaccounted.list(10)).toEqual([])
   })
 
-  test('records each commit that a row tells of, so that the row may go and a holder is told who comes back after any time', async () => {
+  test('records each commit that a row proves, so that the row may be deleted and a late holder still gets the outcome', async () => {
     const harness = restored()
     expect(await kept(harness, s)).toBe('forgotten')
     expect(harness.events).not.toContainEqual(expect.objectContaining({ kind: 'recovered' }))
@@ -236,7 +236,7 @@ describe('R13: a restored group', () => {
     expect(answer?.message.answers).toMatchObject([{ answer: 'committed', token: token(q) }])
   })
 
-  test('takes it for no loss that a participant has deleted the row which it was told to delete', async () => {
+  test('records no hazard for a row that it allowed the participant to delete', async () => {
     const harness = restored()
     const known = [q, s]
     for (const participant of known) expect(await kept(harness, participant)).toBe('forgotten')
@@ -255,7 +255,7 @@ describe('R13: a restored group', () => {
     expect(recordOf(harness.replica.space, lost)).toMatchObject({ hazards: [{ participant: p, kind: 'effects-lost' }] })
   })
 
-  test('never takes for committed what was aborted, and committed by hand somewhere', async () => {
+  test('never treats an abort as a commit because a participant committed it by hand', async () => {
     const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => {
       replica.record(decision(id(1), 'aborted'))
       const hazard = { id: id(1), participant: p, hazard: 'aborted-met-committed', note: 'by hand' } as const
@@ -279,7 +279,7 @@ describe('R13: a restored group', () => {
     expect(await kept(harness, s)).toBe('forgotten')
   })
 
-  test('takes a hazard for noted only once it has a record of the transaction', async () => {
+  test('confirms a hazard only once it has a record of the transaction', async () => {
     const harness = restored()
     const report = {
       type: 'hazard',
@@ -300,7 +300,7 @@ describe('R13: a restored group', () => {
     expect(recordOf(harness.replica.space, lost)).toMatchObject({ hazards: [{ participant: p, kind: 'effects-lost' }] })
   })
 
-  test('lets a branch go that an operator had released before, and releases none that may be committed', async () => {
+  test('releases a branch that an operator had released before, but none that may be committed', async () => {
     const order = { participant: p, resolution: { by: 'alice', as: owner, because: 'it is lost', atMs: 1 } } as const
     const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => {
       forget(replica)
@@ -314,7 +314,7 @@ describe('R13: a restored group', () => {
   })
 
   test.each(['commit', 'abort'] as const)(
-    'lets an operator %s what stays, once who has committed had time to say so',
+    'lets an operator %s a remaining transaction, once the participants have had time to report a commit',
     async (kind) => {
       const harness = restored()
       ask(harness, p)
@@ -333,7 +333,7 @@ describe('R13: a restored group', () => {
     },
   )
 
-  test('commits nothing at some of its participants alone, unless an operator says so', async () => {
+  test('does not commit at only some participants, unless an operator requests that', async () => {
     const harness = restored()
     const hold = (participant: ParticipantName): void => {
       const branches = [{ id: lost, digest, token: token(participant), list }]
@@ -354,7 +354,7 @@ describe('R13: a restored group', () => {
     expect(await commit()).toEqual(['recorded'])
   })
 
-  test('does not wait for those who hold it, whatever else they tell', async () => {
+  test('does not wait for the holders of a transaction, whatever other commits they report', async () => {
     const harness = restored()
     ask(harness, p)
     await harness.clock.pass(defaultSettings.evidenceMs)
@@ -365,7 +365,7 @@ describe('R13: a restored group', () => {
     expect(harness.answers(request)).toMatchObject([{ done: 'recorded' }])
   })
 
-  test('leaves nothing to an operator while participants still tell of commits: this one may be among the next', async () => {
+  test('lets no operator decide while participants still report commits, because this one may be among the next', async () => {
     const harness = restored()
     ask(harness, p)
     await harness.clock.pass(defaultSettings.evidenceMs)
@@ -377,7 +377,7 @@ describe('R13: a restored group', () => {
     expect(harness.leader.unaccounted.list(10)).toMatchObject([{ id: lost, ageMs: 0 }])
   })
 
-  test('commits nothing by hand of which several lists are held: one of them at most was voted for by all', async () => {
+  test('does not commit by hand if several lists are held, because at most one of them had all votes', async () => {
     const harness = restored()
     ask(harness, p)
     const other = sealed(lost, calledList(q, s)).digest
@@ -390,7 +390,7 @@ describe('R13: a restored group', () => {
   })
 })
 
-test('R13: a group that is restored twice from one backup goes on behind all that its first new life could begin', async () => {
+test('R13: a group that is restored twice from one backup continues after every epoch that the first restore could use', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verdict-restore-'))
   try {
     const n1 = 'n1' as ReplicaId
@@ -412,7 +412,7 @@ test('R13: a group that is restored twice from one backup goes on behind all tha
   }
 })
 
-test('R13: a restored group tells again nothing that a group with a short memory may have forgotten, and its participants with it', async () => {
+test('R13: a restored group resends no outcome that a group with a short retention and its participants may have deleted', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verdict-restore-'))
   try {
     const n1 = 'n1' as ReplicaId
@@ -435,7 +435,7 @@ test('R13: a restored group tells again nothing that a group with a short memory
   }
 })
 
-test('R13: a group that goes on from the store of a killed replica shows what that had not applied, and has its settings', async () => {
+test('R13: a group that is restored from the store of a killed replica shows its unapplied entries, and has its settings', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verdict-restore-'))
   try {
     const members = ['n1', 'n2', 'n3'] as ReplicaId[]
@@ -513,7 +513,7 @@ test('R13: a group that goes on from the store of a killed replica shows what th
   }
 })
 
-test('any other group commits nothing by hand, and takes up what a holder asks about', async () => {
+test('a group that was not restored commits nothing by hand, and resumes a transaction after an inquiry', async () => {
   const harness = LeaderHarness.leading()
   ask(harness, p)
   await harness.clock.pass(defaultSettings.evidenceMs)

@@ -72,14 +72,14 @@ describe('R11: epoch and horizon', () => {
   })
 })
 
-test('R11: an advance of an older log, which does not say what is kept, moves the epoch alone', () => {
+test('R11: an advance of an older log, which has no retention, moves only the epoch', () => {
   const log = new Log()
   for (let times = 0; times < 5; times += 1) log.apply({ kind: 'advance' } as Command)
   expect([epochOf(log.space), horizonOf(log.space)]).toEqual([6, 0])
 })
 
 describe('R11: behind the horizon', () => {
-  test('what is settled goes with the advance that brings the horizon there, and not before', () => {
+  test('a settled record is deleted by the advance that moves the horizon to it, and not before', () => {
     const log = new Log()
     log.decide(decision(id(1), 'committed'))
     log.decide(decision(id(2), 'committed'))
@@ -91,7 +91,7 @@ describe('R11: behind the horizon', () => {
     expect(unsettledCount(log.space, 10)).toBe(0)
   })
 
-  test('nothing is left of it but up to which epoch commits are forgotten, one number for each participant', () => {
+  test('only the epoch of deleted commits remains, as one number for each participant', () => {
     const [log, untouched] = [new Log(), new Log()]
     log.decide(decision(id(1), 'committed'))
     log.decide(decision(id(2), 'aborted'))
@@ -101,7 +101,7 @@ describe('R11: behind the horizon', () => {
     expect(log.space.hash()).toBe(untouched.space.hash())
   })
 
-  test('an unsettled commit stays, alone, and goes once it is settled', () => {
+  test('only an unsettled commit remains, and is deleted once it is settled', () => {
     const log = new Log()
     log.decide(decision(id(1), 'committed'))
     log.decide(decision(id(2), 'committed'))
@@ -129,7 +129,7 @@ describe('R11: behind the horizon', () => {
     expect(hazardousCount(log.space, 10)).toBe(1)
   })
 
-  test('a hazard keeps an abort, too, that waits for no other participant', () => {
+  test('a hazard also retains an abort that waits for no other participant', () => {
     const log = new Log()
     log.decide(unheard(id(1)))
     log.hazard(id(1), 'aborted-met-committed', q)
@@ -137,7 +137,7 @@ describe('R11: behind the horizon', () => {
     expect(hazardousCount(log.space, 10)).toBe(1)
   })
 
-  test('a decision that comes late makes no second record of what was forgotten', () => {
+  test('a late decision creates no second record of a deleted transaction', () => {
     const log = new Log()
     log.decide(unheard(id(1)))
     passAborts(log)
@@ -145,7 +145,7 @@ describe('R11: behind the horizon', () => {
     expect(recordOf(log.space, id(1))).toBeUndefined()
   })
 
-  test('one entry forgets a bounded number, the oldest epochs first; later ones forget the rest', () => {
+  test('one entry deletes a bounded number of records, the oldest epochs first, and later entries delete the rest', () => {
     const log = new Log()
     const many = maxForgottenPerEntry + 10
     log.decide(unheard(id(many + 1)))
@@ -160,8 +160,8 @@ describe('R11: behind the horizon', () => {
   })
 })
 
-describe('R11: a record is kept for the whole retention after its decision', () => {
-  test('however old its id is', () => {
+describe('R11: a record is retained', () => {
+  test('for the whole retention after its decision, however old its id is', () => {
     const log = new Log()
     log.advance(keptEpochs)
     log.advance(keptEpochs)
@@ -173,7 +173,7 @@ describe('R11: a record is kept for the whole retention after its decision', () 
     expect([forgotten(log), forgotten(log), forgotten(log)]).toEqual([[], [id(2, { epoch: 2 })], [id(1)]])
   })
 
-  test('so that all which was decided since an epoch is there, and the group says which one', () => {
+  test('so that all decisions since an epoch exist, and the group reports that epoch', () => {
     const log = new Log()
     const decided = new Map<TransactionId, number>()
     for (let epoch = 1; epoch <= 4 * keptEpochs; epoch += 1) {
@@ -192,7 +192,7 @@ describe('R11: a record is kept for the whole retention after its decision', () 
     expect(keptSince(new Log(firstFormat).space)).toEqual({})
   })
 
-  test('an abort a little longer: services look at their old rows once the horizon has moved', () => {
+  test('a little longer if it is an abort, because services sweep their old rows once the horizon has moved', () => {
     const log = new Log()
     log.decide(unheard(id(1)))
     expect(passFirstEpoch(log)).toEqual([])
@@ -229,7 +229,7 @@ describe('R11: a record is kept for the whole retention after its decision', () 
 })
 
 describe('in a group of the first format', () => {
-  test('aborts and resolved hazards go with the epoch of the id, as 0.1.0 has it', () => {
+  test('aborts and resolved hazards are deleted by the epoch of the id, as in 0.1.0', () => {
     const log = new Log(firstFormat)
     log.advance(keptEpochs)
     log.decide(decision(id(1), 'aborted'))
@@ -240,7 +240,7 @@ describe('in a group of the first format', () => {
     expect([forgotten(log), forgotten(log)]).toEqual([[], [id(1), id(2)]])
   })
 
-  test('what was recorded before it is raised stays where it is found, and is kept by the new rules once it changes', () => {
+  test('a record from before the upgrade is still found, and is retained by the new rules once it changes', () => {
     const log = new Log(firstFormat)
     for (const number of [1, 2]) log.decide(decision(id(number), 'committed'))
     log.apply({ kind: 'settled', ids: [id(1)] })
@@ -285,7 +285,7 @@ describe('R11: in every log', () => {
     )
   })
 
-  test('whatever may go has gone once forgetting has caught up', () => {
+  test('every deletable record is gone once deletion has caught up', () => {
     fc.assert(
       fc.property(logs, (commandsOfLog) => {
         const log = new Log(firstFormat)

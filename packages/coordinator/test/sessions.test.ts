@@ -74,7 +74,7 @@ test('waiting clients and watchers learn which process of an owner holds a key',
   expect(harness.answers(looks)).toMatchObject([{ occupants: [{ process: 'host-3, pid 17' }, { waits: true }] }])
 })
 
-describe('a claim that its client lets go of', () => {
+describe('a claim that its client releases', () => {
   const letGo = (harness: LeaderHarness, session: Revision, token: Revision): number =>
     harness.ask({ type: 'stay', session, releases: [{ place: stock, token }] })
   const told = (harness: LeaderHarness, request: number): unknown[] =>
@@ -97,7 +97,7 @@ describe('a claim that its client lets go of', () => {
     expect(harness.answers(looking)).toMatchObject([{ occupants: [] }])
   })
 
-  test('keeps no transaction from being refused that needs it from then on', async () => {
+  test('no longer satisfies a later transaction that requires it', async () => {
     const harness = LeaderHarness.leading()
     const session = await enter(harness)
     const token = await claim(harness, session)
@@ -158,7 +158,7 @@ describe('a claim that its client lets go of', () => {
   })
 })
 
-test('R19: a session ends an eighth after its time to live without a word, with all its claims', async () => {
+test('R19: a silent session ends with all its claims an eighth after its time to live', async () => {
   const harness = LeaderHarness.leading()
   const session = await enter(harness)
   await claim(harness, session)
@@ -182,7 +182,7 @@ test('R19: a leader that was paused has received nothing, and ends no session fo
   expect(isThere(harness)).toBe(true)
 })
 
-test('R19: silence begins anew when NATS is there again', async () => {
+test('R19: silence is measured anew when NATS is back', async () => {
   const regained: (() => void)[] = []
   const whenRegained = (told: () => void): object => {
     regained.push(told)
@@ -199,7 +199,7 @@ test('R19: silence begins anew when NATS is there again', async () => {
   expect(harness.events.filter(({ kind }) => kind === 'silenced')).toEqual([])
 })
 
-test('R19: while its end is on its way into the log no client is told that a session lives', async () => {
+test('R19: no client gets the reply that a session is alive while its end is being logged', async () => {
   const harness = LeaderHarness.leading()
   const session = await enter(harness)
   harness.replica.held = true
@@ -214,7 +214,7 @@ test('R19: while its end is on its way into the log no client is told that a ses
   expect(harness.answers(again)).toEqual([{ type: 'stayed', session, isOver: true }])
 })
 
-test('R19: who is not connected for a moment loses nothing', async () => {
+test('R19: a client that is disconnected for a moment loses nothing', async () => {
   const harness = LeaderHarness.leading()
   await claim(harness, await enter(harness), { quick: true })
   const next = await claim(harness, await enter(harness))
@@ -227,7 +227,7 @@ test('R19: who is not connected for a moment loses nothing', async () => {
   expect(claimsOf(harness.replica.space, stock)).toHaveLength(2)
 })
 
-test('R16: an operator ends a claim, and sets a setting in a session of its own', async () => {
+test('R16: an operator ends a claim, and changes a setting in a separate session', async () => {
   const harness = LeaderHarness.leading()
   const token = await claim(harness, await enter(harness))
   const orders = { subject: harness.operateSubject }
@@ -260,7 +260,7 @@ test('R16: an operator ends a claim, and sets a setting in a session of its own'
   expect(isThere(harness)).toBe(false)
 })
 
-test('R20: a commit with other steps than its list binds is refused', async () => {
+test('R20: a commit with other log operations than its list binds is refused', async () => {
   const harness = LeaderHarness.leading()
   const steps = (token: number) => encodeLogOperations([{ kind: 'hold', place: stock, token: token as Revision }])
   const list = sealList([logBranch('oneShot', steps(1))])
@@ -277,7 +277,7 @@ test('R20: a commit with other steps than its list binds is refused', async () =
   expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
 })
 
-test('a group of an earlier format answers what it lacks', async () => {
+test('a group of an earlier format replies that it needs an upgrade', async () => {
   const harness = LeaderHarness.leading({ format: 2 })
   const request = harness.ask({ type: 'enter', ttlMs: 10_000 })
   await settled()
@@ -346,7 +346,7 @@ test('R19: a leader that was paused takes no client for disconnected for that', 
   expect(claimsOf(harness.replica.space, stock)).toHaveLength(2)
 })
 
-test('R19: silence begins anew when NATS is there again, also for the first leader of a new group', async () => {
+test('R19: silence is measured anew when NATS is back, also by the first leader of a new group', async () => {
   const regained: (() => void)[] = []
   const whenRegained = (told: () => void): object => {
     regained.push(told)
@@ -411,7 +411,7 @@ test('R13: the time of the last decision counts those under leases and settings'
   expect(lastDecidedAtMs(store as never)).toBe(decided.decidedAtMs)
 })
 
-test('what stands at a place is read once for all who look on', async () => {
+test('the entries of a key are read once for all watchers', async () => {
   const harness = LeaderHarness.leading()
   const place = makeKey('service', 'mesh')
   const session = await enter(harness)

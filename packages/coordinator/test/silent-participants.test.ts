@@ -49,7 +49,7 @@ function inheriting(count: number, settings: Parameters<typeof LeaderHarness.lea
 }
 
 describe('outcomes for a participant that is silent', () => {
-  test('are told once each, and then a window of them in each of the longest pauses, all in turn', async () => {
+  test('are sent once each, and then one window in each of the longest pauses, all in turn', async () => {
     const harness = LeaderHarness.leading({ deliveryWindow: window })
     for (let number = 1; number <= 20; number += 1) await decide(harness, number)
     expect(told(harness, p)).toHaveLength(20)
@@ -66,7 +66,7 @@ describe('outcomes for a participant that is silent', () => {
     expect(new Set(later).size).toBeGreaterThan(3 * window)
   })
 
-  test('take no place in memory from those of others', async () => {
+  test('take no memory from the outcomes for other participants', async () => {
     const harness = LeaderHarness.leading({ deliveryWindow: window, maxDelivering: 3 * window })
     for (let number = 1; number <= 50; number += 1) await decide(harness, number)
     await harness.clock.pass(2_000)
@@ -76,7 +76,7 @@ describe('outcomes for a participant that is silent', () => {
     expect(harness.leader.deliveries.count).toBe(50)
   })
 
-  test('are not told to those that have acknowledged, and reach it as fast as it acknowledges when it is back', async () => {
+  test('are not resent to participants that have acknowledged, and follow as fast as it acknowledges when it is back', async () => {
     const harness = LeaderHarness.leading({ deliveryWindow: window })
     for (let number = 1; number <= 30; number += 1) await decide(harness, number)
     await harness.clock.pass(20_000)
@@ -106,7 +106,7 @@ describe('outcomes for a participant that is silent', () => {
     expect(unsettledCount(harness.replica.space, 100)).toBe(window)
   })
 
-  test('of earlier leaders are held back, while the others that they concern are told', async () => {
+  test('of earlier leaders are held back, while the other participants receive them', async () => {
     const harness = inheriting(20)
     const first = harness.take('outcome')
     expect(first.filter(({ subject }) => subject.includes(`.${p}`))).toHaveLength(window)
@@ -124,7 +124,7 @@ describe('outcomes for a participant that is silent', () => {
     expect(toldP).toBeLessThanOrEqual(2 * window)
   })
 
-  test('a client that waits until all have applied is told that it is committed, and retries', async () => {
+  test('let a client that waits until all have applied get the reply committed, and retry', async () => {
     const harness = LeaderHarness.leading({ deliveryWindow: 1 })
     for (let number = 1; number <= 5; number += 1) await decide(harness, number)
     const request = harness.ask({ ...commit(6), wait: 'applied' })
@@ -144,7 +144,7 @@ describe('votes of a participant that is silent', () => {
   const settings = { maxAwaitedVotes: 2, maxUnderway: 100 }
   const refusal = { kind: 'refused', reason: { code: reasonCodes.overloaded, retryable: true } }
 
-  test('are awaited by so many transactions; more with it are refused, by its name, and those of others are not', () => {
+  test('are awaited by a limited number of transactions, and only further transactions with that participant are refused', () => {
     const harness = LeaderHarness.leading(settings)
     for (const number of [1, 2]) harness.ask(commit(number))
     for (const number of [1, 2]) vote(harness, q, number)
@@ -155,7 +155,7 @@ describe('votes of a participant that is silent', () => {
     expect(harness.leader.commits.size).toBe(3)
   })
 
-  test('leave their places when they come, and when the budget is spent', async () => {
+  test('free their quota when they arrive, and when the budget is spent', async () => {
     const harness = LeaderHarness.leading(settings)
     for (const number of [1, 2]) harness.ask(commit(number))
     for (const number of [1, 2]) vote(harness, q, number)
@@ -200,7 +200,7 @@ test('prepares of an ordered one-shot go out one after another, each when the on
   expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
 })
 
-test('one that owes too many acknowledgements is asked for no more, and is again once it gives some; others go on', async () => {
+test('a participant with too many unacknowledged outcomes gets no prepares until it acknowledges some, and others continue', async () => {
   const harness = LeaderHarness.leading({ maxUnacknowledged: 2 })
   for (const number of [1, 2]) await decide(harness, number)
   const refused = harness.ask(commit(3))

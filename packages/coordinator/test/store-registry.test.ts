@@ -21,7 +21,7 @@ function leave(log: Log, from: Store): void {
   log.apply({ kind: 'leave', participant: p, from: from.mark, resolution })
 }
 
-test('R9: the first store that a participant is known to stand on is remembered until an operator says that it was left', () => {
+test('R9: the first store of a participant is remembered until an operator declares that it was left', () => {
   const log = new Log()
   expect([stand(log, east), stand(log, west)]).toEqual([east.text, east.text])
   leave(log, east)
@@ -30,7 +30,7 @@ test('R9: the first store that a participant is known to stand on is remembered 
   expect(storeOf(log.space, q)).toBeUndefined()
 })
 
-test('R16: an order that is heard late lets go of no store that took the place of the one it names', () => {
+test('R16: a late command does not release a store that has replaced the one that it names', () => {
   const log = new Log()
   stand(log, east)
   leave(log, east)
@@ -49,7 +49,7 @@ async function recall(harness: LeaderHarness, store: Store): Promise<unknown[]> 
   })
 }
 
-test('R9: an instance is told of another store only once the leader is known to lead, and what is remembered costs one entry', async () => {
+test('R9: an instance learns of another store only after a leadership check, and a remembered store costs one entry', async () => {
   const harness = LeaderHarness.leading()
   expect(await recall(harness, east)).toEqual(['nothing else'])
   expect(await recall(harness, east)).toEqual(['nothing else'])
@@ -96,7 +96,7 @@ test.each<[string, HarnessSettings]>([
   expect(harness.replica.proposed).toEqual([])
 })
 
-test('R16: an operator sees which store is remembered, and lets the next one take its place', async () => {
+test('R16: an operator sees which store is remembered, and lets the next store replace it', async () => {
   const harness = LeaderHarness.leading()
   await recall(harness, east)
   const move = async (order?: { from: Store['mark']; by: string; because: string }): Promise<unknown> => {

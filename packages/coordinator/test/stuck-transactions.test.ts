@@ -34,7 +34,7 @@ const report = (of: TransactionId, kind: TroubleReport['branches'][number]['kind
   return { type: 'trouble', branches: [{ id: of, kind, note: 'the disk is full', ageMs: 30_000 }] }
 }
 
-describe('R16: what participants cannot end', () => {
+describe('R16: a branch that its participant cannot end', () => {
   test('is shown, and an alarm is raised once', async () => {
     const harness = LeaderHarness.leading()
     harness.speak(p, report(id(1)))
@@ -58,7 +58,7 @@ describe('R16: what participants cannot end', () => {
     expect(harness.leader.stuck.list(9)).toMatchObject([{ code: 'unreachable', note: 'no answer' }])
   })
 
-  test('is shown no longer once it is not said any more, or acknowledged', async () => {
+  test('is no longer shown once it is not reported any more, or is acknowledged', async () => {
     const harness = LeaderHarness.leading()
     harness.speak(p, report(id(1)))
     harness.speak(q, report(id(1)))
@@ -75,13 +75,13 @@ describe('R16: what participants cannot end', () => {
     expect(harness.leader.stuck.count('failing')).toBe(0)
   })
 
-  test('of another group is not heard, and of too many the oldest is forgotten', () => {
+  test('is ignored if it belongs to another group, and the oldest is dropped above the limit', () => {
     const harness = LeaderHarness.leading({ maxTroubles: 2 })
     for (const one of [foreignId(1), id(1), id(2), id(3)]) harness.speak(p, report(one))
     expect(harness.leader.stuck.list(9).map((trouble) => trouble.id)).toEqual([id(2), id(3)])
   })
 
-  test('is remembered and shown of each, however much one reports', () => {
+  test('is shown for each participant, however many another one reports', () => {
     const harness = LeaderHarness.leading({ maxTroubles: 10 })
     harness.speak(q, report(id(100)))
     for (let number = 1; number <= 50; number += 1) harness.speak(p, report(id(number)))
@@ -129,7 +129,7 @@ describe('R16: a transaction whose handling throws', () => {
     expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
   })
 
-  test('does not spoil the inquiry that asks about others too', () => {
+  test('does not affect other transactions in the same inquiry', () => {
     const harness = LeaderHarness.leading(
       {},
       ({ replica }) => replica.record(decision(id(2), 'aborted')),

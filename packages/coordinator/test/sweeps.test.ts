@@ -29,7 +29,7 @@ function leading(...unsettled: number[]): LeaderHarness {
 }
 
 describe('R12: a sweep', () => {
-  test('is answered at the instance that asked, with the horizon', async () => {
+  test('is answered to the instance that sent it, with the horizon', async () => {
     const harness = leading()
     sweep(harness, row(1))
     await settled()
@@ -41,7 +41,7 @@ describe('R12: a sweep', () => {
     ])
   })
 
-  test('says forgotten once leadership is confirmed, and nothing when it is not', async () => {
+  test('gets the answer forgotten only after a successful leadership check', async () => {
     const harness = leading()
     harness.replica.unconfirmed = true
     sweep(harness, row(1))
@@ -56,14 +56,14 @@ describe('R12: a sweep', () => {
     expect(answers(harness)).toEqual([])
   })
 
-  test('keeps what has a record, and what lies before the horizon', async () => {
+  test('retains rows that have a record, and rows that the horizon has not passed', async () => {
     const harness = leading(1)
     sweep(harness, row(1), row(2, { id: id(2, { epoch: 2 }) }))
     await settled()
     expect(answers(harness)).toEqual(['kept', 'kept'])
   })
 
-  test('acknowledges what is kept, so that it settles and is forgotten', async () => {
+  test('acknowledges a recorded commit, so that it is settled and deleted', async () => {
     const harness = leading(1)
     sweep(harness, row(1))
     const { digest } = row(1)

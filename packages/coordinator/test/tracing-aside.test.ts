@@ -31,8 +31,8 @@ afterEach(() => {
   expect(complained).toEqual([])
 })
 
-describe('what no caller waits for', () => {
-  test('an outcome that is told again is a trace of its own, linked with the transaction', async () => {
+describe('work that no caller waits for', () => {
+  test('a resent outcome is a separate trace, linked with the transaction', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit())
     await voteAll(harness)
@@ -61,7 +61,7 @@ describe('what no caller waits for', () => {
     expect(recorded.spans.map(({ name }) => name)).not.toContain('payments/outcome')
   })
 
-  test('an outcome without a receiver says so, and is sent again at once', async () => {
+  test('an outcome without a receiver is marked, and is resent at once', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit())
     await voteAll(harness)
@@ -69,7 +69,7 @@ describe('what no caller waits for', () => {
     expect(picture(recorded).filter((line) => line.includes('ERROR'))).toEqual(['  payments/outcome ERROR unreachable'])
   })
 
-  test('an outcome that a new leader found in its store is a trace of its own, linked with that of the record', async () => {
+  test('an outcome that a new leader found in its store is a separate trace, linked with that of the record', async () => {
     const found = { ...decision(id(1), 'committed'), trace }
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(found))
     const told = harness.take('outcome')
@@ -79,7 +79,7 @@ describe('what no caller waits for', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('an outcome for which there is no room to insist is told once, and is not waited for', async () => {
+  test('an outcome that finds no room is sent once, and its span does not wait for the acknowledgement', async () => {
     const harness = LeaderHarness.leading({ maxDelivering: 0 })
     harness.ask(commit())
     await voteAll(harness)
@@ -87,7 +87,7 @@ describe('what no caller waits for', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('an outcome that cannot be applied is red, with the hazard, and ends without an acknowledgement', async () => {
+  test('an outcome that cannot be applied has error status and the hazard, and ends without an acknowledgement', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit())
     await voteAll(harness)
@@ -100,7 +100,7 @@ describe('what no caller waits for', () => {
     })
   })
 
-  test('a transaction that is taken up for a holder is a trace of its own, linked with that of the held branch', async () => {
+  test('a resumed transaction is a separate trace, linked with that of the held branch', async () => {
     const harness = LeaderHarness.leading()
     harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
     const [asked] = harness.take('prepare')
@@ -124,7 +124,7 @@ describe('what no caller waits for', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('what was taken up and is not decided is left with no span open', async () => {
+  test('a resumed transaction that is not decided leaves no span open', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.refusal = new Error('too many proposals wait')
     harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
@@ -133,7 +133,7 @@ describe('what no caller waits for', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('a client that comes back to what was taken up has a span of its own, linked with that', async () => {
+  test('a client that returns to a resumed transaction has a separate span, linked with the transaction', async () => {
     const harness = LeaderHarness.leading()
     harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
     harness.ask(commit())
@@ -142,7 +142,7 @@ describe('what no caller waits for', () => {
     expect(picture(recorded)[0]).toBe('coordinator/commit (repeated) ~ take up')
   })
 
-  test('a holder who names no list waits for its owner until the budget of that is spent', async () => {
+  test('an inquiry without a list waits for the owner until the budget is spent', async () => {
     const harness = LeaderHarness.leading()
     const { list: _, ...bare } = held()
     harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [bare] })
@@ -152,7 +152,7 @@ describe('what no caller waits for', () => {
   })
 })
 
-describe('a look', () => {
+describe('a lookup', () => {
   test('gets its reply within a span below that of the client', async () => {
     const harness = LeaderHarness.leading()
     harness.ask({ type: 'look', ids: [id(1), id(2)], trace })
@@ -164,14 +164,14 @@ describe('a look', () => {
     })
   })
 
-  test('into another group is red', () => {
+  test('in another group has error status', () => {
     const harness = LeaderHarness.leading()
     harness.ask({ type: 'look', ids: [foreignId(1)], trace })
     expect(picture(recorded)).toEqual([expect.stringMatching(/^coordinator\/look ERROR .* belongs to another group/)])
   })
 })
 
-describe('what messages carry', () => {
+describe('the trace field of a message', () => {
   /** The trace that each message of a transaction carries which is asked for, decided, and told twice. */
   async function carried(asked: TraceContext): Promise<(TraceContext | undefined)[]> {
     const harness = LeaderHarness.leading()
@@ -193,7 +193,7 @@ describe('what messages carry', () => {
     expect(await carried(whole)).toEqual(Array(8).fill(whole))
   })
 
-  test('is nothing when the asker has no trace, without an SDK', async () => {
+  test('is absent when the caller has no trace, without an SDK', async () => {
     recorded[Symbol.dispose]()
     const harness = LeaderHarness.leading()
     const { trace: _, ...bare } = commit()
@@ -204,7 +204,7 @@ describe('what messages carry', () => {
     }
   })
 
-  test('is a context that is not sampled when the asker is not, and nothing is recorded', async () => {
+  test('is not sampled when the caller is not, and nothing is recorded', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit(1, { trace: unsampled }))
     await voteAll(harness)
@@ -217,7 +217,7 @@ describe('what messages carry', () => {
     expect(recorded.spans).toEqual([])
   })
 
-  test('is nothing of a request that joins the same one of an asker who is not sampled', async () => {
+  test('is not taken from a request that joins the same request of an unsampled caller', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit(1, { trace: unsampled }))
     harness.ask(commit())

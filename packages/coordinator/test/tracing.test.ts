@@ -62,7 +62,7 @@ describe('a commit', () => {
     expect(harness.proposals('decide')).toMatchObject([{ decision: { trace } }])
   })
 
-  test('says what it was, who voted what, and what came of it, by the conventions', async () => {
+  test('records its mode, the votes and the outcome, following the conventions', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit())
     await voteAll(harness)
@@ -96,7 +96,7 @@ describe('a commit', () => {
     expect(recorded.named('payments/outcome').attributes).not.toHaveProperty('verdict.attempt')
   })
 
-  test('proposes its decision within a span, and what serves many transactions within none', async () => {
+  test('proposes its decision within a span, and entries for many transactions outside any span', async () => {
     const harness = LeaderHarness.leading()
     const { replica } = harness
     const proposers: (string | undefined)[] = []
@@ -137,7 +137,7 @@ describe('a commit', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('in one shot says so', async () => {
+  test('is marked if it is a one-shot', async () => {
     const harness = LeaderHarness.leading()
     const branches = sealList([oneShot(p), oneShot(q)])
     harness.ask(commit(1, { list: branches, operations: [operations, operations] }))
@@ -146,7 +146,7 @@ describe('a commit', () => {
     expect(recorded.named('coordinator/commit').attributes['verdict.mode']).toBe('one-shot')
   })
 
-  test('is red where it was refused, and in the votes that this brought down, and nowhere else', async () => {
+  test('has error status only in the refused prepare and in the votes span', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit())
     vote(harness, q, refused(q))
@@ -166,7 +166,7 @@ describe('a commit', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('shows who was silent, how often it was asked, and that the budget was spent on it', async () => {
+  test('shows the silent participant, the number of prepares, and that the budget was spent', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit(1, { leftMs: 2_000 }))
     vote(harness, p)
@@ -199,7 +199,7 @@ describe('a commit', () => {
     expect(recorded.named('payments/prepare').attributes['verdict.vote']).toBe('prepared')
   })
 
-  test('whose unprepared branch died with its instance is red there, and where it ended', async () => {
+  test('has error status in the branch whose instance died, and in the span where it ended', async () => {
     const harness = LeaderHarness.leading({ goneAfterMs: 0 })
     harness.ask(commit())
     while (harness.proposals('decide').length === 0) {
@@ -242,7 +242,7 @@ describe('a commit', () => {
     expect(recorded.spans.filter(({ name }) => name === 'coordinator/commit')).toHaveLength(2)
   })
 
-  test('that waits until all is applied is under way until it is told so', async () => {
+  test('that waits until all is applied has an open span until that reply', async () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit(1, { wait: 'applied' }))
     await voteAll(harness)
@@ -253,20 +253,20 @@ describe('a commit', () => {
     expect(names()).toContain('coordinator/commit')
   })
 
-  test('under another list is told of the conflict in red', async () => {
+  test('under another list gets the conflict, with error status', async () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
     harness.ask(commit(1, { list: calledList(p, s) }))
     expect(picture(recorded)).toEqual(['coordinator/commit ERROR conflict'])
   })
 
-  test('that is refused for want of room is red, and has nothing below it', async () => {
+  test('that is refused for lack of capacity has error status and no child spans', async () => {
     const harness = LeaderHarness.leading({ maxUnderway: 1 })
     harness.ask(commit(1))
     harness.ask(commit(2))
     expect(picture(recorded)).toEqual(['coordinator/commit ERROR overloaded'])
   })
 
-  test('that the log does not take fails in its decision, and leaves no span open', async () => {
+  test('that the log rejects fails in its decision, and leaves no span open', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.refusal = new Error('too many proposals wait')
     harness.ask(commit())
@@ -281,7 +281,7 @@ describe('a commit', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('whose askers are too many leaves no span open for the forgotten ones', async () => {
+  test('with too many waiting requests leaves no span open for the displaced ones', async () => {
     const harness = LeaderHarness.leading({ maxWaiters: 2 })
     harness.ask(commit())
     for (const one of [p, q]) harness.ask(commit(1, { list: calledList(one, s) }))
@@ -293,10 +293,10 @@ describe('a commit', () => {
   })
 })
 
-describe('a leader that is lost', () => {
+describe('the loss of leadership', () => {
   const lost = 'ERROR leadership lost; the next leader continues'
 
-  test('while votes come in ends all that is open, and says why', () => {
+  test('while votes arrive ends all open spans, with the reason', () => {
     const harness = LeaderHarness.leading()
     harness.ask(commit())
     vote(harness, p)
@@ -335,7 +335,7 @@ describe('a leader that is lost', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('while a look waits for its confirmation ends that', async () => {
+  test('while a lookup waits for its leadership check ends its span', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.unconfirmed = true
     harness.ask({ type: 'look', ids: [id(1)], trace })
@@ -346,7 +346,7 @@ describe('a leader that is lost', () => {
     expect(recorded.open).toBe(0)
   })
 
-  test('before it tells what a confirmed look found ends that too', async () => {
+  test('just before the reply to a confirmed lookup also ends its span', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.unconfirmed = true
     harness.ask({ type: 'look', ids: [id(1)], trace })

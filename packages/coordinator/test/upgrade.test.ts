@@ -6,7 +6,7 @@ import { group, id, owner } from './samples.ts'
 
 const operators = { subject: on.operate(group, owner) }
 
-test('raising the format to what it is takes no entry of the log', async () => {
+test('raising the format to its current value needs no log entry', async () => {
   const harness = LeaderHarness.leading()
   const request = harness.ask({ type: 'upgrade', to: newestFormat }, operators)
   await settled()
@@ -14,7 +14,7 @@ test('raising the format to what it is takes no entry of the log', async () => {
   expect(harness.replica.proposed).toEqual([])
 })
 
-test('what the leader itself does not read is not raised to', async () => {
+test('the format is not raised beyond what the leader reads', async () => {
   const harness = LeaderHarness.leading()
   const request = harness.ask({ type: 'upgrade', to: newestFormat + 1 }, operators)
   await settled()
@@ -22,14 +22,14 @@ test('what the leader itself does not read is not raised to', async () => {
   expect(harness.replica.proposed).toEqual([])
 })
 
-test('no client can raise it on a subject that every client may use', async () => {
+test('no client can raise the format on a subject that every client may use', async () => {
   const harness = LeaderHarness.leading()
   const request = harness.ask({ type: 'upgrade', to: 1 })
   await settled()
   expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
 })
 
-test('and nothing else is ordered', async () => {
+test('the subject for operators refuses messages that are not commands', async () => {
   const harness = LeaderHarness.leading()
   const request = harness.ask({ type: 'hello' }, operators)
   expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
@@ -38,7 +38,7 @@ test('and nothing else is ordered', async () => {
 describe('a group has the format that it was made with', () => {
   const older = (): ScriptedReplica => new ScriptedReplica(undefined, firstFormat)
 
-  test('before anything else of it is recorded', () => {
+  test('before anything else is recorded', () => {
     const scripted = older()
     scripted.held = true
     const harness = LeaderHarness.leading({}, undefined, scripted)
@@ -58,7 +58,7 @@ describe('a group has the format that it was made with', () => {
     expect(formatOf(harness.replica.space)).toBe(newestFormat)
   })
 
-  test('and one that was made by 0.1.0 keeps the first until it is raised', async () => {
+  test('or the first format until it is raised, if 0.1.0 made it', async () => {
     const harness = LeaderHarness.leading({ format: firstFormat })
     await harness.clock.pass(60_000)
     expect(formatOf(harness.replica.space)).toBe(firstFormat)

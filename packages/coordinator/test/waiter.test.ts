@@ -12,13 +12,13 @@ function waiter(request: number, over: Partial<Waiter> = {}): Waiter {
   return { asker, digest, wait: 'decided', oneShot: false, ...over }
 }
 
-describe('what a waiter is told of a record', () => {
-  test('the outcome for its own list', () => {
+describe('the reply to a waiter', () => {
+  test('has the outcome for its list', () => {
     expect(replyFrom(committed, waiter(1), true, undefined)).toEqual({ kind: 'committed', applied: true, hazards: [] })
     expect(replyFrom(aborted, waiter(1), false, undefined)).toEqual({ kind: 'aborted', reason: aborted.reason })
   })
 
-  test.each([committed, aborted])('conflict for another list, whatever $outcome (R4)', (record) => {
+  test.each([committed, aborted])('is conflict for another list, even if the outcome is $outcome (R4)', (record) => {
     expect(replyFrom(record, waiter(1, { digest: otherDigest(id(1)) }), true, [])).toEqual({
       kind: 'conflict',
       recorded: digest,
@@ -26,7 +26,7 @@ describe('what a waiter is told of a record', () => {
     })
   })
 
-  test('hazards with committed: it is no success (R16)', () => {
+  test('has the hazards of a commit, which is then not a success (R16)', () => {
     const hazards = [{ participant: p, kind: 'effects-lost', note: '' }] as const
     expect(replyFrom({ ...committed, hazards }, waiter(1), false, undefined)).toMatchObject({ hazards })
   })
@@ -40,7 +40,7 @@ describe('what a waiter is told of a record', () => {
     expect(replyFrom(committed, waiter(1, { oneShot: true }), false, results)).toMatchObject({ results: told })
   })
 
-  test('results that are too large for one answer are pending', () => {
+  test('has pending results if they are too large for one message', () => {
     const large = new Uint8Array(maxPayloadBytes) as Payload
     const results = [Array.from({ length: maxResultsBytes / maxPayloadBytes + 1 }, () => large), []]
     expect(replyFrom(committed, waiter(1, { oneShot: true }), false, results)).toMatchObject({ results: 'pending' })

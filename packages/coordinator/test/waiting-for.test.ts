@@ -24,7 +24,7 @@ function acknowledge(harness: LeaderHarness, of: typeof p, number = 1, applied: 
 }
 
 describe('a participant is awaited', () => {
-  test('with its count, its age, and when it was heard, until it has acknowledged all', async () => {
+  test('with its count, its age and its last contact, until it has acknowledged all outcomes', async () => {
     const harness = LeaderHarness.leading()
     for (const number of [1, 2]) {
       ask(harness, number)
@@ -44,7 +44,7 @@ describe('a participant is awaited', () => {
     expect(harness.leader.deliveries.awaited(10)).toEqual([])
   })
 
-  test('with all that earlier leaders left, however many, and never more participants than asked for', async () => {
+  test('with all outcomes of earlier leaders, and the list has at most the requested length', async () => {
     const harness = LeaderHarness.leading({ deliveryWindow: 2 }, ({ replica }) => {
       for (let number = 0; number < 30; number += 1) replica.record(decision(id(number), 'committed', calledList(p, q)))
     })
@@ -58,7 +58,7 @@ describe('a participant is awaited', () => {
 })
 
 describe('a transaction waits only for', () => {
-  test('those who have not voted, while votes are collected', async () => {
+  test('participants that have not voted, while votes are collected', async () => {
     const harness = LeaderHarness.leading()
     ask(harness)
     vote(harness, q)
@@ -71,7 +71,7 @@ describe('a transaction waits only for', () => {
     expect(harness.leader.commits.list(1)).toMatchObject([{ id: id(1) }])
   })
 
-  test('those who have not acknowledged, once it is decided', async () => {
+  test('participants that have not acknowledged, once it is decided', async () => {
     const harness = LeaderHarness.leading()
     ask(harness)
     for (const one of [p, q, s]) vote(harness, one)
@@ -83,7 +83,7 @@ describe('a transaction waits only for', () => {
     expect(waitingFor(harness)).toEqual([[q]])
   })
 
-  test('those who did not end by their own vote, when it is aborted', async () => {
+  test('participants whose branch did not end with its vote, when it is aborted', async () => {
     const harness = LeaderHarness.leading()
     ask(harness)
     vote(harness, p)
@@ -94,7 +94,7 @@ describe('a transaction waits only for', () => {
     expect(waitingFor(harness)).toEqual([[p]])
   })
 
-  test('the one with a hazard, until an operator has dealt with it', async () => {
+  test('the participant with a hazard, until an operator has resolved it', async () => {
     const harness = LeaderHarness.leading()
     ask(harness)
     for (const one of [p, q, s]) vote(harness, one)
@@ -108,7 +108,7 @@ describe('a transaction waits only for', () => {
     expect(waitingFor(harness)).toEqual([[s]])
   })
 
-  test('the silent one, though more wait for it than are on their way', async () => {
+  test('the silent participant, even if its window is full', async () => {
     const harness = LeaderHarness.leading({ deliveryWindow: 1 })
     for (const number of [1, 2, 3]) {
       ask(harness, number)

@@ -15,8 +15,8 @@ function whole(traceFlags: number): SpanContext {
   return { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), traceFlags }
 }
 
-describe('a part of a span', () => {
-  test('is a span of its own, also when the whole has ended before', () => {
+describe('a child span', () => {
+  test('is a separate span, even if its parent has ended', () => {
     const tracer = trace.getTracer('test')
     const span = tracer.startSpan('whole')
     const within = trace.setSpan(ROOT_CONTEXT, span)

@@ -192,7 +192,7 @@ describe('a message', () => {
     expect(decodePacket(hello).message).toEqual({ type: 'hello' })
   })
 
-  test('names in its refusal the place, what was found and what was expected', () => {
+  test('is refused with the path, the value that was found and what was expected', () => {
     const message = example<{ vote: object }>('vote')
     const text = refusalOf({ ...message, vote: { kind: 'busy', instance: 'X', found: 'nothing' } })
     expect(text).toContain('vote.instance')
@@ -241,7 +241,7 @@ describe('a message', () => {
     )
   })
 
-  test('for a group names two branches or more, but under an id that is kept, and one for a participant alone', () => {
+  test('has two or more branches or an idempotency key if it is for a group, and one branch if it is for a participant', () => {
     fc.assert(
       fc.property(ids, calledBranches, (id, branches) => {
         const bound = (count: number) => {

@@ -5,7 +5,7 @@ const damaged = new WireError('malformed-message', 'Its checksum is wrong.', und
 const later = new WireError('unsupported-version', 'It is of version 2.', 7)
 const all = () => true
 
-test('says whose answer could not be read, and whether the next one may be', () => {
+test('the reason names the sender of an unreadable reply, and whether a retry may help', () => {
   const garbled = new DecodeErrors<string>()
   garbled.note('p', 'payments', later, 10)
   expect(garbled.since(10, all)).toEqual({
@@ -18,14 +18,14 @@ test('says whose answer could not be read, and whether the next one may be', () 
   expect(garbled.since(20, all)).toMatchObject({ code: 'malformed-message', retryable: true })
 })
 
-test('has no reason from messages before the request, or from other senders', () => {
+test('messages from before the request or from other senders give no reason', () => {
   const garbled = new DecodeErrors<string>()
   garbled.note('p', 'payments', later, 10)
   expect(garbled.since(11, all)).toBeUndefined()
   expect(garbled.since(0, (sender) => sender === 'o')).toBeUndefined()
 })
 
-test('remembers the last hundred', () => {
+test('the last hundred senders are remembered', () => {
   const garbled = new DecodeErrors<number>()
   for (let n = 0; n <= 100; n += 1) garbled.note(n, `p${n}`, later, n)
   expect(garbled.since(0, (sender) => sender === 0)).toBeUndefined()

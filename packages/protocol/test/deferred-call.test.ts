@@ -62,7 +62,7 @@ test('the key of a call has its transaction and its number', () => {
   expect(transactionOfCall(callKey(id, 12))).toBe(id)
 })
 
-test('a call that an operation defers has a key of its own, as long as any other', () => {
+test('a call that an operation defers has a unique key of fixed length', () => {
   const id = 'an id' as TransactionId
   const [orders, stock] = [participantName('orders'), participantName('stock')]
   let key = deferredCallKey(id, orders, 1)
@@ -76,7 +76,7 @@ test('a call that an operation defers has a key of its own, as long as any other
   expect(keys.map(transactionOfCall)).toEqual(keys.map(() => id))
 })
 
-test('an undo has keys of its own, which are the same each time', () => {
+test('the calls of a compensation have unique keys, which are the same each time', () => {
   const key = callKey('0-test-main-x' as TransactionId, 1)
   const keys = [undoKey(key, 1), undoKey(key, 2), deferredCallKey(transactionOfCall(key), key, 1)]
   expect(new Set(keys).size).toBe(3)

@@ -14,11 +14,11 @@ test.each([
     new AggregateError([new Error('no'), new Error('so')]),
     'AggregateError, because of Error: no, because of Error: so',
   ],
-])('%j is told in words', (thrown, told) => {
+])('%j is described in words', (thrown, told) => {
   expect(describeError(thrown)).toBe(told)
 })
 
-test('what caused an error of another realm is found too', () => {
+test('the cause of an error from another realm is found too', () => {
   const error: unknown = runInNewContext("new AggregateError([new Error('outer', { cause: new Error('inner') })])")
   expect(errorsWithin(error)).toHaveLength(3)
 })

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 
 const minuteMs = 60_000
 
-test('the first of each sender is told, and again after a while with all that came since', () => {
+test('the first message of each sender is logged, and later the count of all that followed', () => {
   const complaints = new LogThrottle()
   const told = (sender: string | undefined, atMs: number) => complaints.count(sender, atMs)
   expect(told('payments', 0)).toBe(1)

@@ -98,7 +98,7 @@ describe('ids', () => {
     )
   })
 
-  test('what is not an id is refused, whatever it is', () => {
+  test('any text that is not an id is refused', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 120 }), (text) =>
         ['bad-id', 'bad-name'].includes(codeOf(() => parseId(text))),
@@ -126,7 +126,7 @@ describe('ids', () => {
     }
   })
 
-  test('one that was copied without its end is told so', () => {
+  test('the error for a truncated id states that its end is missing', () => {
     for (const id of fc.sample(ids, { numRuns: 10, seed: 1 }))
       expect(() => parseId(id.slice(0, -1))).toThrow('is not a transaction id: its end is missing.')
   })
@@ -165,7 +165,7 @@ describe('lists', () => {
     )
   })
 
-  test('nothing, too much, the same participant twice, both kinds, or another order is no list', () => {
+  test('a list is refused if it is empty, too long or unsorted, has a participant twice, or mixes both kinds', () => {
     const [one, two, three] = ['a', 'b', 'c'].map((participant) => ({
       kind: 'oneShot' as const,
       participant: participantName(participant),
@@ -181,7 +181,7 @@ describe('lists', () => {
     expect(checkList([one, two, three])).toHaveLength(3)
   })
 
-  test('the hash of operations says where each name and each argument ends', () => {
+  test('the hash of operations depends on where each name and each argument ends', () => {
     const hash = (...pairs: [name: string, args: string][]) =>
       operationsHash(pairs.map(([name, args]) => ({ name, args: Buffer.from(args) as Uint8Array as Payload })))
     const same = [

@@ -19,8 +19,8 @@ function sendings(copies: RequestCopies, unheard: readonly boolean[]): string[] 
   return unheard.map((isUnheard) => nextSending(copies, isUnheard, false))
 }
 
-describe('what any instance may take', () => {
-  test('is asked for before another copy is sent', () => {
+describe('a request that any instance may run', () => {
+  test('is queried at all instances before another copy is sent', () => {
     expect(sendings(newCopies(), [false, false, false, false])).toEqual(['copy', 'question', 'copy', 'question'])
   })
 
@@ -28,7 +28,7 @@ describe('what any instance may take', () => {
     expect(sendings(newCopies(), [false, true, true, false])).toEqual(['copy', 'copy', 'copy', 'question'])
   })
 
-  test('goes to one of those who said, after they were asked last, that they would take it', () => {
+  test('goes to an instance that has offered to run it since the last query', () => {
     const copies = newCopies()
     sendings(copies, [false, false])
     for (const instance of [other, one, other]) noteIdle(copies, instance)
@@ -38,7 +38,7 @@ describe('what any instance may take', () => {
     expect(idleInstance(copies, 0)).toBeUndefined()
   })
 
-  test('is asked for again where it came to an instance that would have taken it, and stops by now', () => {
+  test('is queried again if the instance that offered to run it is now stopping', () => {
     const copies = newCopies()
     sendings(copies, [false, false])
     expect(noteDraining(copies, one)).toBe(false)
@@ -47,7 +47,7 @@ describe('what any instance may take', () => {
     expect(nextSending(copies, false, false)).toBe('question')
   })
 
-  test('is asked for as long as an instance reports that it runs a copy', () => {
+  test('is queried as long as an instance reports that it runs a copy', () => {
     const copies = newCopies()
     sendings(copies, [false, false])
     for (const _ of [3, 4, 5]) {
@@ -68,21 +68,21 @@ test('every second message is a copy once half of the time is over, since an ins
   expect(late).toEqual(['copy', 'question', 'copy', 'question'])
 })
 
-describe('that a lock was not free', () => {
-  test('is the answer where one copy was sent', () => {
+describe('a lock timeout', () => {
+  test('is final if one copy was sent', () => {
     const copies = newCopies()
     sendings(copies, [false])
     expect(mayWaitForAnotherCopy(copies, one, false)).toBe(false)
   })
 
-  test('is none of one copy out of two, which may have waited for the other, until it is said again', () => {
+  test('is not final for one of two copies, which may have waited for the other, until it is reported again', () => {
     const copies = newCopies()
     sendings(copies, [false, false, false])
     expect(mayWaitForAnotherCopy(copies, one, false)).toBe(true)
     expect(mayWaitForAnotherCopy(copies, one, false)).toBe(false)
   })
 
-  test('is none while another copy runs, however often it is reported, and is one once none runs', () => {
+  test('is not final while another copy runs, however often it is reported, and is final once none runs', () => {
     const copies = newCopies()
     sendings(copies, [false, false, false])
     noteAtWork(copies, other)
@@ -93,14 +93,14 @@ describe('that a lock was not free', () => {
     expect(mayWaitForAnotherCopy(copies, one, false)).toBe(false)
   })
 
-  test('is none of the only copy that is known, where the transaction itself holds the lock, until it is said again', () => {
+  test('is not final for the only known copy if the transaction itself holds the lock, until it is reported again', () => {
     const copies = newCopies()
     sendings(copies, [false])
     expect(mayWaitForAnotherCopy(copies, one, true)).toBe(true)
     expect(mayWaitForAnotherCopy(copies, one, true)).toBe(false)
   })
 
-  test('is the answer once it is that of both', () => {
+  test('is final once both copies have reported it', () => {
     const copies = newCopies()
     sendings(copies, [false, false, false])
     expect(mayWaitForAnotherCopy(copies, one, false)).toBe(true)

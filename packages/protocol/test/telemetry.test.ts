@@ -79,7 +79,7 @@ test.each([
   ['01', true],
   ['02', false],
   ['03', true],
-])('flags %s say whether it is sampled, by their first bit alone', (flags, sampled) => {
+])('the first bit of the flags %s decides whether it is sampled', (flags, sampled) => {
   expect(isSampled({ traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-${flags}` })).toBe(sampled)
 })
 
@@ -107,7 +107,7 @@ describe('labels of metrics', () => {
   })
 })
 
-test('each metric has a name of its own', () => {
+test('each metric has a unique name', () => {
   const names = Object.values(metrics).map(({ name }) => name)
   expect(new Set(names).size).toBe(names.length)
 })

@@ -95,7 +95,7 @@ function containsMinusZero(value: unknown): boolean {
 }
 
 describe('every kind of value', () => {
-  test('arrives as its type promises, or is refused by its place', () => {
+  test('arrives as its type promises, or is refused with its path', () => {
     fc.assert(
       fc.property(anyValue, (sample) => {
         const expected = promised(sample)
@@ -157,7 +157,7 @@ describe.each(carried)('%s', (_, value, arrived, earlier) => {
   })
 })
 
-test('what many places share is refused before it fills the memory', () => {
+test('an object with many references is refused before it fills the memory', () => {
   let shared: object = { name: 'a' }
   for (let level = 0; level < 20; level += 1) shared = { left: shared, right: shared }
   expect(() => bytesOf(shared)).toThrow('it has more than 1048576 bytes, but the limit is 65536')
@@ -226,7 +226,7 @@ test.each<[string, unknown, string]>([
     JSON.parse('{"a":{"__proto__":"secret"}}'),
     'a.__proto__ is a forbidden property name',
   ],
-])('%s is refused by its place, without its value', (_, value, expected) => {
+])('%s is refused with its path, and without its value', (_, value, expected) => {
   const encode = () => encodePayload(value, 'The arguments of orders.enter')
   expect(encode).toThrow(expected)
   expect(encode).toThrow(expect.objectContaining({ code: 'bad-payload' }))
