@@ -44,9 +44,7 @@ import { groupIdOf, type Manifest, ManifestError } from './manifest.ts'
 import { Instrumentation } from './telemetry/instrumentation.ts'
 import { LeaderlessWelcome, welcomeOf } from './welcome.ts'
 
-/**
- * Entries that a replica counts in its store at most, since it does so between two commits. Beyond it a leader uses the count that it has in memory.
- */
+/** Entries that a replica counts in its store at most, since it does so between two commits. Beyond it a leader uses the count that it has in memory. */
 const maxCounted = 1_000
 
 /** Transactions and participants in each list of a status report at most: more are too many to read. */
@@ -77,7 +75,7 @@ function smoothed(average: number | undefined, value: number): number {
 /** Lengths of the lists in a report that is too large for a message of the bus. The counts stay. */
 const shorterLists = [10, 1, 0]
 
-function shortened(report: StatusReport, most: number): StatusReport {
+function shortened(report: StatusReport, limit: number): StatusReport {
   const {
     collecting = [],
     inDoubt,
@@ -91,15 +89,15 @@ function shortened(report: StatusReport, most: number): StatusReport {
   } = report
   return {
     ...counts,
-    unaccounted: unaccounted.slice(0, most),
-    collecting: collecting.slice(0, most),
-    inDoubt: inDoubt.slice(0, most),
-    withHazards: withHazards.slice(0, most),
+    unaccounted: unaccounted.slice(0, limit),
+    collecting: collecting.slice(0, limit),
+    inDoubt: inDoubt.slice(0, limit),
+    withHazards: withHazards.slice(0, limit),
     troubled: troubles.length,
-    troubles: troubles.slice(0, most),
-    ...(most === 0 || awaited.length === 0 ? {} : { awaited: awaited.slice(0, most) }),
-    ...(most === 0 || refusedStores.length === 0 ? {} : { refusedStores: refusedStores.slice(0, most) }),
-    ...(instances && { instances: instances.slice(0, most) }),
+    troubles: troubles.slice(0, limit),
+    ...(limit === 0 || awaited.length === 0 ? {} : { awaited: awaited.slice(0, limit) }),
+    ...(limit === 0 || refusedStores.length === 0 ? {} : { refusedStores: refusedStores.slice(0, limit) }),
+    ...(instances && { instances: instances.slice(0, limit) }),
   }
 }
 
@@ -123,7 +121,7 @@ export async function startCoordinator(
   options: CoordinatorOptions,
   machineVersion: StateMachineVersion = currentVersion,
 ): Promise<Coordinator> {
-  const running = await make(options, machineVersion)
+  const running = await create(options, machineVersion)
   await running.start().catch(async (error: unknown) => {
     await running.stop()
     throw error
@@ -131,7 +129,7 @@ export async function startCoordinator(
   return running
 }
 
-async function make(options: CoordinatorOptions, machineVersion: StateMachineVersion): Promise<RunningCoordinator> {
+async function create(options: CoordinatorOptions, machineVersion: StateMachineVersion): Promise<RunningCoordinator> {
   try {
     return new RunningCoordinator(options, machineVersion)
   } catch (error) {
@@ -169,8 +167,8 @@ class RunningCoordinator implements Coordinator {
     this.#options = options
     this.group = groupIdOf(manifest)
     const { group } = this
-    const ownNamespace = namespace(options.namespace)
-    const ownSubjects = subjects(ownNamespace)
+    const groupNamespace = namespace(options.namespace)
+    const groupSubjects = subjects(groupNamespace)
     const instrumentation = this.#newInstrumentation()
     const observe = (event: CoordinatorEvent): void => {
       instrumentation.noticed(event)
@@ -178,8 +176,8 @@ class RunningCoordinator implements Coordinator {
     }
     const tooLarge = (subject: string, why: string): void => observe({ kind: 'unsendableMessage', subject, why })
     this.#ports = {
-      ...{ world, namespace: ownNamespace, subjects: ownSubjects, group, manifest, self: replica, machineVersion },
-      publisher: new Publisher({ bus: world.bus, subjects: ownSubjects, group, replica, instrumentation, tooLarge }),
+      ...{ world, namespace: groupNamespace, subjects: groupSubjects, group, manifest, self: replica, machineVersion },
+      publisher: new Publisher({ bus: world.bus, subjects: groupSubjects, group, replica, instrumentation, tooLarge }),
       settings: { ...defaultSettings, ...options.settings },
       instrumentation,
       observe,
@@ -197,24 +195,24 @@ class RunningCoordinator implements Coordinator {
       world,
       subject: (from, to) => subjects.raft(this.group, from, to),
       mayRest: (space) => formatOf(space) >= restingFormat,
-      onEvent: (event) => this.#happened(event),
+      onEvent: (event) => this.#onRaftEvent(event),
       ...(raft === undefined ? {} : { settings: raft }),
     })
     const subject = subjects.status(this.group, replica, '*')
-    const turns = new FairQueue(world, (from, why) => this.#unusable(from, why))
-    this.#statusSubscription = turns.subscribe(subject, (message) => this.#asked(message), {
+    const queue = new FairQueue(world, (from, why) => this.#unusable(from, why))
+    this.#statusSubscription = queue.subscribe(subject, (message) => this.#onStatusRequest(message), {
       onForeign: (from) => this.#unusable(from, foreignMessage().message),
     })
-    this.#leaderlessWelcome = this.#newLeaderlessWelcome(this.#replica, turns)
+    this.#leaderlessWelcome = this.#newLeaderlessWelcome(this.#replica, queue)
     this.#leaderlessWelcome.leaderChanged(this.#replica.status().leader)
     if (this.#leadsAtOnce !== undefined) this.#lead(this.#leadsAtOnce)
   }
 
-  #newLeaderlessWelcome(replica: Replica<Applied>, turns: FairQueue): LeaderlessWelcome {
+  #newLeaderlessWelcome(replica: Replica<Applied>, queue: FairQueue): LeaderlessWelcome {
     const { world, manifest, settings, ...ports } = this.#ports
     const retentionMs = manifest.keptEpochs * settings.epochMs
     const welcome = (): Welcome => welcomeOf(this.group, replica, retentionMs)
-    return new LeaderlessWelcome({ ...ports, clock: world.clock, turns, welcome })
+    return new LeaderlessWelcome({ ...ports, clock: world.clock, queue, welcome })
   }
 
   status(): StatusReport {
@@ -266,11 +264,11 @@ class RunningCoordinator implements Coordinator {
 
   #inDoubt(records: readonly StoredRecord[]): StatusReport['inDoubt'] {
     const waitingFor = this.#leader?.deliveries.waitingFor(records) ?? records.map(unresolvedRecipientsOf)
-    return records.map(({ id, outcome, decidedAtMs, hazards, about }, place) => ({
+    return records.map(({ id, outcome, decidedAtMs, hazards, about }, position) => ({
       id,
       outcome,
       decidedAtMs,
-      waitingFor: waitingFor[place] ?? [],
+      waitingFor: waitingFor[position] ?? [],
       hazards,
       ...(about === undefined ? {} : { about }),
     }))
@@ -293,7 +291,7 @@ class RunningCoordinator implements Coordinator {
     await this.#replica?.stop()
   }
 
-  #happened(event: RaftEvent): void {
+  #onRaftEvent(event: RaftEvent): void {
     this.#options.onEvent?.({ kind: 'raft', event })
     if (event.kind === 'appended') this.#flushMs = smoothed(this.#flushMs, event.flushMs)
     if (event.kind === 'becameLeader') this.#lead(event.term)
@@ -358,7 +356,7 @@ class RunningCoordinator implements Coordinator {
     return counted < maxCounted ? counted : Math.max(counted, this.#leader?.deliveries.count ?? 0)
   }
 
-  #asked({ subject, payload, replyTo }: BusMessage): void {
+  #onStatusRequest({ subject, payload, replyTo }: BusMessage): void {
     const owner = readOwner(subject)
     const { namespace, publisher } = this.#ports
     if (owner === undefined || replyTo === undefined || !isInboxOf(replyTo, namespace, owner)) {
@@ -370,7 +368,7 @@ class RunningCoordinator implements Coordinator {
       if (message.type === 'status') {
         const instances = message.instances && this.#leader?.instanceReports.look()
         const report = { ...this.status(), ...(instances && { instances }) }
-        const shorter = shorterLists.map((most) => shortened(report, most))
+        const shorter = shorterLists.map((limit) => shortened(report, limit))
         publisher.reply({ inbox: replyTo, request }, report, ...shorter)
       } else throw new WireError('malformed-message', `A replica handles no ${message.type}.`, request)
     } catch (error) {

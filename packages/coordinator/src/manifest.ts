@@ -36,7 +36,7 @@ export const defaultKeptEpochs = 360
 /** A budget is at most a third of the retention, so this is one epoch. */
 const minKeptEpochs = 3
 
-/** Epochs in ids have 32 bits: records must not be kept until these run out. */
+/** Epochs in ids have 32 bits: records must not be retained until these run out. */
 const maxKeptEpochs = 2 ** 30
 
 /** The manifest is invalid or has a newer version. The exit code is 2. */

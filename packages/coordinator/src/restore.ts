@@ -101,7 +101,7 @@ export async function restoreIn(
     await leading
     const { decided: later, ofSessions } = replayLogTail(new OverlaySpace(running.space), laterEntries)
     await propose({ kind: 'upgrade', to: currentVersion.newestFormat })
-    // Settings get the values that clients were told. One whose change was never committed is in doubt, and may take effect at any time. Locks end
+    // Settings get the values that clients have received. One whose change was never committed is in doubt, and may take effect at any time. Locks end
     // with the restore.
     for (let from = 0; from < ofSessions.length; from += proposedAtOnce)
       await Promise.all(ofSessions.slice(from, from + proposedAtOnce).map(propose))
@@ -109,8 +109,8 @@ export async function restoreIn(
     const skippedEpochs = epochAt(wallMs) - epoch
     if (wallMs < decidedAtMs || skippedEpochs <= 0) throw wrongClock(wallMs, Math.max(decidedAtMs, timeOf(epoch)))
     const { keptEpochs } = manifest
-    // Half of the time for which every record and row is certainly kept, because clocks differ.
-    const rowsSinceMs = wallMs - (surelyKeptEpochs(keptEpochs) * epochMs) / 2
+    // Half of the time for which every record and row is certainly retained, because clocks differ.
+    const rowsSinceMs = wallMs - (guaranteedEpochs(keptEpochs) * epochMs) / 2
     const restore = { kind: 'restore', keptEpochs, rowsSinceMs } as const
     await propose({ ...restore, skippedEpochs, later: later.slice(0, maxSettledIds) })
     for (let from = maxSettledIds; from < later.length; from += maxSettledIds)
@@ -122,7 +122,7 @@ export async function restoreIn(
 }
 
 /** An id may be one epoch old when its transaction is decided, and the present epoch may be nearly over. */
-function surelyKeptEpochs(keptEpochs: number): number {
+function guaranteedEpochs(keptEpochs: number): number {
   return keptEpochs - epochsOfFreshIds - 1
 }
 
@@ -181,12 +181,12 @@ function replayLogTail(space: StateSpace, entries: readonly Entry[]): LogTail {
  * The successful operations of a request. Refused changes of settings are left out. Successful ones are repeated without the revision that they
  * expected, since that may be the change of a transaction.
  */
-function doneOf(deeds: readonly SessionOperation[], applied: Applied): readonly SessionOperation[] {
+function doneOf(operations: readonly SessionOperation[], applied: Applied): readonly SessionOperation[] {
   const done = applied.kind === 'acted' && applied.acted.kind === 'done' ? applied.acted.done : []
-  return deeds.flatMap((deed, place): readonly SessionOperation[] => {
-    if (deed.kind !== 'set') return [deed]
-    const { expect: _, ...change } = deed
-    return done[place]?.revision === undefined ? [] : [change]
+  return operations.flatMap((operation, position): readonly SessionOperation[] => {
+    if (operation.kind !== 'set') return [operation]
+    const { expect: _, ...change } = operation
+    return done[position]?.revision === undefined ? [] : [change]
   })
 }
 

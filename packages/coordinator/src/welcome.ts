@@ -35,7 +35,7 @@ export function welcomeOf(
 
 interface LeaderlessPorts {
   readonly clock: Clock
-  readonly turns: FairQueue
+  readonly queue: FairQueue
   readonly namespace: Namespace
   readonly subjects: Subjects
   readonly group: GroupId
@@ -60,10 +60,10 @@ export class LeaderlessWelcome {
   leaderChanged(leader: ReplicaId | undefined): void {
     this.stop()
     if (leader !== undefined) return
-    const { clock, turns, subjects, group } = this.#ports
+    const { clock, queue, subjects, group } = this.#ports
     this.#timer = clock.after(leaderlessMs, () => {
-      this.#subscription = turns.subscribe(subjects.hello(parseGroupId(group).name, '*'), (message) =>
-        this.#asked(message),
+      this.#subscription = queue.subscribe(subjects.hello(parseGroupId(group).name, '*'), (message) =>
+        this.#onHello(message),
       )
     })
   }
@@ -74,7 +74,7 @@ export class LeaderlessWelcome {
     this.#subscription = undefined
   }
 
-  #asked({ subject, payload, replyTo: inbox }: BusMessage): void {
+  #onHello({ subject, payload, replyTo: inbox }: BusMessage): void {
     const { namespace, self, publisher, welcome } = this.#ports
     const owner = readOwner(subject)
     if (owner === undefined || inbox === undefined || !isInboxOf(inbox, namespace, owner)) return

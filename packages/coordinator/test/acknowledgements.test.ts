@@ -28,8 +28,8 @@ const hazards = (harness: LeaderHarness): (readonly [ParticipantName, HazardKind
   (record(harness)?.hazards ?? []).map(({ participant, kind, resolved }) => [participant, kind, resolved === undefined])
 
 /** All have acknowledged, and that is in the log. */
-async function settle(harness: LeaderHarness, applied: Ack['applied']): Promise<void> {
-  for (const one of [p, q]) harness.speak(one, ack(one, applied))
+async function acknowledgeAll(harness: LeaderHarness, applied: Ack['applied']): Promise<void> {
+  for (const one of [p, q]) harness.sendAs(one, ack(one, applied))
   await harness.clock.pass(defaultSettings.settleDelayMs)
   expect(record(harness)).toMatchObject({ settled: true })
 }
@@ -38,25 +38,25 @@ describe('R8, R16: a participant that did the opposite of the outcome has a haza
   test.each([
     ['committed', 'aborted', 'committed-met-aborted'],
     ['aborted', 'committed', 'aborted-met-committed'],
-  ] as const)('what is %s, and acknowledged as %s', async (outcome, applied, kind) => {
+  ] as const)('an outcome that is %s and acknowledged as %s is a hazard', async (outcome, applied, kind) => {
     const harness = decided(outcome)
-    harness.speak(p, ack(p, applied))
+    harness.sendAs(p, ack(p, applied))
     await settled()
     expect(hazards(harness)).toEqual([[p, kind, true]])
   })
 
   test('a sweep with a committed row of an aborted transaction records a hazard, whatever list the row has', async () => {
     const harness = decided('aborted')
-    await settle(harness, 'aborted')
+    await acknowledgeAll(harness, 'aborted')
     const other = sealed(id(1), calledList(p, s)).digest
-    harness.speak(s, { type: 'sweep', instance: instance(s), rows: [{ id: id(1), digest: other, token: token(s) }] })
+    harness.sendAs(s, { type: 'sweep', instance: instance(s), rows: [{ id: id(1), digest: other, token: token(s) }] })
     await settled()
     expect(hazards(harness)).toEqual([[s, 'aborted-met-committed', true]])
   })
 
   test('an acknowledgement for another list records no hazard', async () => {
     const harness = decided('committed')
-    harness.speak(p, { ...ack(p, 'aborted'), digest: sealed(id(1), calledList(p, s)).digest })
+    harness.sendAs(p, { ...ack(p, 'aborted'), digest: sealed(id(1), calledList(p, s)).digest })
     await settled()
     expect(hazards(harness)).toEqual([])
   })
@@ -65,16 +65,16 @@ describe('R8, R16: a participant that did the opposite of the outcome has a haza
 describe('R11: the branch of a resolved hazard', () => {
   test('still receives the commit when it reappears, and the record can be deleted once it has committed', async () => {
     const harness = decided('committed')
-    harness.speak(p, hazard('effects-lost'))
+    harness.sendAs(p, hazard('effects-lost'))
     await settled()
     harness.order(id(1), resolve)
     await settled()
-    harness.speak(q, ack(q, 'committed'))
+    harness.sendAs(q, ack(q, 'committed'))
     await harness.clock.pass(defaultSettings.settleDelayMs)
     expect(record(harness)).toMatchObject({ settled: true })
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [{ id: id(1), digest, token: token(p) }] })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [{ id: id(1), digest, token: token(p) }] })
     expect(harness.take('inquiryAnswer')[0]?.message.answers).toMatchObject([{ answer: 'committed' }])
-    for (const _ of [1, 2]) harness.speak(p, ack(p, 'committed'))
+    for (const _ of [1, 2]) harness.sendAs(p, ack(p, 'committed'))
     await settled()
     expect(record(harness)?.ended).toEqual([p])
   })
@@ -82,13 +82,13 @@ describe('R11: the branch of a resolved hazard', () => {
   test('is rolled back if a late copy has opened it again, because an operator has done its work', () => {
     const harness = decided('committed')
     const copy = { id: id(1), digest, token: token(p, 7) }
-    const ask = (): unknown => {
-      harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [copy] })
+    const inquire = (): unknown => {
+      harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [copy] })
       return harness.take('inquiryAnswer')[0]?.message.answers[0]?.answer
     }
-    expect(ask()).toBe('committed')
+    expect(inquire()).toBe('committed')
     harness.order(id(1), resolve)
-    expect(ask()).toBe('discard')
+    expect(inquire()).toBe('discard')
   })
 
   test('is not awaited once an operator declares it permanently lost, in the same command or a later one', async () => {
@@ -105,12 +105,12 @@ describe('R11: the branch of a resolved hazard', () => {
 describe('R16: a resolution that names its hazards', () => {
   test('leaves later hazards open, however often it is received', async () => {
     const harness = decided('committed')
-    harness.speak(p, hazard('effects-lost'))
+    harness.sendAs(p, hazard('effects-lost'))
     await settled()
     const order = { ...resolve, hazards: ['effects-lost'] } as const
     harness.order(id(1), order)
     await settled()
-    harness.speak(p, hazard('other-branch-prepared'))
+    harness.sendAs(p, hazard('other-branch-prepared'))
     await settled()
     const again = harness.order(id(1), order)
     await settled()
@@ -123,7 +123,7 @@ describe('R16: a resolution that names its hazards', () => {
 
   test('resolves no hazard if it was issued before any was reported', async () => {
     const harness = decided('committed')
-    harness.speak(p, hazard('effects-lost'))
+    harness.sendAs(p, hazard('effects-lost'))
     await settled()
     harness.order(id(1), { ...resolve, hazards: [] })
     await settled()
@@ -133,7 +133,7 @@ describe('R16: a resolution that names its hazards', () => {
   test('does not resolve a hazard that is reported while it is being logged', async () => {
     const harness = decided('committed')
     harness.replica.held = true
-    harness.speak(p, hazard('effects-lost'))
+    harness.sendAs(p, hazard('effects-lost'))
     harness.order(id(1), resolve)
     harness.replica.release()
     await settled()
@@ -153,7 +153,7 @@ describe('R11: an abort that waits for a participant that may not have a branch'
     )
     await harness.clock.pass(defaultSettings.resendMs)
     expect(harness.proposals('heard')).toEqual([])
-    harness.speak(p, ack(p, 'aborted'))
+    harness.sendAs(p, ack(p, 'aborted'))
     await harness.clock.pass(10 * defaultSettings.maxResendMs)
     expect(harness.proposals('heard')).toEqual([{ kind: 'heard', ids: [id(1)] }])
     expect(record(harness)).toMatchObject({ settled: false, heard: true })
@@ -165,11 +165,11 @@ describe('R11: an abort that waits for a participant that may not have a branch'
 
 test('writes nothing that 0.1.0 cannot read in a group of the first format', async () => {
   const harness = decided('committed', { format: firstFormat })
-  harness.speak(p, hazard('effects-lost'))
+  harness.sendAs(p, hazard('effects-lost'))
   await settled()
   harness.order(id(1), { ...resolve, isGone: true })
   await settled()
-  harness.speak(p, ack(p, 'committed'))
+  harness.sendAs(p, ack(p, 'committed'))
   await settled()
   expect(harness.proposals('ended')).toEqual([])
   expect(harness.proposals('resolve')).toMatchObject([{ kind: 'resolve', participant: p }])

@@ -52,34 +52,34 @@ type Step = typeof step extends fc.Arbitrary<infer S> ? S : never
 async function play(harness: LeaderHarness, event: Step): Promise<void> {
   switch (event.kind) {
     case 'commit':
-      return void harness.ask({ type: 'commit', ...say(event.about), leftMs: 5_000, wait: event.wait })
+      return void harness.request({ type: 'commit', ...sealedFields(event.about), leftMs: 5_000, wait: event.wait })
     case 'abort':
-      return void harness.ask({ type: 'abort', ...say(event.about), reason })
+      return void harness.request({ type: 'abort', ...sealedFields(event.about), reason })
     case 'vote': {
       const { from, about, cast } = event
       const vote = cast === 0 ? refused(from) : cast === 1 ? readOnly(from) : prepared(from)
-      return harness.speak(from, { type: 'vote', id: about.id, digest: about.digest, vote })
+      return harness.sendAs(from, { type: 'vote', id: about.id, digest: about.digest, vote })
     }
     case 'allPrepared': {
       const { id: of, digest, list } = event.about
       for (const { participant } of list)
-        harness.speak(participant, { type: 'vote', id: of, digest, vote: prepared(participant) })
+        harness.sendAs(participant, { type: 'vote', id: of, digest, vote: prepared(participant) })
       return
     }
     case 'inquire': {
       const { from, about, hasList } = event
       const held = { id: about.id, digest: about.digest, token: token(from), ...(hasList ? { list: about.list } : {}) }
-      return harness.speak(from, { type: 'inquiry', instance: instance(from), branches: [held] })
+      return harness.sendAs(from, { type: 'inquiry', instance: instance(from), branches: [held] })
     }
     case 'ack':
-      return harness.speak(event.from, {
+      return harness.sendAs(event.from, {
         type: 'ack',
-        ...who(event),
+        ...idAndDigest(event),
         instance: instance(event.from),
         applied: event.applied,
       })
     case 'hazard':
-      return harness.speak(event.from, { type: 'hazard', ...who(event), kind: 'effects-lost', note: '' })
+      return harness.sendAs(event.from, { type: 'hazard', ...idAndDigest(event), kind: 'effects-lost', note: '' })
     case 'look':
       return void harness.look(ids)
     case 'pass':
@@ -96,13 +96,17 @@ async function play(harness: LeaderHarness, event: Step): Promise<void> {
   }
 }
 
-const say = ({ id: of, list, digest }: { id: TransactionId } & ReturnType<typeof sealed>) => ({ id: of, list, digest })
-const who = ({ about }: { about: { id: TransactionId } & ReturnType<typeof sealed> }) => ({
+const sealedFields = ({ id: of, list, digest }: { id: TransactionId } & ReturnType<typeof sealed>) => ({
+  id: of,
+  list,
+  digest,
+})
+const idAndDigest = ({ about }: { about: { id: TransactionId } & ReturnType<typeof sealed> }) => ({
   id: about.id,
   digest: about.digest,
 })
 
-/** Every outcome that a message tells, with the list that it is told for. */
+/** Every outcome that a message reports, with its list. */
 function outcomesIn(message: Message): { id: TransactionId; digest: string; outcome: Outcome }[] {
   switch (message.type) {
     case 'outcome':
@@ -124,9 +128,9 @@ function outcomesIn(message: Message): { id: TransactionId; digest: string; outc
   }
 }
 
-/** Plays histories at two leaders of one log that overlap, and returns what kinds of outcomes were told in them. */
+/** Plays histories at two leaders of one log that overlap, and returns the kinds of outcomes that were reported. */
 async function playAtTwoLeaders(parameters: fc.Parameters<[[boolean, Step][]]>): Promise<Set<string>> {
-  const told = new Set<string>()
+  const reported = new Set<string>()
   const history = fc.array(fc.tuple(fc.boolean(), step), { minLength: 5, maxLength: 60 })
   const agree = fc.asyncProperty(history, async (steps) => {
     const first = new ScriptedReplica()
@@ -140,13 +144,13 @@ async function playAtTwoLeaders(parameters: fc.Parameters<[[boolean, Step][]]>):
       for (const { message } of stages.flatMap(({ bus }) => bus.sent.splice(0))) {
         for (const { id: of, digest, outcome } of outcomesIn(message)) {
           expect(recordOf(first.space, of)).toMatchObject({ outcome, digest })
-          told.add(`${message.type} ${outcome}`)
+          reported.add(`${message.type} ${outcome}`)
         }
       }
     }
   })
   await fc.assert(agree, parameters)
-  return told
+  return reported
 }
 
 test('all outcomes that two overlapping leaders of one log send match the records', async () => {
@@ -155,9 +159,9 @@ test('all outcomes that two overlapping leaders of one log send match the record
 
 test('the generated histories contain each outcome in each kind of message', async () => {
   // One seed, so that it is the same each time.
-  const told = await playAtTwoLeaders({ numRuns: 300, seed: 1 })
+  const reported = await playAtTwoLeaders({ numRuns: 300, seed: 1 })
   const types = ['outcome', 'decided', 'looked', 'inquiryAnswer']
-  expect([...told].toSorted()).toEqual(types.flatMap((type) => [`${type} aborted`, `${type} committed`]).toSorted())
+  expect([...reported].toSorted()).toEqual(types.flatMap((type) => [`${type} aborted`, `${type} committed`]).toSorted())
 })
 
 test('once the faults stop, no transaction stays pending and every request has a reply', async () => {

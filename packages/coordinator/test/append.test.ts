@@ -15,7 +15,7 @@ import { commit } from './traced.ts'
 function start(): {
   simulation: Simulation
   events: CoordinatorEvent[]
-  say: (subject: string, message: Message) => void
+  publish: (subject: string, message: Message) => void
 } {
   const simulation = new Simulation({ seed: 1 })
   const events: CoordinatorEvent[] = []
@@ -39,24 +39,25 @@ function start(): {
   const others = simulation.process('others')
   others.start()
   let request = 0
-  const say = (subject: string, message: Message): void => {
+  const publish = (subject: string, message: Message): void => {
     const replyTo = on.inbox(owner, inboxToken(1))
     others.world.bus.publish(subject, encodePacket({ request: ++request, message }), { replyTo })
   }
-  return { simulation, events, say }
+  return { simulation, events, publish }
 }
 
 test('decisions that share an append are linked with it both ways, and an entry that no client waits for is in no trace', async () => {
   using recorded = new Recorded()
-  const { simulation, events, say } = start()
+  const { simulation, events, publish } = start()
   recorded.follow(simulation)
   await simulation.runUntil(() => events.some(({ kind }) => kind === 'leading'), { withinMs: 3_000 })
   const numbers = [1, 2, 3]
-  for (const number of numbers) say(on.group(group, owner), commit(number))
+  for (const number of numbers) publish(on.group(group, owner), commit(number))
   await simulation.run({ untilMs: simulation.nowMs + 50 })
   for (const number of numbers) {
     const { digest } = commit(number)
-    for (const one of [p, q]) say(on.vote(group, one), { type: 'vote', id: id(number), digest, vote: prepared(one) })
+    for (const one of [p, q])
+      publish(on.vote(group, one), { type: 'vote', id: id(number), digest, vote: prepared(one) })
   }
   await simulation.runUntil(() => recorded.spans.filter(({ name }) => name === 'coordinator/commit').length === 3, {
     withinMs: 1_000,
@@ -76,7 +77,7 @@ test('decisions that share an append are linked with it both ways, and an entry 
     for (const number of numbers) {
       const { digest } = commit(number)
       const ack = { type: 'ack', id: id(number), digest, instance: instance(one), applied: 'committed' } as const
-      say(on.vote(group, one), ack)
+      publish(on.vote(group, one), ack)
     }
   }
   await simulation.runUntil(() => events.some(({ kind }) => kind === 'settled'), { withinMs: 3_000 })

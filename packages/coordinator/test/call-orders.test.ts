@@ -11,21 +11,21 @@ const order = { type: 'endCall', participant: p, key: callKey(id(1), 1), end } a
 /** An operator sends the request, with this number if it is repeated. */
 function send(harness: LeaderHarness, request?: number): number {
   const inbox = on.inbox(ops, inboxToken(1))
-  return harness.ask(order, { subject: on.operate(group, ops), inbox, ...(request !== undefined && { request }) })
+  return harness.request(order, { subject: on.operate(group, ops), inbox, ...(request !== undefined && { request }) })
 }
 
 test('R34: an operator ends a deferred call through the leader, which logs that', async () => {
   const harness = LeaderHarness.leading()
-  const asked = send(harness)
-  send(harness, asked)
+  const request = send(harness)
+  send(harness, request)
   const [sent, ...others] = harness.take('endCall')
   expect([sent?.subject, others]).toEqual([on.control(group, p), []])
   expect(sent?.message).toEqual({ ...order, passed: { as: ops, n: expect.any(Number) } })
   const answer = { type: 'callEnded', n: sent?.message.passed?.n ?? 0, ended: true } as const
-  harness.speak(q, answer)
-  expect(harness.answers(asked)).toEqual([])
-  harness.speak(p, answer)
-  expect(harness.answers(asked)).toEqual([answer])
+  harness.sendAs(q, answer)
+  expect(harness.answers(request)).toEqual([])
+  harness.sendAs(p, answer)
+  expect(harness.answers(request)).toEqual([answer])
   expect(harness.events).toContainEqual({ kind: 'callEnded', participant: p, key: order.key, as: ops, ...end })
   await harness.clock.pass(1_000)
   expect(harness.take('endCall')).toEqual([])
@@ -33,25 +33,25 @@ test('R34: an operator ends a deferred call through the leader, which logs that'
 
 test('R34: an operator whose request was lost sends it again, and learns that no instance is connected', async () => {
   const harness = LeaderHarness.leading()
-  const asked = send(harness)
+  const request = send(harness)
   harness.take('endCall')
   await harness.clock.pass(1_000)
-  send(harness, asked)
+  send(harness, request)
   harness.take('endCall')[0]?.options?.onNoResponders?.()
-  expect(harness.answers(asked)).toMatchObject([{ refused: { code: reasonCodes.unreachable } }])
+  expect(harness.answers(request)).toMatchObject([{ refused: { code: reasonCodes.unreachable } }])
 })
 
 test('R34: a late reply to an earlier leader ends no request, though the clocks of both show the same time', () => {
   const [earlier, later] = [3, 4].map((term) => LeaderHarness.leading({ term })) as [LeaderHarness, LeaderHarness]
   send(earlier)
-  const asked = send(later)
+  const request = send(later)
   const n = earlier.take('endCall')[0]?.message.passed?.n ?? 0
-  later.speak(p, { type: 'callEnded', n, ended: true })
-  expect(later.answers(asked)).toEqual([])
+  later.sendAs(p, { type: 'callEnded', n, ended: true })
+  expect(later.answers(request)).toEqual([])
 })
 
 test('R15: a client that is no operator cannot end a deferred call', () => {
   const harness = LeaderHarness.leading()
-  expect(harness.answers(harness.ask(order))).toMatchObject([{ type: 'failure' }])
+  expect(harness.answers(harness.request(order))).toMatchObject([{ type: 'failure' }])
   expect(harness.take('endCall')).toEqual([])
 })

@@ -10,7 +10,7 @@ import {
 import { newestFormat } from '../src/core/machine/format.ts'
 import { decision, id, owner, p } from './samples.ts'
 
-const resolution = { by: 'alice', as: owner, because: 'mended', atMs: 1 }
+const resolution = { by: 'alice', as: owner, because: 'repaired', atMs: 1 }
 const commands: readonly Command[] = [
   { kind: 'decide', decision: decision(id(1), 'committed') },
   { kind: 'decide', decision: { ...decision(id(1), 'aborted'), trace: { traceparent: '00-aa-bb-01' } } },

@@ -14,18 +14,18 @@ const lists = [calledList(p, q), calledList(p, s), calledList(p), sealList([oneS
 /** All events of a commit, valid or not: votes of any participant for any list and opening, in any order. */
 function events(of: ReturnType<typeof id>): fc.Arbitrary<CommitEvent> {
   const someone = fc.constantFrom(p, q, s)
-  // A group is asked about no lone transaction (rule R9).
-  const what = fc.constantFrom(...lists.filter((list) => !isOnePhase(of, list)).map((list) => sealed(of, list)))
+  // A group receives no one-phase transaction (rule R9).
+  const sealedLists = fc.constantFrom(...lists.filter((list) => !isOnePhase(of, list)).map((list) => sealed(of, list)))
   const vote = fc
     .tuple(someone, fc.integer({ min: 0, max: 4 }), fc.integer({ min: 0, max: 1 }))
-    .map(([from, kind, place]) => {
-      const opening = { token: token(from, place), instance: instance(from, place) }
+    .map(([from, kind, position]) => {
+      const opening = { token: token(from, position), instance: instance(from, position) }
       const votes = [
         prepared(from, opening),
         { ...readOnly(from), ...opening },
         { ...readOnly(from), ...opening, declared: true },
         refused(from),
-        { kind: 'busy', instance: instance(from, place), found: 'nothing' } as const,
+        { kind: 'busy', instance: instance(from, position), found: 'nothing' } as const,
       ]
       return { from, vote: votes[kind] ?? refused(from) }
     })
@@ -33,7 +33,7 @@ function events(of: ReturnType<typeof id>): fc.Arbitrary<CommitEvent> {
   return fc.oneof(
     {
       weight: 6,
-      arbitrary: fc.tuple(vote, what).map(([{ from, vote: cast }, { digest }]) => ({
+      arbitrary: fc.tuple(vote, sealedLists).map(([{ from, vote: cast }, { digest }]) => ({
         kind: 'voted' as const,
         participant: from,
         digest,
@@ -42,21 +42,21 @@ function events(of: ReturnType<typeof id>): fc.Arbitrary<CommitEvent> {
     },
     {
       weight: 2,
-      arbitrary: what.map((asked) => ({
+      arbitrary: sealedLists.map((sealedList) => ({
         kind: 'asked' as const,
-        sealed: asked,
+        sealed: sealedList,
         endsAtMs: 3_000,
         begunAtMs: 0,
         ...trace,
       })),
     },
-    what.map((asked) => ({
+    sealedLists.map((sealedList) => ({
       kind: 'abortAsked' as const,
-      sealed: asked,
+      sealed: sealedList,
       reason: { code: 'client-aborted', message: '', retryable: true },
       ...trace,
     })),
-    fc.tuple(someone, what, fc.boolean()).map(([from, { digest, list }, hasList]) => ({
+    fc.tuple(someone, sealedLists, fc.boolean()).map(([from, { digest, list }, hasList]) => ({
       kind: 'held' as const,
       holder: { participant: from, digest, token: token(from) },
       list: hasList ? list : undefined,

@@ -50,11 +50,11 @@ describe('the label of a transaction', () => {
 
   test('is shown while votes are collected, stored with the outcome, and returned by a lookup', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(id(1), { about }))
-    harness.ask(commit(id(2)))
+    harness.request(commit(id(1), { about }))
+    harness.request(commit(id(2)))
     expect(harness.leader.commits.list(9)).toMatchObject([{ id: id(1), about }, { id: id(2) }])
     expect(harness.leader.commits.list(9)[1]).not.toHaveProperty('about')
-    for (const txn of [id(1), id(2)]) for (const voter of [p, q]) harness.speak(voter, vote(voter, undefined, txn))
+    for (const txn of [id(1), id(2)]) for (const voter of [p, q]) harness.sendAs(voter, vote(voter, undefined, txn))
     await settled()
     harness.look([id(1), id(2)])
     const [looked] = harness.take('looked')
@@ -66,10 +66,10 @@ describe('the label of a transaction', () => {
     const harness = LeaderHarness.leading()
     const { digest } = sealed(id(1), list)
     const branches = [{ id: id(1), digest, token: token(p), list }]
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches })
     await settled()
-    harness.ask(commit(id(1), { about }))
-    for (const voter of [p, q]) harness.speak(voter, vote(voter))
+    harness.request(commit(id(1), { about }))
+    for (const voter of [p, q]) harness.sendAs(voter, vote(voter))
     await settled()
     expect(harness.proposals('decide')).toMatchObject([{ decision: { about, outcome: 'committed' } }])
   })
@@ -78,15 +78,15 @@ describe('the label of a transaction', () => {
 describe('a commit', () => {
   test('is prepared at each named instance, decided by the log, and reported to its owner and the branches', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(commit())
+    const request = harness.request(commit())
     const prepares = harness.take('prepare')
     expect(prepares.map(({ subject }) => subject)).toEqual([
       on.controlInstance(group, p, instance(p)),
       on.controlInstance(group, q, instance(q)),
     ])
     expect(prepares[0]?.message).toMatchObject({ list, leftMs: 10_000, term: 3, horizon: 0 })
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     expect(harness.decided(request)).toEqual([committed])
     expect(harness.take('outcome').map(({ message }) => message)).toMatchObject([
@@ -100,20 +100,20 @@ describe('a commit', () => {
 
   test.each([
     ['whose client waits for the decision alone, lets participants delay their acknowledgements', {}, true],
-    ['whose client asks for `applied` next, gets them at once', { thenApplied: true }, undefined],
+    ['whose client requests `applied` next, gets them at once', { thenApplied: true }, undefined],
     ['whose client waits until it is applied, gets them at once', { wait: 'applied' }, undefined],
   ] as const)('%s', async (_, over, unhurried) => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(id(1), over))
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    harness.request(commit(id(1), over))
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     expect(harness.take('outcome').map(({ message }) => message.unhurried)).toEqual([unhurried, unhurried])
   })
 
   test('is answered in the inbox of its sender, under the name of the replica', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(abort())
+    harness.request(abort())
     await settled()
     const inbox = on.inbox(ownerName('checkout'), inboxToken(1))
     const [answer] = harness.take('decided')
@@ -123,9 +123,9 @@ describe('a commit', () => {
   test('gets no reply before the decision is applied (R1)', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
-    const request = harness.ask(commit())
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    const request = harness.request(commit())
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     expect(harness.decided(request)).toEqual([])
     expect(harness.take('outcome')).toEqual([])
@@ -137,9 +137,9 @@ describe('a commit', () => {
   test('sends an abort to no participant before its record exists (R2)', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
-    harness.ask(commit())
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q, refused(q)))
+    harness.request(commit())
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q, refused(q)))
     await settled()
     expect(harness.take('outcome')).toEqual([])
     harness.replica.release()
@@ -156,27 +156,27 @@ describe('a commit', () => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
     const requests = [
-      harness.ask(commit()),
-      harness.ask(commit(), { inbox: on.inbox(ownerName('checkout'), inboxToken(2)) }),
+      harness.request(commit()),
+      harness.request(commit(), { inbox: on.inbox(ownerName('checkout'), inboxToken(2)) }),
     ]
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q, proposed === 'committed' ? prepared(q) : refused(q)))
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q, proposed === 'committed' ? prepared(q) : refused(q)))
     harness.replica.record(decision(id(1), standing))
     harness.replica.release()
     await settled()
     expect(harness.proposals('decide')[0]?.decision.outcome).toBe(proposed)
     for (const request of requests) expect(harness.decided(request)).toMatchObject([{ kind: standing }])
-    const told = new Set(harness.take('outcome').map(({ message }) => message.outcome))
-    expect(told).toEqual(new Set([standing]))
+    const outcomes = new Set(harness.take('outcome').map(({ message }) => message.outcome))
+    expect(outcomes).toEqual(new Set([standing]))
     expect(harness.events).toContainEqual({ kind: 'decided', id: id(1), outcome: standing })
   })
 
   test('gets the reply expired, and sends no outcome, when the log finds it expired', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(commit())
+    const request = harness.request(commit())
     harness.replica.space.put('group/horizon', Uint8Array.of(1))
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     expect(harness.decided(request)).toEqual([{ kind: 'expired' }])
     expect(harness.take('outcome')).toEqual([])
@@ -184,22 +184,22 @@ describe('a commit', () => {
 
   test('aborts when its budget is spent', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(commit(id(1), { leftMs: 3_000 }))
-    harness.speak(p, vote(p))
+    const request = harness.request(commit(id(1), { leftMs: 3_000 }))
+    harness.sendAs(p, vote(p))
     await harness.clock.pass(3_000)
     expect(harness.decided(request)).toMatchObject([{ kind: 'aborted', reason: { code: reasonCodes.budgetSpent } }])
   })
 
   test('aborts at once with a budget of zero', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(commit(id(1), { leftMs: 0 }))
+    const request = harness.request(commit(id(1), { leftMs: 0 }))
     await harness.clock.pass(0)
     expect(harness.decided(request)).toMatchObject([{ kind: 'aborted' }])
   })
 
   test('sends the remaining time in its prepares, even with the largest budget', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(id(1), { leftMs: maxBudgetMs }))
+    harness.request(commit(id(1), { leftMs: maxBudgetMs }))
     await harness.clock.pass(500)
     expect(harness.take('prepare').map(({ message }) => message.leftMs)).toEqual([
       maxBudgetMs,
@@ -211,7 +211,7 @@ describe('a commit', () => {
 
   test('is sent to another instance at once if the named one is gone', () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     const [first] = harness.take('prepare')
     expect(first?.options?.replyTo).toBe(on.vote(group, p))
     first?.options?.onNoResponders?.()
@@ -220,9 +220,9 @@ describe('a commit', () => {
 
   test('is answered read-only without a record when all only read (R10)', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(commit())
-    harness.speak(p, vote(p, readOnly(p)))
-    harness.speak(q, vote(q, readOnly(q)))
+    const request = harness.request(commit())
+    harness.sendAs(p, vote(p, readOnly(p)))
+    harness.sendAs(q, vote(q, readOnly(q)))
     await settled()
     expect(harness.decided(request)).toEqual([{ kind: 'read-only' }])
     expect(harness.replica.proposed).toEqual([])
@@ -231,9 +231,9 @@ describe('a commit', () => {
 
   test('is recorded even if it only read, when it has an idempotency key (R17)', async () => {
     const harness = LeaderHarness.leading()
-    const kept = id(1, { mark: 'kept' })
-    const request = harness.ask(commit(kept))
-    for (const one of [p, q]) harness.speak(one, vote(one, readOnly(one), kept))
+    const idempotencyKey = id(1, { mark: 'kept' })
+    const request = harness.request(commit(idempotencyKey))
+    for (const one of [p, q]) harness.sendAs(one, vote(one, readOnly(one), idempotencyKey))
     await settled()
     expect(harness.decided(request)).toEqual([{ ...committed, applied: true }])
     expect(harness.proposals('decide')).toHaveLength(1)
@@ -246,45 +246,45 @@ describe('results of a one-shot', () => {
 
   test('come in the order of the list, to any client that requests them', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(shots())
+    const request = harness.request(shots())
     expect(harness.take('prepare').map(({ message }) => message.operations)).toEqual(shots().operations)
-    harness.speak(q, voted(q, 'second'))
-    harness.speak(p, voted(p, 'first'))
+    harness.sendAs(q, voted(q, 'second'))
+    harness.sendAs(p, voted(p, 'first'))
     await settled()
     const answer = { ...committed, results: [[value('first')], [value('second')]] }
     expect(harness.decided(request)).toEqual([answer])
-    expect(harness.decided(harness.ask(shots()))).toEqual([answer])
+    expect(harness.decided(harness.request(shots()))).toEqual([answer])
   })
 
   test('are not lost when the record is read from the store before its proposal resolves', async () => {
     const harness = LeaderHarness.leading({ waveSize: 1 }, ({ replica }) => replica.record(decision(id(9), 'aborted')))
     harness.replica.slow = true
-    const request = harness.ask(shots())
-    harness.speak(p, voted(p, 'first'))
-    harness.speak(q, voted(q, 'second'))
+    const request = harness.request(shots())
+    harness.sendAs(p, voted(p, 'first'))
+    harness.sendAs(q, voted(q, 'second'))
     await harness.clock.pass(defaultSettings.waveMs)
     expect(harness.take('outcome').filter(({ message }) => message.id === id(1))).toHaveLength(2)
     harness.replica.release()
     await settled()
     const answer = { ...committed, results: [[value('first')], [value('second')]] }
     expect(harness.decided(request)).toEqual([answer])
-    expect(harness.decided(harness.ask(shots()))).toEqual([answer])
+    expect(harness.decided(harness.request(shots()))).toEqual([answer])
   })
 
   test('are pending when one died with its instance', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(shots())
-    harness.speak(p, voted(p))
-    harness.speak(q, voted(q, 'second'))
+    const request = harness.request(shots())
+    harness.sendAs(p, voted(p))
+    harness.sendAs(q, voted(q, 'second'))
     await settled()
     expect(harness.decided(request)).toEqual([{ ...committed, results: 'pending' }])
   })
 
   test('are pending when the bus cannot carry them, and the outcome is still reported', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(shots())
-    harness.speak(p, voted(p, 'x'.repeat(50_000)))
-    harness.speak(q, voted(q, 'second'))
+    const request = harness.request(shots())
+    harness.sendAs(p, voted(p, 'x'.repeat(50_000)))
+    harness.sendAs(q, voted(q, 'second'))
     harness.bus.maxPayloadBytes = 20_000
     await settled()
     expect(harness.decided(request)).toEqual([{ ...committed, results: 'pending' }])
@@ -293,21 +293,21 @@ describe('results of a one-shot', () => {
 
   test('are pending when there is no room to hold them', async () => {
     const harness = LeaderHarness.leading({ maxUnderwayBytes: 1 })
-    const request = harness.ask(shots())
-    harness.speak(p, voted(p, 'first'))
-    harness.speak(q, voted(q, 'second'))
+    const request = harness.request(shots())
+    harness.sendAs(p, voted(p, 'first'))
+    harness.sendAs(q, voted(q, 'second'))
     await settled()
     expect(harness.decided(request)).toEqual([{ ...committed, results: 'pending' }])
   })
 
   test('are pending for a repeated request when too many are retained', async () => {
     const harness = LeaderHarness.leading({ maxResultsHeldBytes: 3 })
-    const request = harness.ask(shots())
-    harness.speak(p, voted(p, 'first'))
-    harness.speak(q, voted(q, 'second'))
+    const request = harness.request(shots())
+    harness.sendAs(p, voted(p, 'first'))
+    harness.sendAs(q, voted(q, 'second'))
     await settled()
     expect(harness.decided(request)).toEqual([{ ...committed, results: [[value('first')], [value('second')]] }])
-    expect(harness.decided(harness.ask(shots()))).toEqual([{ ...committed, results: 'pending' }])
+    expect(harness.decided(harness.request(shots()))).toEqual([{ ...committed, results: 'pending' }])
   })
 })
 
@@ -316,7 +316,7 @@ describe('permission to decide (R3, R15)', () => {
 
   test.each([commit(), abort()])('no owner commits or aborts the transaction of another: $type', async (message) => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(message, { subject: on.group(group, other), inbox: on.inbox(other, inboxToken(1)) })
+    const request = harness.request(message, { subject: on.group(group, other), inbox: on.inbox(other, inboxToken(1)) })
     await settled()
     expect(harness.answers(request)).toMatchObject([{ type: 'failure' }])
     expect([harness.leader.commits.size, harness.replica.proposed]).toEqual([0, []])
@@ -326,7 +326,7 @@ describe('permission to decide (R3, R15)', () => {
   test('nothing is decided for another group', async () => {
     const harness = LeaderHarness.leading()
     const foreign = commit(foreignId(1))
-    expect(harness.answers(harness.ask(foreign))).toMatchObject([{ type: 'failure' }])
+    expect(harness.answers(harness.request(foreign))).toMatchObject([{ type: 'failure' }])
     expect(harness.leader.commits.size).toBe(0)
   })
 
@@ -339,7 +339,7 @@ describe('permission to decide (R3, R15)', () => {
   ])('a request with the reply subject %s is neither answered nor processed', async (_, inbox) => {
     const harness = LeaderHarness.leading()
     harness.take('announce')
-    harness.ask(commit(), { inbox })
+    harness.request(commit(), { inbox })
     await settled()
     expect(harness.bus.sent).toEqual([])
     expect(harness.leader.commits.size).toBe(0)
@@ -350,8 +350,8 @@ describe('permission to decide (R3, R15)', () => {
 describe('a one-shot that only read', () => {
   test('is recorded, since it may write when it is executed again (R10)', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(shots())
-    for (const one of [p, q]) harness.speak(one, vote(one, readOnly(one), id(1), shots().list))
+    const request = harness.request(shots())
+    for (const one of [p, q]) harness.sendAs(one, vote(one, readOnly(one), id(1), shots().list))
     await settled()
     expect(harness.decided(request)).toMatchObject([{ kind: 'committed', applied: true }])
     expect(harness.proposals('decide')).toHaveLength(1)
@@ -359,10 +359,10 @@ describe('a one-shot that only read', () => {
 
   test('is not recorded when all its operations are declared read-only, and its values are returned (R10)', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(shots())
+    const request = harness.request(shots())
     const read = (of: typeof p, text: string) => ({ ...readOnly(of), declared: true, results: [value(text)] })
-    harness.speak(p, vote(p, read(p, 'first'), id(1), shots().list))
-    harness.speak(q, vote(q, read(q, 'second'), id(1), shots().list))
+    harness.sendAs(p, vote(p, read(p, 'first'), id(1), shots().list))
+    harness.sendAs(q, vote(q, read(q, 'second'), id(1), shots().list))
     await settled()
     expect(harness.decided(request)).toEqual([{ kind: 'read-only', results: [[value('first')], [value('second')]] }])
     expect(harness.replica.proposed).toEqual([])
@@ -370,9 +370,9 @@ describe('a one-shot that only read', () => {
 
   test('is recorded when one of its operations is not declared read-only', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(shots())
-    harness.speak(p, vote(p, { ...readOnly(p), declared: true }, id(1), shots().list))
-    harness.speak(q, vote(q, readOnly(q), id(1), shots().list))
+    harness.request(shots())
+    harness.sendAs(p, vote(p, { ...readOnly(p), declared: true }, id(1), shots().list))
+    harness.sendAs(q, vote(q, readOnly(q), id(1), shots().list))
     await settled()
     expect(harness.proposals('decide')).toHaveLength(1)
   })
@@ -380,9 +380,9 @@ describe('a one-shot that only read', () => {
 
 test('the cost of a commit is reported with its outcome', async () => {
   const harness = LeaderHarness.leading()
-  const request = harness.ask(commit())
+  const request = harness.request(commit())
   await harness.clock.pass(5)
-  for (const one of [p, q]) harness.speak(one, vote(one))
+  for (const one of [p, q]) harness.sendAs(one, vote(one))
   await settled()
   expect(harness.answers(request)).toMatchObject([{ answer: { took: { messages: 4, votesMs: 5, logMs: 0 } } }])
 })
@@ -390,7 +390,7 @@ test('the cost of a commit is reported with its outcome', async () => {
 test('the leader refuses commit and abort of a one-phase transaction (R9)', async () => {
   const harness = LeaderHarness.leading()
   const only = calledList(p)
-  const requests = [harness.ask(commit(id(1), { list: only })), harness.ask(abort(id(1), only))]
+  const requests = [harness.request(commit(id(1), { list: only })), harness.request(abort(id(1), only))]
   await settled()
   for (const request of requests) expect(harness.answers(request)).toMatchObject([{ code: 'malformed-message' }])
   expect(harness.replica.proposed).toEqual([])
@@ -401,13 +401,13 @@ describe('concurrent requests for one transaction', () => {
   test('a repeated commit joins the pending one, and each request gets one reply', async () => {
     const harness = LeaderHarness.leading()
     const second = { inbox: on.inbox(ownerName('checkout'), inboxToken(2)), request: 70 }
-    harness.ask(commit(), { request: 50 })
-    harness.ask(commit(), { request: 50 })
-    harness.ask(commit(), { request: 51 })
-    harness.ask(commit(), second)
+    harness.request(commit(), { request: 50 })
+    harness.request(commit(), { request: 50 })
+    harness.request(commit(), { request: 51 })
+    harness.request(commit(), second)
     expect(harness.take('prepare')).toHaveLength(2)
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     for (const request of [50, 51, 70]) expect(harness.decided(request)).toEqual([committed])
     expect(harness.proposals('decide')).toHaveLength(1)
@@ -415,14 +415,14 @@ describe('concurrent requests for one transaction', () => {
 
   test('another list waits, and is answered conflict once there is a record (R4)', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
-    const other = harness.ask(commit(id(1), { list: calledList(p, s) }))
-    const otherAbort = harness.ask(abort(id(1), calledList(p, s)))
+    harness.request(commit())
+    const other = harness.request(commit(id(1), { list: calledList(p, s) }))
+    const otherAbort = harness.request(abort(id(1), calledList(p, s)))
     await settled()
     expect([...harness.decided(other), ...harness.decided(otherAbort)]).toEqual([])
     expect(harness.take('prepare').map(({ message }) => message.list)).toEqual([list, list])
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     const conflict = { kind: 'conflict', recorded: sealed(id(1), list).digest, outcome: 'committed' }
     expect(harness.decided(other)).toEqual([conflict])
@@ -431,23 +431,23 @@ describe('concurrent requests for one transaction', () => {
 
   test('only the list that read gets the reply read-only, and another list is processed separately', async () => {
     const harness = LeaderHarness.leading()
-    const own = harness.ask(commit())
+    const own = harness.request(commit())
     const others = calledList(p, s)
-    const other = harness.ask(commit(id(1), { list: others }))
-    harness.speak(p, vote(p, readOnly(p)))
-    harness.speak(q, vote(q, readOnly(q)))
+    const other = harness.request(commit(id(1), { list: others }))
+    harness.sendAs(p, vote(p, readOnly(p)))
+    harness.sendAs(q, vote(q, readOnly(q)))
     expect(harness.decided(own)).toEqual([{ kind: 'read-only' }])
     expect(harness.decided(other)).toEqual([{ kind: 'pending' }])
-    const again = harness.ask(commit(id(1), { list: others }))
-    for (const one of [p, s]) harness.speak(one, vote(one, prepared(one), id(1), others))
+    const again = harness.request(commit(id(1), { list: others }))
+    for (const one of [p, s]) harness.sendAs(one, vote(one, prepared(one), id(1), others))
     await settled()
     expect(harness.decided(again)).toEqual([committed])
   })
 
   test('a commit that finds a record is answered from it', async () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(decision(id(1), 'aborted')))
-    const own = harness.ask(commit())
-    const other = harness.ask(commit(id(1), { list: calledList(p, s) }))
+    const own = harness.request(commit())
+    const other = harness.request(commit(id(1), { list: calledList(p, s) }))
     expect(harness.decided(own)).toMatchObject([{ kind: 'aborted' }])
     expect(harness.decided(other)).toMatchObject([{ kind: 'conflict', outcome: 'aborted' }])
     expect(harness.replica.proposed).toEqual([])
@@ -456,10 +456,10 @@ describe('concurrent requests for one transaction', () => {
   test('an abort that comes after the vote of all loses against the commit', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
-    harness.ask(commit())
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
-    const request = harness.ask(abort())
+    harness.request(commit())
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
+    const request = harness.request(abort())
     harness.replica.release()
     await settled()
     expect(harness.decided(request)).toEqual([committed])
@@ -468,9 +468,9 @@ describe('concurrent requests for one transaction', () => {
 
   test('the requests of a dead client do not block others', async () => {
     const harness = LeaderHarness.leading({ maxWaiters: 3 })
-    const requests = [1, 2, 3, 4, 5].map(() => harness.ask(commit()))
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    const requests = [1, 2, 3, 4, 5].map(() => harness.request(commit()))
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     expect(requests.map((request) => harness.decided(request).length)).toEqual([0, 0, 1, 1, 1])
   })
@@ -479,42 +479,42 @@ describe('concurrent requests for one transaction', () => {
 describe('limits', () => {
   test('new transactions are refused above the limit, and pending ones continue', async () => {
     const harness = LeaderHarness.leading({ maxUnderway: 1 })
-    const first = harness.ask(commit())
-    const second = harness.ask(commit(id(2)))
+    const first = harness.request(commit())
+    const second = harness.request(commit(id(2)))
     const message = expect.stringContaining('maxUnderway: 1,')
     expect(harness.decided(second)).toMatchObject([
       { kind: 'refused', reason: { code: 'overloaded', retryable: true, message } },
     ])
-    harness.ask(commit())
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    harness.request(commit())
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     expect(harness.decided(first)).toEqual([committed])
-    harness.ask(commit(id(2)))
+    harness.request(commit(id(2)))
     expect(harness.leader.commits.size).toBe(1)
   })
 
   test('new transactions are refused above the byte limit, and accepted again when the pending ones end', async () => {
     const harness = LeaderHarness.leading({ maxUnderwayBytes: 200 })
-    harness.ask(commit())
-    for (let repeated = 0; repeated < 3; repeated += 1) harness.ask(commit())
-    expect(harness.decided(harness.ask(commit(id(2))))).toMatchObject([{ kind: 'refused' }])
-    harness.ask(abort())
+    harness.request(commit())
+    for (let repeated = 0; repeated < 3; repeated += 1) harness.request(commit())
+    expect(harness.decided(harness.request(commit(id(2))))).toMatchObject([{ kind: 'refused' }])
+    harness.request(abort())
     await settled()
-    harness.ask(commit(id(2)))
+    harness.request(commit(id(2)))
     expect(harness.leader.commits.size).toBe(1)
   })
 
   test('a repeated request is counted once', () => {
     const harness = LeaderHarness.leading({ maxUnderwayBytes: 4_000 })
-    for (let repeated = 0; repeated < 40; repeated += 1) harness.ask(commit())
-    expect(harness.decided(harness.ask(commit(id(2))))).toEqual([])
+    for (let repeated = 0; repeated < 40; repeated += 1) harness.request(commit())
+    expect(harness.decided(harness.request(commit(id(2))))).toEqual([])
     expect(harness.leader.commits.size).toBe(2)
   })
 
   test('an epoch that the group has not reached is refused permanently', () => {
     const harness = LeaderHarness.leading()
-    expect(harness.decided(harness.ask(commit(id(1, { epoch: 2 }))))).toMatchObject([
+    expect(harness.decided(harness.request(commit(id(1, { epoch: 2 }))))).toMatchObject([
       { kind: 'refused', reason: { code: reasonCodes.futureEpoch, retryable: false } },
     ])
     expect(harness.leader.commits.size).toBe(0)
@@ -522,31 +522,31 @@ describe('limits', () => {
 })
 
 describe('a proposal that the log rejected', () => {
-  test('leaves nothing behind: waiting clients are asked to retry, and a retry works', async () => {
+  test('leaves nothing behind: waiting clients get the reply pending, and a retry works', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.refusal = new Error('The log is overloaded.')
-    const first = harness.ask(commit())
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    const first = harness.request(commit())
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     expect(harness.decided(first)).toEqual([{ kind: 'pending' }])
     expect(harness.leader.commits.size).toBe(0)
     expect(harness.take('outcome')).toEqual([])
     harness.replica.refusal = undefined
-    const second = harness.ask(commit())
-    harness.speak(p, vote(p))
-    harness.speak(q, vote(q))
+    const second = harness.request(commit())
+    harness.sendAs(p, vote(p))
+    harness.sendAs(q, vote(q))
     await settled()
     expect(harness.decided(second)).toEqual([committed])
   })
 })
 
-test('a leader that steps down asks waiting clients to retry, and drops the work (R2)', async () => {
+test('a leader that steps down replies pending to waiting clients, and drops the work (R2)', async () => {
   const harness = LeaderHarness.leading()
-  const request = harness.ask(commit())
-  harness.speak(p, vote(p))
+  const request = harness.request(commit())
+  harness.sendAs(p, vote(p))
   harness.leader.stop()
-  harness.speak(q, vote(q))
+  harness.sendAs(q, vote(q))
   await settled()
   expect(harness.decided(request)).toEqual([{ kind: 'pending' }])
   expect(harness.replica.proposed).toEqual([])
@@ -554,11 +554,11 @@ test('a leader that steps down asks waiting clients to retry, and drops the work
 
 test('R10: a late copy of a read-only commit gets the same reply as the first, without prepares or a record', async () => {
   const harness = LeaderHarness.leading()
-  const first = harness.ask(commit(id(1)))
+  const first = harness.request(commit(id(1)))
   const { digest } = sealed(id(1), calledList(p, q))
-  for (const one of [p, q]) harness.speak(one, { type: 'vote', id: id(1), digest, vote: readOnly(one) })
+  for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(1), digest, vote: readOnly(one) })
   expect(harness.decided(first)).toEqual([{ kind: 'read-only' }])
   harness.take('prepare')
-  expect(harness.decided(harness.ask(commit(id(1))))).toEqual([{ kind: 'read-only' }])
+  expect(harness.decided(harness.request(commit(id(1))))).toEqual([{ kind: 'read-only' }])
   expect([harness.take('prepare'), harness.replica.proposed]).toEqual([[], []])
 })

@@ -35,28 +35,28 @@ function enter(by: OwnerName = owner): Revision {
   return applied.session
 }
 
-function act(session: Revision, n: number, ...deeds: SessionOperation[]) {
+function act(session: Revision, n: number, ...operations: SessionOperation[]) {
   clockUs += 10
-  const applied = log.apply({ kind: 'act', session, n, deeds, clockUs })
+  const applied = log.apply({ kind: 'act', session, n, deeds: operations, clockUs })
   if (applied.kind !== 'acted') throw new Error(`it was applied as ${applied.kind}`)
   return applied.acted
 }
 
-function claim(session: Revision, n: number, place: Key = stock, permits = 1): Revision {
-  const acting = act(session, n, { kind: 'claim', place, permits })
+function claim(session: Revision, n: number, key: Key = stock, permits = 1): Revision {
+  const acting = act(session, n, { kind: 'claim', place: key, permits })
   const claimed = acting.kind === 'done' ? acting.done[0]?.token : undefined
   if (claimed === undefined) throw new Error(`nothing was claimed: ${JSON.stringify(acting)}`)
   return claimed
 }
 
-const holders = (place: Key = stock) => holdersOf(log.space, place).map(({ token: held }) => held)
+const holders = (key: Key = stock) => holdersOf(log.space, key).map(({ token: held }) => held)
 
-/** Commits a transaction of two payments under steps. */
-function commitUnder(number: number, steps: readonly LogOperation[], by = owner) {
+/** Commits a transaction of two payments with log operations. */
+function commitUnder(number: number, logOperations: readonly LogOperation[], by = owner) {
   const decided = decision(id(number, { by }), 'committed')
   const branches = [...decided.branches, { participant: logParticipant, vote: 'read-only', token: token(p) } as const]
   clockUs += 10
-  const applied = log.apply({ kind: 'decideUnder', decision: { ...decided, branches }, steps, clockUs })
+  const applied = log.apply({ kind: 'decideUnder', decision: { ...decided, branches }, steps: logOperations, clockUs })
   return applied.kind === 'recorded' ? applied.record : applied
 }
 
@@ -112,9 +112,9 @@ describe('R19: a key has a queue of claims', () => {
     claim(one, 1)
     claim(one, 2, near)
     const waiting = claim(other, 1)
-    const kept = claim(other, 2, near)
+    const remaining = claim(other, 2, near)
     expect(log.apply({ kind: 'end', sessions: [one], clockUs })).toEqual({ kind: 'changed', places: [stock, near] })
-    expect([holders(), holders(near)]).toEqual([[waiting], [kept]])
+    expect([holders(), holders(near)]).toEqual([[waiting], [remaining]])
     expect(sessionOf(log.space, one)).toBeUndefined()
   })
 
@@ -225,7 +225,7 @@ describe('limits refuse the excess without affecting others', () => {
     ]
     const sessions = Array.from({ length: 5_000 }, () => enter(one))
     expect(() => enter(one)).toThrow('no session was made')
-    for (let made = 0; made < 5_000; made += 1) enter(other)
+    for (let number = 0; number < 5_000; number += 1) enter(other)
     expect(() => enter(third)).toThrow('no session was made')
     log.apply({ kind: 'end', sessions: sessions.slice(0, 2), clockUs })
     enter(one)
@@ -256,14 +256,14 @@ describe('limits refuse the excess without affecting others', () => {
   })
 
   test('the values of claims are limited for each key and for the group', () => {
-    const said = encodePayload(new Uint8Array(60 * 1024), 'A value')
-    const instances = (place: Key, count: number) => {
+    const largeValue = encodePayload(new Uint8Array(60 * 1024), 'A value')
+    const instances = (key: Key, count: number) => {
       const session = enter()
-      const deeds = Array.from(
+      const operations = Array.from(
         { length: count },
-        (): SessionOperation => ({ kind: 'claim', place, permits: 1_024, value: said }),
+        (): SessionOperation => ({ kind: 'claim', place: key, permits: 1_024, value: largeValue }),
       )
-      return refusalOf(act(session, 1, ...deeds))
+      return refusalOf(act(session, 1, ...operations))
     }
     expect(instances(makeKey('service', 'shop'), 9)).toEqual([expect.stringMatching(/524288 bytes/)])
     for (let nth = 0; nth < 33; nth += 1) expect(instances(makeKey('service', `s${nth}`), 8)).toEqual([])
@@ -274,11 +274,11 @@ describe('limits refuse the excess without affecting others', () => {
     const session = enter()
     const small = value('x')
     for (let nth = 0; nth < 1_000; nth += 1) {
-      const deeds = Array.from(
+      const operations = Array.from(
         { length: 100 },
         (_, at): SessionOperation => ({ kind: 'set', place: makeKey('setting', `${nth}-${at}`), value: small }),
       )
-      act(session, nth + 1, ...deeds)
+      act(session, nth + 1, ...operations)
     }
     const refused = act(
       session,

@@ -20,7 +20,7 @@ import { CoordinatorMetrics } from '../src/telemetry/metrics.ts'
 import { ManualClock, on, replicaId, ScriptedReplica, settled, TestBus } from './leader-harness.ts'
 import { decision, group, id, inboxToken, owner, p } from './samples.ts'
 
-/** Raft without Raft: says what the test says. */
+/** A fake Raft whose events and status the test sets. */
 class ScriptedRaft extends ScriptedReplica implements Replica<Applied> {
   stops = 0
 
@@ -71,14 +71,14 @@ class Scene {
   readonly replica = new ScriptedRaft()
   readonly events: CoordinatorEvent[] = []
   readonly store = { close: vi.fn(async () => {}) }
-  private tell: (event: RaftEvent) => void = () => {}
+  private emit: (event: RaftEvent) => void = () => {}
 
   /** Starts it; `meanwhile` happens before Raft has started. */
   start(meanwhile: readonly RaftEvent[] = [], replica = replicaId, of = manifest): Promise<Coordinator> {
     const { bus, clock } = this
     raft.start = async (options) => {
-      this.tell = (options as ReplicaOptions<Applied>).onEvent ?? this.tell
-      for (const event of meanwhile) this.tell(event)
+      this.emit = (options as ReplicaOptions<Applied>).onEvent ?? this.emit
+      for (const event of meanwhile) this.emit(event)
       return this.replica
     }
     return startCoordinator({
@@ -92,14 +92,14 @@ class Scene {
   }
 
   raft(event: RaftEvent): void {
-    this.tell(event)
+    this.emit(event)
   }
 
   get serves(): boolean {
     return this.bus.bring({ subject: on.group(group, owner), ...ignored }) > 0
   }
 
-  ask(message: Message, inbox = on.inbox(owner, inboxToken(1))): Message[] {
+  request(message: Message, inbox = on.inbox(owner, inboxToken(1))): Message[] {
     const before = this.bus.sent.length
     this.bus.bring({ subject: statusSubject, payload: encodePacket({ request: 5, message }), replyTo: inbox })
     return this.bus.sent.slice(before).map((sent) => sent.message)
@@ -134,16 +134,18 @@ describe('R15: a replica serves only while it leads', () => {
   test.each([
     ['leads while Raft is still starting', [became(1)], true],
     ['led and lost it while Raft was still starting', [became(1), lost(1)], false],
-  ] as const)('one that %s', async (_, meanwhile, serves) => {
+  ] as const)('a replica that %s', async (_, meanwhile, serves) => {
     await scene.start(meanwhile)
     expect(scene.serves).toBe(serves)
   })
 
   test('a failed replica no longer replies, because it may hold state that it cannot read', async () => {
     await scene.start()
-    expect(scene.ask({ type: 'status' })).toMatchObject([{ type: 'statusReport', format: newestFormat, newestFormat }])
+    expect(scene.request({ type: 'status' })).toMatchObject([
+      { type: 'statusReport', format: newestFormat, newestFormat },
+    ])
     scene.raft({ kind: 'failed', error: new Error('unreadable') })
-    expect(scene.ask({ type: 'status' })).toEqual([])
+    expect(scene.request({ type: 'status' })).toEqual([])
   })
 
   test('a new term repeats no work of the previous term', async () => {
@@ -239,7 +241,7 @@ describe('status', () => {
   test('is reported by every replica, leading or not', async () => {
     scene.replica.record(decision(id(1), 'committed'))
     await scene.start()
-    expect(scene.ask({ type: 'status' })).toMatchObject([
+    expect(scene.request({ type: 'status' })).toMatchObject([
       {
         type: 'statusReport',
         role: 'follower',
@@ -263,27 +265,27 @@ describe('status', () => {
       { replica: 'r2', silentMs: 9_000, farewell: 'full' },
       { replica: 'r3', silentMs: 9_000 },
     ]
-    expect(scene.ask({ type: 'status' })).toMatchObject([{ silent }])
+    expect(scene.request({ type: 'status' })).toMatchObject([{ silent }])
   })
 
   test('has the clock, and how long flushes take', async () => {
     await scene.start()
-    expect(scene.ask({ type: 'status' })[0]).not.toHaveProperty('flushMs')
+    expect(scene.request({ type: 'status' })[0]).not.toHaveProperty('flushMs')
     for (const flushMs of [8, 8, 16]) scene.raft({ kind: 'appended', entries: 1, flushMs })
-    expect(scene.ask({ type: 'status' })).toMatchObject([{ wallMs: Math.round(scene.clock.wallMs()), flushMs: 9 }])
+    expect(scene.request({ type: 'status' })).toMatchObject([{ wallMs: Math.round(scene.clock.wallMs()), flushMs: 9 }])
   })
 
   test('has the running instances only if they are requested, and at the leader', async () => {
     await scene.start()
-    expect(scene.ask({ type: 'status', instances: true })[0]).not.toHaveProperty('instances')
+    expect(scene.request({ type: 'status', instances: true })[0]).not.toHaveProperty('instances')
     scene.raft(became(1))
-    expect(scene.ask({ type: 'status' })[0]).not.toHaveProperty('instances')
-    expect(scene.ask({ type: 'status', instances: true }).at(-1)).toMatchObject({ instances: [] })
+    expect(scene.request({ type: 'status' })[0]).not.toHaveProperty('instances')
+    expect(scene.request({ type: 'status', instances: true }).at(-1)).toMatchObject({ instances: [] })
   })
 
   test('is sent only to an inbox of the requester', async () => {
     await scene.start()
-    expect(scene.ask({ type: 'status' }, on.inbox(ownerName('reporting'), inboxToken(1)))).toEqual([])
+    expect(scene.request({ type: 'status' }, on.inbox(ownerName('reporting'), inboxToken(1)))).toEqual([])
   })
 
   test.each([
@@ -297,8 +299,8 @@ describe('status', () => {
       for (let number = 0; number < 40; number += 1) scene.replica.record(decision(id(number), 'committed'))
       await scene.start()
       scene.bus.maxPayloadBytes = most
-      const [report] = scene.ask({ type: 'status' })
-      if (report?.type !== 'statusReport') throw new Error('it is not told')
+      const [report] = scene.request({ type: 'status' })
+      if (report?.type !== 'statusReport') throw new Error('no status report was sent')
       expect([report.unsettled, report.inDoubt.length]).toEqual([40, listed])
     },
   )
@@ -316,7 +318,9 @@ describe('status', () => {
 
   test('counts a readable but invalid request, and replies with a failure', async () => {
     await scene.start()
-    expect(scene.ask({ type: 'look', ids: [id(1)] })).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
+    expect(scene.request({ type: 'look', ids: [id(1)] })).toMatchObject([
+      { type: 'failure', code: 'malformed-message' },
+    ])
     expect(scene.events).toMatchObject([{ kind: 'unusableMessage' }])
   })
 })

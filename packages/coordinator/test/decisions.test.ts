@@ -11,7 +11,7 @@ import { calledList, decision, id, p, q, s } from './samples.ts'
 const packedHorizon = (horizon: number): Uint8Array => Uint8Array.of(horizon)
 
 function withBranches(over: Decision, vote: DecidedBranch['vote']): Decision {
-  return { ...over, branches: over.branches.map((branch, place) => (place === 1 ? { ...branch, vote } : branch)) }
+  return { ...over, branches: over.branches.map((branch, position) => (position === 1 ? { ...branch, vote } : branch)) }
 }
 
 describe('R1: the first decision applied for an id is its record', () => {
@@ -104,8 +104,8 @@ describe('settling', () => {
     const log = new Log()
     for (const outcome of ['committed', 'aborted'] as const) {
       expect(log.decide(decision(id(1), outcome, calledList(p)))).toMatchObject({ kind: 'malformed' })
-      const kept = id(outcome === 'committed' ? 2 : 3, { mark: 'kept' })
-      expect(log.decide(decision(kept, outcome, calledList(p)))).toMatchObject({ kind: 'recorded' })
+      const idempotencyKey = id(outcome === 'committed' ? 2 : 3, { mark: 'kept' })
+      expect(log.decide(decision(idempotencyKey, outcome, calledList(p)))).toMatchObject({ kind: 'recorded' })
     }
     const holder = { kind: 'holder', participant: p } as const
     expect(log.decide({ ...decision(id(1), 'committed', calledList(p)), actor: holder })).toMatchObject({
@@ -231,14 +231,14 @@ describe('for every log', () => {
     fc.assert(
       fc.property(fc.array(commands, { maxLength: 60 }), (commandsOfLog) => {
         const log = new Log()
-        const told = new Map<TransactionId, string>()
+        const results = new Map<TransactionId, string>()
         for (const command of commandsOfLog) {
           const applied = log.apply(command)
           if (applied.kind !== 'recorded') continue
           const { settled: _, hazards: __, ended: ___, heard: ____, ...fixed } = applied.record
           const text = JSON.stringify(fixed)
-          expect(told.get(applied.record.id) ?? text).toBe(text)
-          told.set(applied.record.id, text)
+          expect(results.get(applied.record.id) ?? text).toBe(text)
+          results.set(applied.record.id, text)
         }
       }),
     )

@@ -26,51 +26,51 @@ function inheriting(count: number, settings: Parameters<typeof LeaderHarness.lea
 }
 
 function acknowledgeAll(harness: LeaderHarness, numbers: readonly number[]): void {
-  for (const number of numbers) for (const one of [p, q]) harness.speak(one, ack(one, number))
+  for (const number of numbers) for (const one of [p, q]) harness.sendAs(one, ack(one, number))
 }
 
 function range(from: number, to: number): number[] {
-  return Array.from({ length: to - from + 1 }, (_, place) => from + place)
+  return Array.from({ length: to - from + 1 }, (_, position) => from + position)
 }
 
 /** A transaction for which all have voted prepared; returns the number of its owner's request. */
 async function commitOf(harness: LeaderHarness, number: number, wait: Commit['wait'] = 'decided'): Promise<number> {
   const { digest } = sealed(id(number), list)
-  const request = harness.ask({ type: 'commit', id: id(number), list, digest, leftMs: 10_000, wait })
-  for (const one of [p, q]) harness.speak(one, { type: 'vote', id: id(number), digest, vote: prepared(one) })
+  const request = harness.request({ type: 'commit', id: id(number), list, digest, leftMs: 10_000, wait })
+  for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(number), digest, vote: prepared(one) })
   await settled()
   return request
 }
 
 const patient = (harness: LeaderHarness): Promise<number> => commitOf(harness, 1, 'applied')
-const told = (harness: LeaderHarness): string[] => harness.take('outcome').map(({ subject }) => subject)
+const sentOutcomes = (harness: LeaderHarness): string[] => harness.take('outcome').map(({ subject }) => subject)
 
 describe('outcomes', () => {
   test('of earlier leaders are sent by a new leader, in waves (R6)', async () => {
     const harness = inheriting(5, { takeUpsPerWave: 2 })
-    expect(told(harness)).toHaveLength(4)
+    expect(sentOutcomes(harness)).toHaveLength(4)
     await harness.clock.pass(defaultSettings.waveMs)
-    expect(told(harness)).toHaveLength(4)
+    expect(sentOutcomes(harness)).toHaveLength(4)
     await harness.clock.pass(defaultSettings.waveMs)
-    expect(told(harness)).toHaveLength(2)
+    expect(sentOutcomes(harness)).toHaveLength(2)
     await harness.clock.pass(3 * defaultSettings.waveMs)
-    expect(told(harness)).toEqual([])
+    expect(sentOutcomes(harness)).toEqual([])
   })
 
   test('are resent until they are acknowledged, alternately to the voter and to any instance', async () => {
     const harness = inheriting(1)
-    harness.speak(q, ack(q))
-    expect(told(harness)).toEqual([
+    harness.sendAs(q, ack(q))
+    expect(sentOutcomes(harness)).toEqual([
       on.controlInstance(group, p, instance(p)),
       on.controlInstance(group, q, instance(q)),
     ])
     await harness.clock.pass(500)
-    expect(told(harness)).toEqual([on.control(group, p)])
+    expect(sentOutcomes(harness)).toEqual([on.control(group, p)])
     await harness.clock.pass(1_000)
-    expect(told(harness)).toEqual([on.controlInstance(group, p, instance(p))])
-    harness.speak(p, ack(p))
+    expect(sentOutcomes(harness)).toEqual([on.controlInstance(group, p, instance(p))])
+    harness.sendAs(p, ack(p))
     await harness.clock.pass(60_000)
-    expect(told(harness)).toEqual([])
+    expect(sentOutcomes(harness)).toEqual([])
     expect(unsettledCount(harness.replica.space, 10)).toBe(0)
   })
 
@@ -78,24 +78,24 @@ describe('outcomes', () => {
     const harness = inheriting(1)
     const [first] = harness.take('outcome')
     first?.options?.onNoResponders?.()
-    expect(told(harness)).toEqual([on.control(group, p)])
+    expect(sentOutcomes(harness)).toEqual([on.control(group, p)])
   })
 
   test('are not delayed by the long pauses of older outcomes', async () => {
     const harness = inheriting(1)
     await harness.clock.pass(60_000)
-    told(harness)
+    sentOutcomes(harness)
     await commitOf(harness, 3)
-    expect(told(harness)).toHaveLength(2)
+    expect(sentOutcomes(harness)).toHaveLength(2)
     await harness.clock.pass(defaultSettings.resendMs + defaultSettings.waveMs)
     expect(harness.take('outcome').filter(({ message }) => message.id === id(3))).toHaveLength(2)
   })
 
   test('that do not fit into memory wait in the store, and follow as others settle', async () => {
     const harness = inheriting(5, { maxDelivering: 2 })
-    expect(told(harness)).toHaveLength(4)
+    expect(sentOutcomes(harness)).toHaveLength(4)
     await harness.clock.pass(400)
-    expect(told(harness)).toEqual([])
+    expect(sentOutcomes(harness)).toEqual([])
     acknowledgeAll(harness, [1, 2])
     await harness.clock.pass(200)
     expect(new Set(harness.take('outcome').map(({ message }) => message.id))).toEqual(new Set([id(3), id(4)]))
@@ -109,7 +109,7 @@ describe('outcomes', () => {
   test('that find no room are sent once, and resent only when there is room', async () => {
     const harness = LeaderHarness.leading({ maxDelivering: 1 })
     await commitOf(harness, 1)
-    told(harness)
+    sentOutcomes(harness)
     await commitOf(harness, 2)
     expect(harness.take('outcome').map(({ message }) => message.id)).toEqual([id(2), id(2)])
     acknowledgeAll(harness, [1])
@@ -155,8 +155,8 @@ describe('settling', () => {
     ['of an unknown transaction', ack(p, 99)],
   ])('an acknowledgement %s settles nothing', async (_, acknowledgement) => {
     const harness = inheriting(1)
-    harness.speak(q, ack(q))
-    harness.speak(p, acknowledgement)
+    harness.sendAs(q, ack(q))
+    harness.sendAs(p, acknowledgement)
     await harness.clock.pass(1_000)
     expect(harness.proposals('settled')).toEqual([])
   })
@@ -167,9 +167,9 @@ describe('a client that waits until all have applied', () => {
     const harness = LeaderHarness.leading()
     const request = await patient(harness)
     expect(harness.decided(request)).toEqual([])
-    harness.speak(p, ack(p))
+    harness.sendAs(p, ack(p))
     expect(harness.decided(request)).toEqual([])
-    harness.speak(q, ack(q))
+    harness.sendAs(q, ack(q))
     expect(harness.decided(request)).toEqual([{ kind: 'committed', applied: true, hazards: [] }])
   })
 
@@ -184,7 +184,7 @@ describe('a client that waits until all have applied', () => {
   test('also waits for an outcome of an earlier leader that this leader has not read yet', async () => {
     const harness = inheriting(3, { takeUpsPerWave: 1 })
     const { digest } = sealed(id(3), list)
-    const request = harness.ask({ type: 'commit', id: id(3), list, digest, leftMs: 1, wait: 'applied' })
+    const request = harness.request({ type: 'commit', id: id(3), list, digest, leftMs: 1, wait: 'applied' })
     expect(harness.decided(request)).toEqual([])
     acknowledgeAll(harness, [3])
     expect(harness.decided(request)).toEqual([{ kind: 'committed', applied: true, hazards: [] }])
@@ -195,7 +195,7 @@ describe('a client that waits until all have applied', () => {
     const { digest } = sealed(id(1), list)
     await patient(harness)
     const commit = { type: 'commit', id: id(1), list, digest, leftMs: 1, wait: 'applied' } as const
-    for (const request of [60, 61, 61, 62]) harness.ask(commit, { request })
+    for (const request of [60, 61, 61, 62]) harness.request(commit, { request })
     acknowledgeAll(harness, [1])
     expect([60, 61, 62].map((request) => harness.decided(request).length)).toEqual([0, 1, 1])
   })
@@ -203,8 +203,8 @@ describe('a client that waits until all have applied', () => {
   test('receives a hazard instead, which is not a success (R16)', async () => {
     const harness = LeaderHarness.leading()
     const request = await patient(harness)
-    harness.speak(p, ack(p))
-    harness.speak(q, hazard())
+    harness.sendAs(p, ack(p))
+    harness.sendAs(q, hazard())
     await settled()
     const hazards = [{ participant: q, kind: 'effects-lost', note: 'gone' }]
     expect(harness.decided(request)).toEqual([{ kind: 'committed', applied: false, hazards }])
@@ -217,7 +217,7 @@ describe('a client that waits until all have applied', () => {
 describe('hazards', () => {
   test('keep a record unsettled though all acknowledge', async () => {
     const harness = inheriting(1)
-    harness.speak(p, hazard())
+    harness.sendAs(p, hazard())
     acknowledgeAll(harness, [1])
     await harness.clock.pass(10_000)
     expect(recordOf(harness.replica.space, id(1))).toMatchObject({ settled: false, hazards: [{ participant: p }] })
@@ -225,12 +225,12 @@ describe('hazards', () => {
 
   test.each([
     ['of another list', hazard(1, { digest: sealed(id(2), list).digest })],
-    ['that cannot meet this outcome', hazard(2)],
+    ['that does not contradict this outcome', hazard(2)],
     ['of an unknown transaction', hazard(9)],
   ])('a report %s costs no entry', async (_, report) => {
     const harness = inheriting(1)
     harness.replica.record(decision(id(2), 'aborted'))
-    harness.speak(p, report)
+    harness.sendAs(p, report)
     await settled()
     expect(harness.proposals('hazard')).toEqual([])
   })
@@ -238,7 +238,7 @@ describe('hazards', () => {
   test('the same report again costs no entry', async () => {
     const harness = inheriting(1)
     for (let times = 0; times < 3; times += 1) {
-      harness.speak(p, hazard())
+      harness.sendAs(p, hazard())
       await settled()
     }
     expect(harness.proposals('hazard')).toHaveLength(1)
@@ -248,15 +248,15 @@ describe('hazards', () => {
     const harness = inheriting(1)
     const noted = (): unknown[] => harness.take('hazardNoted').map(({ subject, message }) => [subject, message.kind])
     const report = hazard(1, { instance: instance(p) })
-    harness.speak(p, report)
+    harness.sendAs(p, report)
     expect(noted()).toEqual([])
     await settled()
-    harness.speak(p, report)
+    harness.sendAs(p, report)
     const to = [on.controlInstance(group, p, instance(p)), 'effects-lost']
     expect(noted()).toEqual([to, to])
-    harness.speak(p, hazard())
-    harness.speak(p, hazard(9, { instance: instance(p) }))
-    harness.speak(q, hazard(1, { instance: instance(q), digest: sealed(id(2), list).digest }))
+    harness.sendAs(p, hazard())
+    harness.sendAs(p, hazard(9, { instance: instance(p) }))
+    harness.sendAs(q, hazard(1, { instance: instance(q), digest: sealed(id(2), list).digest }))
     expect(noted()).toEqual([])
   })
 
@@ -265,14 +265,14 @@ describe('hazards', () => {
       const over = decision(id(1), 'aborted')
       replica.record({ ...over, branches: over.branches.map((branch) => ({ ...branch, vote: 'prepared' })) })
     })
-    harness.speak(q, ack(q, 1, { applied: 'aborted' }))
-    harness.speak(p, ack(p, 1, { applied: 'aborted' }))
+    harness.sendAs(q, ack(q, 1, { applied: 'aborted' }))
+    harness.sendAs(p, ack(p, 1, { applied: 'aborted' }))
     await harness.clock.pass(1_000)
     expect(recordOf(harness.replica.space, id(1))).toMatchObject({ settled: true })
-    told(harness)
-    harness.speak(p, hazard(1, { kind: 'aborted-met-committed' }))
+    sentOutcomes(harness)
+    harness.sendAs(p, hazard(1, { kind: 'aborted-met-committed' }))
     await settled()
-    expect(told(harness)).toHaveLength(2)
+    expect(sentOutcomes(harness)).toHaveLength(2)
     expect(unsettledCount(harness.replica.space, 10)).toBe(1)
   })
 })

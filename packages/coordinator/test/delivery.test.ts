@@ -16,9 +16,9 @@ function record(
   outcome: DecisionRecord['outcome'],
   votes: readonly DecisionRecord['branches'][number]['vote'][],
 ): DecisionRecord {
-  const made = decision(id(1), outcome, list)
-  const branches = made.branches.map((branch, place) => ({ ...branch, vote: votes[place] ?? 'unknown' }))
-  return { ...made, branches, settled: false, hazards: [] }
+  const base = decision(id(1), outcome, list)
+  const branches = base.branches.map((branch, position) => ({ ...branch, vote: votes[position] ?? 'unknown' }))
+  return { ...base, branches, settled: false, hazards: [] }
 }
 
 const committed = record('committed', ['prepared', 'read-only', 'prepared'])
@@ -31,7 +31,11 @@ const again = (participant: ParticipantName, at: InstanceId | undefined): Delive
   first: false,
 })
 
-const heard = (participant: ParticipantName, told = true): DeliveryEffect => ({ kind: 'heard', participant, told })
+const recipientDone = (participant: ParticipantName, wasSent = true): DeliveryEffect => ({
+  kind: 'recipientDone',
+  participant,
+  wasSent,
+})
 
 function wake(delivery: Delivery, nowMs: number, heldBack: readonly ParticipantName[] = []): DeliveryEffect[] {
   return advanceDelivery(delivery, { kind: 'woke', heldBack }, nowMs, timing)
@@ -48,9 +52,9 @@ describe('R8: the recipients of an outcome', () => {
     ['committed', ['prepared', 'read-only', 'prepared'], [p, s]],
     ['aborted', ['prepared', 'refused', 'unknown'], [p, s]],
     ['aborted', ['refused', 'refused', 'read-only'], []],
-  ] as const)('%s with the votes %o', (outcome, votes, told) => {
+  ] as const)('%s with the votes %o', (outcome, votes, recipients) => {
     const effects = wake(newDelivery(record(outcome, votes)), 0)
-    expect(effects.flatMap((effect) => (effect.kind === 'tell' ? [effect.participant] : []))).toEqual(told)
+    expect(effects.flatMap((effect) => (effect.kind === 'tell' ? [effect.participant] : []))).toEqual(recipients)
   })
 
   test('the instance that voted comes first, then any instance and that one alternate, with growing pauses', () => {
@@ -90,13 +94,13 @@ describe('a delivery from the store', () => {
     const delivery = newDelivery(committed, { waitingFor: [s], patient: true })
     expect(wake(delivery, 0)).toEqual([{ ...again(s, instance(s)), first: true }])
     expect(deliveryWakeAtMs(delivery)).toBe(timing.maxResendMs)
-    expect(acknowledge(delivery, s)).toEqual([heard(s), { kind: 'settled' }])
+    expect(acknowledge(delivery, s)).toEqual([recipientDone(s), { kind: 'settled' }])
   })
 
   test('skips participants that are held back, until the longest pause is over', () => {
     const delivery = newDelivery(committed)
     expect(wake(delivery, 0, [p])).toEqual([{ ...again(s, instance(s)), first: true }])
-    expect(acknowledge(delivery, s)).toEqual([heard(s)])
+    expect(acknowledge(delivery, s)).toEqual([recipientDone(s)])
     expect(deliveryWakeAtMs(delivery)).toBe(timing.maxResendMs)
     expect(wake(delivery, timing.maxResendMs)).toEqual([{ ...again(p, instance(p)), first: true }])
   })
@@ -104,7 +108,7 @@ describe('a delivery from the store', () => {
   test('accepts an acknowledgement of an outcome that an earlier leader sent', () => {
     const delivery = newDelivery(committed)
     wake(delivery, 0, [p])
-    expect(acknowledge(delivery, p)).toEqual([heard(p, false)])
+    expect(acknowledge(delivery, p)).toEqual([recipientDone(p, false)])
   })
 })
 
@@ -112,9 +116,9 @@ describe('acknowledgements', () => {
   test('settle the transaction once, when the last recipient has acknowledged', () => {
     const delivery = newDelivery(committed)
     wake(delivery, 0)
-    expect(acknowledge(delivery, p)).toEqual([heard(p)])
+    expect(acknowledge(delivery, p)).toEqual([recipientDone(p)])
     expect(acknowledge(delivery, p)).toEqual([])
-    expect(acknowledge(delivery, s)).toEqual([heard(s), { kind: 'settled' }])
+    expect(acknowledge(delivery, s)).toEqual([recipientDone(s), { kind: 'settled' }])
     expect(acknowledge(delivery, s)).toEqual([])
     expect(deliveryWakeAtMs(delivery)).toBeUndefined()
     expect(wake(delivery, 99_999)).toEqual([])
@@ -124,7 +128,7 @@ describe('acknowledgements', () => {
     ['of another list', p, { digest: otherDigest(id(2)) }],
     ['of the other outcome', p, { applied: 'aborted' }],
     ['of a branch that only read', q, {}],
-  ] as const)('%s count nothing', (_, participant, over) => {
+  ] as const)('%s are ignored', (_, participant, over) => {
     const delivery = newDelivery(committed)
     wake(delivery, 0)
     acknowledge(delivery, s)
@@ -147,32 +151,32 @@ describe('R7: a branch that holds only locks', () => {
     ...committed,
     branches: committed.branches.map((branch) => (branch.participant === p ? { ...branch, locksOnly: true } : branch)),
   }
-  const toldBy = (effects: readonly DeliveryEffect[]): readonly ParticipantName[] =>
+  const sentTo = (effects: readonly DeliveryEffect[]): readonly ParticipantName[] =>
     effects.flatMap((effect) => (effect.kind === 'tell' ? [effect.participant] : []))
 
   test('receives the commit once the branches with changes have acknowledged', () => {
     const delivery = newDelivery(guarded)
-    expect(toldBy(wake(delivery, 0))).toEqual([s])
-    expect(toldBy(acknowledge(delivery, s))).toEqual([p])
-    expect(acknowledge(delivery, p)).toEqual([heard(p), { kind: 'settled' }])
+    expect(sentTo(wake(delivery, 0))).toEqual([s])
+    expect(sentTo(acknowledge(delivery, s))).toEqual([p])
+    expect(acknowledge(delivery, p)).toEqual([recipientDone(p), { kind: 'settled' }])
   })
 
   test('waits only until the outcome is resent to a silent participant', () => {
     const delivery = newDelivery(guarded)
     wake(delivery, 0)
-    expect(toldBy(wake(delivery, 4_999))).toEqual([s])
-    expect(toldBy(wake(delivery, 5_000))).toContain(p)
+    expect(sentTo(wake(delivery, 4_999))).toEqual([s])
+    expect(sentTo(wake(delivery, 5_000))).toContain(p)
   })
 
   test('does not wait for a participant with a hazard, nor for an abort', () => {
     const delivery = newDelivery({ ...guarded, hazards: [{ participant: s, kind: 'effects-lost', note: 'gone' }] })
-    expect(toldBy(wake(delivery, 0))).toEqual([p, s])
-    expect(toldBy(wake(newDelivery({ ...guarded, outcome: 'aborted' }), 0))).toEqual([p, s])
+    expect(sentTo(wake(delivery, 0))).toEqual([p, s])
+    expect(sentTo(wake(newDelivery({ ...guarded, outcome: 'aborted' }), 0))).toEqual([p, s])
   })
 })
 
 describe('R16: hazards and their resolutions', () => {
-  const resolved = { by: 'alice', as: owner, because: 'mended', atMs: 1 }
+  const resolved = { by: 'alice', as: owner, because: 'repaired', atMs: 1 }
   const lost = { participant: p, kind: 'effects-lost', note: 'gone' } as const
   const marked = (delivery: Delivery, hazards: DecisionRecord['hazards']): DeliveryEffect[] =>
     advanceDelivery(delivery, { kind: 'marked', record: { ...committed, hazards } }, 0, timing)
@@ -191,7 +195,7 @@ describe('R16: hazards and their resolutions', () => {
     wake(delivery, 0)
     acknowledge(delivery, s)
     marked(delivery, [lost])
-    expect(marked(delivery, [{ ...lost, resolved }])).toEqual([heard(p), { kind: 'settled' }])
+    expect(marked(delivery, [{ ...lost, resolved }])).toEqual([recipientDone(p), { kind: 'settled' }])
     expect(marked(delivery, [{ ...lost, resolved }])).toEqual([])
     expect(deliveryWakeAtMs(delivery)).toBeUndefined()
   })
@@ -207,6 +211,6 @@ describe('R16: hazards and their resolutions', () => {
     const delivery = newDelivery(committed)
     wake(delivery, 0)
     acknowledge(delivery, p)
-    expect(advanceDelivery(delivery, { kind: 'hurried' }, 1, timing)).toEqual([again(s, undefined)])
+    expect(advanceDelivery(delivery, { kind: 'resendRequested' }, 1, timing)).toEqual([again(s, undefined)])
   })
 })

@@ -40,8 +40,8 @@ async function resting(harness: LeaderHarness): Promise<void> {
 
 async function refuse(harness: LeaderHarness, number: number, epoch: number): Promise<void> {
   const { digest } = sealed(id(number, { epoch }), list)
-  harness.ask({ type: 'commit', id: id(number, { epoch }), list, digest, leftMs: 5_000, wait: 'decided' })
-  harness.speak(p, { type: 'vote', id: id(number, { epoch }), digest, vote: refused(p) })
+  harness.request({ type: 'commit', id: id(number, { epoch }), list, digest, leftMs: 5_000, wait: 'decided' })
+  harness.sendAs(p, { type: 'vote', id: id(number, { epoch }), digest, vote: refused(p) })
   await settled()
 }
 
@@ -61,11 +61,11 @@ describe('R11: the epoch', () => {
   test.each([
     [
       'greets',
-      (harness: LeaderHarness) => harness.ask({ type: 'hello' }, { subject: on.hello('main' as never, owner) }),
+      (harness: LeaderHarness) => harness.request({ type: 'hello' }, { subject: on.hello('main' as never, owner) }),
     ],
     ['looks', (harness: LeaderHarness) => harness.look([id(1)])],
     ['decides', (harness: LeaderHarness) => refuse(harness, 1, 4)],
-  ] as const)('moves on after a message that %s, until the horizon has passed that', async (_, act) => {
+  ] as const)('advances after a message that %s, until the horizon has passed that epoch', async (_, act) => {
     const harness = leading()
     await resting(harness)
     const [epoch = 0] = position(harness)
@@ -128,8 +128,8 @@ describe('R11: deleting old records', () => {
     const oneShots = sealList([oneShot(p), oneShot(q)])
     const { digest } = sealed(id(1), oneShots)
     const message = { type: 'commit', id: id(1), list: oneShots, digest, leftMs: 5_000, wait: 'decided' } as const
-    harness.ask({ ...message, operations: [operations, operations] })
-    harness.speak(q, { type: 'vote', id: id(1), digest, vote: refused(q) })
+    harness.request({ ...message, operations: [operations, operations] })
+    harness.sendAs(q, { type: 'vote', id: id(1), digest, vote: refused(q) })
     await harness.clock.pass(2 * epochMs)
     expect(harness.take('outcome').length).toBeGreaterThan(2)
     await harness.clock.pass((1 + epochsForSweeps) * epochMs)
@@ -154,7 +154,7 @@ describe('R11: a commit behind the horizon', () => {
     const harness = leading()
     await resting(harness)
     harness.replica.unconfirmed = true
-    const request = harness.ask(commit)
+    const request = harness.request(commit)
     expect(harness.decided(request)).toEqual([])
     harness.replica.confirm()
     await settled()
@@ -167,7 +167,7 @@ describe('R11: a commit behind the horizon', () => {
     const harness = leading()
     await resting(harness)
     harness.replica.unconfirmed = true
-    const request = harness.ask(commit)
+    const request = harness.request(commit)
     harness.replica.depose()
     await settled()
     expect(harness.decided(request)).toEqual([])
@@ -176,16 +176,16 @@ describe('R11: a commit behind the horizon', () => {
   test('is answered from an existing record', async () => {
     const harness = leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
     await resting(harness)
-    expect(harness.decided(harness.ask(commit))).toMatchObject([{ kind: 'committed' }])
+    expect(harness.decided(harness.request(commit))).toMatchObject([{ kind: 'committed' }])
   })
 
   test('reports the result of the log if the horizon overtakes its decision', async () => {
     const harness = leading()
-    const request = harness.ask(commit)
+    const request = harness.request(commit)
     for (let times = 0; times < keptEpochs; times += 1)
       harness.replica.apply(encodeCommand({ kind: 'advance', keptEpochs }))
     for (const one of [p, q])
-      harness.speak(one, { type: 'vote', id: id(1), digest: commit.digest, vote: prepared(one) })
+      harness.sendAs(one, { type: 'vote', id: id(1), digest: commit.digest, vote: prepared(one) })
     await settled()
     expect(harness.decided(request)).toEqual([{ kind: 'expired' }])
     expect(harness.take('outcome')).toEqual([])
@@ -193,7 +193,7 @@ describe('R11: a commit behind the horizon', () => {
 
   test('a budget is cut to a third of the retention', () => {
     const harness = leading()
-    harness.ask({ ...commit, leftMs: 20 * 60_000 })
+    harness.request({ ...commit, leftMs: 20 * 60_000 })
     expect(harness.take('prepare').map(({ message }) => message.leftMs)).toEqual([epochMs, epochMs])
   })
 })

@@ -26,22 +26,22 @@ function commit(of: Commit['id'], branches = list): Commit {
   return { type: 'commit', id: of, list: branches, digest, leftMs: 10_000, wait: 'decided' }
 }
 
-/** One owner asks for more than the leader takes; returns the numbers of its requests. */
+/** One owner requests more than the leader takes; returns the numbers of its requests. */
 function flood(harness: LeaderHarness, listOf: (number: number) => BranchList = () => list): readonly number[] {
   return Array.from({ length: many }, (_, number) =>
-    harness.ask(commit(id(1_000 + number, { by: flooder }), listOf(number)), its),
+    harness.request(commit(id(1_000 + number, { by: flooder }), listOf(number)), its),
   )
 }
 
-/** Each time others: none of them has much to vote on. */
+/** Different participants each time, so that none has many votes to cast. */
 const strangers = (number: number): BranchList => calledList(participant(`a${number}`), participant(`b${number}`))
 
 /** Another one's transactions go on, one after another, and each is committed. */
 async function goesOn(harness: LeaderHarness, count = 10): Promise<void> {
   for (let number = 1; number <= count; number += 1) {
-    const request = harness.ask(commit(id(number)))
+    const request = harness.request(commit(id(number)))
     const { digest } = sealed(id(number), list)
-    for (const one of [p, q]) harness.speak(one, { type: 'vote', id: id(number), digest, vote: prepared(one) })
+    for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(number), digest, vote: prepared(one) })
     await settled()
     expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
   }
@@ -57,14 +57,14 @@ describe('only a sender with more than its share is refused', () => {
       'payments has not voted on 5 transactions of importer',
     ],
     ['of the memory that these take', { maxUnderwayBytes: 8_000 }, 'or 2000 bytes'],
-  ])('%s', async (_, settings, told, lists) => {
+  ])('%s', async (_, settings, expectedText, lists) => {
     const harness = LeaderHarness.leading(settings)
     const answers = flood(harness, lists).flatMap((request) => harness.decided(request))
     expect(answers.length).toBeGreaterThan(many / 2)
     for (const answer of answers) {
       expect(answer).toMatchObject({
         kind: 'refused',
-        reason: { code: reasonCodes.overloaded, retryable: true, message: expect.stringContaining(told) },
+        reason: { code: reasonCodes.overloaded, retryable: true, message: expect.stringContaining(expectedText) },
       })
     }
     await goesOn(harness)
@@ -83,7 +83,7 @@ test('a participant that inquires about more than can be resumed does not block 
     const of = id(1_000 + number)
     return { id: of, digest: sealed(of, list).digest, token: token(s) }
   })
-  harness.speak(s, { type: 'inquiry', instance: instance(s), branches })
+  harness.sendAs(s, { type: 'inquiry', instance: instance(s), branches })
   expect(harness.leader.commits.size).toBe(5)
   await goesOn(harness)
 })
@@ -93,7 +93,7 @@ test('a participant with too many unacknowledged outcomes of one owner still get
   const reason = { code: reasonCodes.clientAborted, message: 'Given up.', retryable: true }
   for (let number = 0; number < 5; number += 1) {
     const of = id(2_000 + number, { by: flooder })
-    harness.ask({ type: 'abort', id: of, list, digest: sealed(of, list).digest, reason }, its)
+    harness.request({ type: 'abort', id: of, list, digest: sealed(of, list).digest, reason }, its)
   }
   await settled()
   expect(flood(harness).flatMap((request) => harness.decided(request))).toHaveLength(many)

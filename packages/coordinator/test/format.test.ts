@@ -11,8 +11,8 @@ import { decision, id } from './samples.ts'
 const packr = new Packr({ useRecords: false })
 
 function apply(space: MemorySpace, ...commands: Parameters<typeof encodeCommand>[0][]): void {
-  for (const [place, command] of commands.entries()) {
-    decisions.apply(space, (place + 1) as LogIndex, encodeCommand(command))
+  for (const [position, command] of commands.entries()) {
+    decisions.apply(space, (position + 1) as LogIndex, encodeCommand(command))
   }
 }
 

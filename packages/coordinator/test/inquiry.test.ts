@@ -9,8 +9,8 @@ const digest = digestOf(id(1), list)
 const noHorizon = 0 as Epoch
 
 function record(outcome: DecisionRecord['outcome'], vote: DecidedBranch['vote'], settled = false): DecisionRecord {
-  const made = decision(id(1), outcome, list)
-  return { ...made, branches: made.branches.map((branch) => ({ ...branch, vote })), settled, hazards: [] }
+  const base = decision(id(1), outcome, list)
+  return { ...base, branches: base.branches.map((branch) => ({ ...branch, vote })), settled, hazards: [] }
 }
 
 describe('R8: the answer to the holder of a prepared branch', () => {
@@ -38,8 +38,8 @@ describe('R8: the answer to the holder of a prepared branch', () => {
     ['an abort without its vote', record('aborted', 'unknown'), mine, p, { answer: 'aborted', token: token(p) }],
     ['an abort that does not know it', record('aborted', 'unknown'), mine, s, { answer: 'aborted' }],
     ['an abort under another list', record('aborted', 'prepared'), other, p, { answer: 'discard' }],
-  ] as const)('%s', (_, of, held, asker, answer) => {
-    expect(answerHolder(of, noHorizon, asker, held)).toEqual({ ...held, ...answer })
+  ] as const)('%s', (_, of, held, requester, answer) => {
+    expect(answerHolder(of, noHorizon, requester, held)).toEqual({ ...held, ...answer })
   })
 
   test('is expired without a record behind the horizon, and otherwise the transaction must be resumed', () => {
@@ -53,8 +53,8 @@ describe('R8: the answer to the holder of a prepared branch', () => {
   })
 
   test('is released after a forced rollback, but only if there is no outcome (R13)', () => {
-    const answer = (of: DecisionRecord | undefined, held = mine, asker = p): unknown =>
-      answerHolder(of, 1 as Epoch, asker, held, () => true)
+    const answer = (of: DecisionRecord | undefined, held = mine, requester = p): unknown =>
+      answerHolder(of, 1 as Epoch, requester, held, () => true)
     expect(answer(undefined)).toEqual({ ...mine, answer: 'released' })
     expect(answer(record('committed', 'prepared'), other)).toEqual({ ...other, answer: 'released' })
     expect(answer(record('committed', 'prepared'))).toMatchObject({ answer: 'committed' })

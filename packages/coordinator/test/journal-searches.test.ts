@@ -7,17 +7,17 @@ const once = (n: number): TransactionId => id(n, { mark: 'once' })
 
 function search(harness: LeaderHarness, sought: TransactionId, searchMs = 1_000): number {
   const route = { subject: on.look(group, owner), inbox: on.inbox(owner, inboxToken(1)) }
-  return harness.ask({ type: 'look', ids: [sought], searchMs }, route)
+  return harness.request({ type: 'look', ids: [sought], searchMs }, route)
 }
 
 function report(harness: LeaderHarness, found: TransactionId): void {
-  harness.speak(p, { type: 'commitFound', id: found, digest: otherDigest(found), instance: instance(p) })
+  harness.sendAs(p, { type: 'commitFound', id: found, digest: otherDigest(found), instance: instance(p) })
 }
 
 const searched = (harness: LeaderHarness): TransactionId[] =>
   harness.take('announce').flatMap(({ message }) => message.search ?? [])
 
-test('R9: a search ends with the report of its own id, or without an outcome after one second at most', async () => {
+test('R9: a search ends with the report for its id, or without an outcome after one second at most', async () => {
   const harness = LeaderHarness.leading()
   const [first, second] = [search(harness, once(1)), search(harness, once(2), 60_000)]
   report(harness, once(1))
@@ -35,7 +35,7 @@ test('R9: a record that is written during a search takes precedence', () => {
   expect(harness.answers(request)).toMatchObject([{ found: [{ kind: 'recorded', outcome: 'aborted' }] }])
 })
 
-test('participants are not asked about a recorded id or an idempotency key, nor for a client of 0.3.0', () => {
+test('participants are not queried for a recorded id or an idempotency key, nor for a client of 0.3.0', () => {
   const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(decision(once(1), 'committed')))
   search(harness, once(1))
   search(harness, id(2, { mark: 'kept' }))

@@ -40,7 +40,7 @@ const verdict = namespace()
 export const on: ReturnType<typeof subjects> = subjects(verdict)
 export const replicaId: ReplicaId = 'r1' as ReplicaId
 
-/** Time that moves when the test says so. */
+/** A clock that the test advances. */
 export class ManualClock implements Clock {
   private time = 1_000
   private timers: { readonly atMs: number; readonly callback: () => void }[] = []
@@ -116,7 +116,10 @@ export class TestBus implements Bus {
     const tokens = message.subject.split('.')
     const matches = (filter: string): boolean => {
       const wanted = filter.split('.')
-      return wanted.length === tokens.length && wanted.every((token, place) => token === '*' || token === tokens[place])
+      return (
+        wanted.length === tokens.length &&
+        wanted.every((token, position) => token === '*' || token === tokens[position])
+      )
     }
     const handlers = [...this.handlers].flatMap(([filter, of]) => (matches(filter) ? [...of] : []))
     for (const handle of handlers) handle(message)
@@ -147,7 +150,7 @@ export class ScriptedReplica implements LeadingReplica {
   readonly transfers: (ReplicaId | undefined)[] = []
   /** Whether proposals wait for `release`. */
   held = false
-  /** Whether proposals are applied at once, but their proposer hears of it by `release` only. */
+  /** Whether proposals are applied at once, but their proposer gets the result only after `release`. */
   slow = false
   /** What proposals are rejected with, instead of being applied. */
   refusal: Error | undefined
@@ -180,7 +183,7 @@ export class ScriptedReplica implements LeadingReplica {
     return this.members
   }
 
-  /** The members are what the test says. */
+  /** The test sets the members. */
   changeMembership(change: MembershipChange): Promise<Membership> {
     this.changes.push(change)
     return this.refusal === undefined ? Promise.resolve(this.members) : Promise.reject(this.refusal)
@@ -219,7 +222,7 @@ export class ScriptedReplica implements LeadingReplica {
   }
 }
 
-/** A leader's settings, and what its group's manifest says. The group has the manifest's format, unless a replica is given that has another. */
+/** A leader's settings, and the fields of its group's manifest. The group has the manifest's format, unless a replica is given that has another. */
 export type HarnessSettings = Partial<CoordinatorSettings> & {
   readonly keptEpochs?: number
   readonly format?: number
@@ -255,7 +258,7 @@ export class LeaderHarness {
     const { bus, clock, replica } = this
     const world: World = { bus, clock, random: { bytes: (length) => new Uint8Array(length), fraction: () => 0 } }
     const instrumentation = new Instrumentation(replicaId, clock, gauges)
-    // What is read from a coordinator is read from none.
+    // The gauges belong to a coordinator, and the harness has none.
     instrumentation.stop()
     const observe = (event: CoordinatorEvent): void => {
       instrumentation.noticed(event)
@@ -279,7 +282,7 @@ export class LeaderHarness {
     })
   }
 
-  /** A leader that has just begun, with nothing said but its announcement. */
+  /** A leader that has just begun, and has sent only its announcement. */
   static leading(
     settings: HarnessSettings = {},
     before: (harness: LeaderHarness) => void = () => {},
@@ -291,8 +294,8 @@ export class LeaderHarness {
     return harness
   }
 
-  /** A client asks on a subject of the group's; returns the number of its request. */
-  ask(
+  /** Sends the request of a client to the group; returns the number of its request. */
+  request(
     message: Message,
     { subject = on.group(group, owner), inbox = on.inbox(owner, inboxToken(1)), request = 0 } = {},
   ): number {
@@ -302,25 +305,25 @@ export class LeaderHarness {
   }
 
   look(ids: readonly TransactionId[], as: OwnerName = owner): number {
-    return this.ask({ type: 'look', ids }, { subject: on.look(group, as), inbox: on.inbox(as, inboxToken(1)) })
+    return this.request({ type: 'look', ids }, { subject: on.look(group, as), inbox: on.inbox(as, inboxToken(1)) })
   }
 
   get operateSubject(): string {
     return on.operate(group, owner)
   }
 
-  /** An operator orders something. */
+  /** Sends the command of an operator. */
   order(of: TransactionId, order: Order, as: OwnerName = owner): number {
     const message = { type: 'operate', id: of, order } as const
-    return this.ask(message, { subject: on.operate(group, as), inbox: on.inbox(as, inboxToken(1)) })
+    return this.request(message, { subject: on.operate(group, as), inbox: on.inbox(as, inboxToken(1)) })
   }
 
-  /** A participant speaks. */
-  speak(participant: ParticipantName, message: Message): void {
-    this.say(on.vote(group, participant), message)
+  /** Sends a message as this participant. */
+  sendAs(participant: ParticipantName, message: Message): void {
+    this.publish(on.vote(group, participant), message)
   }
 
-  say(subject: string, message: Message): void {
+  publish(subject: string, message: Message): void {
     this.bus.bring({ subject, payload: encodePacket({ request: 0, message }), replyTo: undefined })
   }
 
@@ -339,7 +342,7 @@ export class LeaderHarness {
       .map(({ message }) => message as Answer)
   }
 
-  /** What the answers to a commit or abort say, but for what it cost. */
+  /** The answers to a commit or abort, without their cost. */
   decided(request: number): unknown[] {
     return this.answers(request).map((message) => {
       if (message.type !== 'decided') return message

@@ -46,7 +46,7 @@ function withoutList(number: number, over: Partial<HeldBranch> = {}): HeldBranch
 }
 
 function inquire(harness: LeaderHarness, ...branches: HeldBranch[]): void {
-  harness.speak(p, { type: 'inquiry', instance: instance(p), branches })
+  harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches })
 }
 
 const inquiryAnswers = (harness: LeaderHarness): unknown[] =>
@@ -74,7 +74,7 @@ describe('R15: accepted messages', () => {
 
   test('a hello is answered with the current description of the group', () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask({ type: 'hello' }, { subject: on.hello('main' as never, owner) })
+    const request = harness.request({ type: 'hello' }, { subject: on.hello('main' as never, owner) })
     expect(harness.answers(request)).toEqual([
       { type: 'welcome', group, replicas: [replicaId], epoch: 1, horizon: 0, retentionMs: 3_600_000, format: 3 },
     ])
@@ -86,23 +86,23 @@ describe('R15: accepted messages', () => {
     { type: 'vote', id: id(1), digest: otherDigest(id(1)), vote: prepared(p) },
   ])('a leader refuses a $type request', (message) => {
     const harness = LeaderHarness.leading()
-    expect(harness.answers(harness.ask(message))).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
+    expect(harness.answers(harness.request(message))).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
   })
 
   test('a client cannot vote on any subject', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask({ type: 'commit', ...sealedCommit(), leftMs: 1_000, wait: 'decided' })
+    harness.request({ type: 'commit', ...sealedCommit(), leftMs: 1_000, wait: 'decided' })
     const { digest } = sealed(id(1), list)
-    for (const one of [p, q]) harness.ask({ type: 'vote', id: id(1), digest, vote: prepared(one) })
+    for (const one of [p, q]) harness.request({ type: 'vote', id: id(1), digest, vote: prepared(one) })
     await settled()
     expect(harness.replica.proposed).toEqual([])
   })
 
   test('a participant votes for itself only', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask({ type: 'commit', ...sealedCommit(), leftMs: 1_000, wait: 'decided' })
+    harness.request({ type: 'commit', ...sealedCommit(), leftMs: 1_000, wait: 'decided' })
     const { digest } = sealed(id(1), list)
-    for (const one of [p, q]) harness.speak(p, { type: 'vote', id: id(1), digest, vote: prepared(one) })
+    for (const one of [p, q]) harness.sendAs(p, { type: 'vote', id: id(1), digest, vote: prepared(one) })
     await settled()
     expect(harness.replica.proposed).toEqual([])
   })
@@ -247,7 +247,7 @@ describe('R6: resuming a transaction after an inquiry', () => {
     expect(inquiryAnswers(harness)).toEqual(['pending'])
     expect(harness.take('prepare').map(({ message }) => message.leftMs)).toEqual([5_000, 5_000])
     const { digest } = sealed(id(1), list)
-    for (const one of [p, q]) harness.speak(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
+    for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
     await settled()
     expect(harness.take('outcome').map(({ message }) => message.outcome)).toEqual(['committed', 'committed'])
     expect(harness.proposals('decide')[0]?.decision.actor).toEqual({ kind: 'holder', participant: p })
@@ -272,9 +272,9 @@ describe('R6: resuming a transaction after an inquiry', () => {
   test('the votes decide if the owner returns meanwhile', async () => {
     const harness = LeaderHarness.leading()
     inquire(harness, withoutList(1))
-    const request = harness.ask({ type: 'commit', ...sealedCommit(), leftMs: 9_000, wait: 'decided' })
+    const request = harness.request({ type: 'commit', ...sealedCommit(), leftMs: 9_000, wait: 'decided' })
     const { digest } = sealed(id(1), list)
-    for (const one of [p, q]) harness.speak(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
+    for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
     await settled()
     expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
   })
@@ -338,7 +338,7 @@ describe('an unusable message', () => {
       .tuple(fc.constantFrom(...packets), fc.array(fc.tuple(fc.nat(400), fc.nat(255)), { minLength: 1, maxLength: 6 }))
       .map(([packet, changes]) => {
         const bytes = Uint8Array.from(packet)
-        for (const [place, byte] of changes) bytes[place % bytes.length] = byte
+        for (const [position, byte] of changes) bytes[position % bytes.length] = byte
         return bytes
       })
       .filter((bytes) => !isReadable(bytes))
@@ -347,12 +347,12 @@ describe('an unusable message', () => {
         fc.array(fc.tuple(fc.constantFrom(...subjects), fc.oneof(damaged, fc.uint8Array()))),
         async (all) => {
           const harness = LeaderHarness.leading()
-          const request = harness.ask(
+          const request = harness.request(
             { type: 'commit', ...sealedCommit(), leftMs: 9_000, wait: 'decided' },
             { request: 99 },
           )
           for (const [subject, payload] of all) harness.bus.bring({ subject, payload, replyTo: inbox })
-          for (const one of [p, q]) harness.speak(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
+          for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
           await settled()
           expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
         },

@@ -49,7 +49,7 @@ export class Log {
   }
 }
 
-/** The transactions that arbitrary logs are about: of two epochs, few of them, so that their commands meet. */
+/** The transactions that arbitrary logs are about: of two epochs, few of them, so that their commands collide. */
 export const numbers: readonly number[] = [1, 2, 3, 4]
 
 export function numbered(number: number): TransactionId {
@@ -74,9 +74,9 @@ export const olderCommands: fc.Arbitrary<Command> = fc.oneof(
       ),
     })
     .map(({ of, outcome, list, votes }) => {
-      const made = decision(of, outcome, list)
-      const branches = made.branches.map((branch, place) => ({ ...branch, vote: votes[place] ?? 'unknown' }))
-      return { kind: 'decide' as const, decision: { ...made, branches } }
+      const created = decision(of, outcome, list)
+      const branches = created.branches.map((branch, position) => ({ ...branch, vote: votes[position] ?? 'unknown' }))
+      return { kind: 'decide' as const, decision: { ...created, branches } }
     }),
   fc.array(ids, { maxLength: 3 }).map((settled) => ({ kind: 'settled' as const, ids: settled })),
   fc.integer({ min: 1, max: 3 }).map((keptEpochs) => ({ kind: 'advance' as const, keptEpochs })),
@@ -96,7 +96,7 @@ export const olderCommands: fc.Arbitrary<Command> = fc.oneof(
   }),
 )
 
-/** What participants and operators say of stores. */
+/** Commands of participants and operators about stores. */
 const storeCommands: fc.Arbitrary<Command> = fc
   .record({ participant: fc.constantFrom(p, q), mark: fc.constantFrom(token(p), token(q), token(s)) })
   .chain(({ participant, mark }) =>
@@ -110,7 +110,7 @@ const storeCommands: fc.Arbitrary<Command> = fc
 export const commands: fc.Arbitrary<Command> = fc.oneof(
   { arbitrary: olderCommands, weight: 5 },
   { arbitrary: storeCommands, weight: 1 },
-  { arbitrary: fc.array(ids, { maxLength: 3 }).map((heard) => ({ kind: 'heard' as const, ids: heard })), weight: 1 },
+  { arbitrary: fc.array(ids, { maxLength: 3 }).map((aborts) => ({ kind: 'heard' as const, ids: aborts })), weight: 1 },
   {
     arbitrary: fc.record({ kind: fc.constant('ended' as const), id: ids, participant: fc.constantFrom(p, q, s) }),
     weight: 1,

@@ -25,9 +25,9 @@ test('a group retains settled transactions for an hour, unless its manifest sets
 })
 
 test('a new group has the newest format, and a manifest without a format, as from 0.1.0, means the first', () => {
-  const made = makeManifest('main', replicas, random)
-  expect(made.format).toBe(newestFormat)
-  const { format: _, ...older } = made
+  const created = makeManifest('main', replicas, random)
+  expect(created.format).toBe(newestFormat)
+  const { format: _, ...older } = created
   expect(parseManifest(JSON.stringify(older))).toEqual(older)
 })
 

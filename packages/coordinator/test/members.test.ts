@@ -14,7 +14,7 @@ function stageOfThree() {
 }
 
 async function ordered(harness: LeaderHarness, change: 'add' | 'promote' | 'remove' | 'lead', replica: string) {
-  const request = harness.ask({ type: 'reconfigure', change, replica }, operators)
+  const request = harness.request({ type: 'reconfigure', change, replica }, operators)
   await settled()
   return harness.answers(request)
 }
@@ -35,7 +35,7 @@ describe('a change of membership by an operator', () => {
   test.each([
     ['promote', joined],
     ['remove', 'r2'],
-  ] as const)('by %s', async (change, replica) => {
+  ] as const)('is carried out for %s', async (change, replica) => {
     const harness = stageOfThree()
     expect(await ordered(harness, change, replica)).toEqual([{ type: 'reconfigured', ...three }])
     expect(harness.replica.changes).toEqual([{ kind: change, replica }])
@@ -52,7 +52,7 @@ describe('a change of membership by an operator', () => {
     ['promote', 'r2', 'alreadyVoter'],
     ['remove', 'r9', 'notMember'],
     ['lead', replicaId, undefined],
-  ] as const)('but %s of %s is so already: the same order twice is one', async (change, replica, why) => {
+  ] as const)('is reported as done if %s of %s was applied before', async (change, replica, why) => {
     const harness = stageOfThree()
     harness.replica.refusal = why && new MembershipError(why)
     const [answer] = await ordered(harness, change, replica)
@@ -66,9 +66,9 @@ describe('a change of membership by an operator', () => {
     ['add', joined],
     ['promote', 'r2'],
     ['remove', 'r9'],
-  ] as const)('and no reply says that %s of %s is done before it is committed', async (change, replica) => {
+  ] as const)('is not reported as done before %s of %s is committed', async (change, replica) => {
     const harness = stageOfThree()
-    // The log has it from the same order, heard before: another leader may not have it.
+    // The log has it from an earlier copy of the command: another leader may not have it.
     harness.replica.refusal = new MembershipError('changeUnderWay')
     expect(await ordered(harness, change, replica)).toEqual([])
     expect(await ordered(harness, 'remove', 'r3')).toMatchObject([
@@ -84,7 +84,7 @@ describe('a change of membership by an operator', () => {
 
   test('is accepted only on the subject for operators', async () => {
     const harness = stageOfThree()
-    const request = harness.ask({ type: 'reconfigure', change: 'remove', replica: 'r2' })
+    const request = harness.request({ type: 'reconfigure', change: 'remove', replica: 'r2' })
     await settled()
     expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
     expect(harness.replica.changes).toEqual([])
@@ -130,17 +130,20 @@ test.each([
   ['what is so already', 'remove', 'r9', new MembershipError('notMember')],
   ['what the log refuses', 'promote', 'r9', new MembershipError('notLearner')],
   ['an id that was used', 'add', replicaId, undefined],
-] as const)('a leader that may be replaced says nothing of %s before it knows', async (_, change, replica, error) => {
-  const harness = stageOfThree()
-  harness.replica.refusal = error
-  harness.replica.unconfirmed = true
-  const request = harness.ask({ type: 'reconfigure', change, replica }, operators)
-  await settled()
-  expect(harness.answers(request)).toEqual([])
-  harness.replica.confirm()
-  await settled()
-  expect(harness.answers(request)).toHaveLength(1)
-})
+] as const)(
+  'a leader that may be replaced does not report %s before a leadership check',
+  async (_, change, replica, error) => {
+    const harness = stageOfThree()
+    harness.replica.refusal = error
+    harness.replica.unconfirmed = true
+    const request = harness.request({ type: 'reconfigure', change, replica }, operators)
+    await settled()
+    expect(harness.answers(request)).toEqual([])
+    harness.replica.confirm()
+    await settled()
+    expect(harness.answers(request)).toHaveLength(1)
+  },
+)
 
 test('but gets no reply from a leader that lost its leadership, because the next leader may have applied it', async () => {
   const harness = stageOfThree()
@@ -152,6 +155,6 @@ test('clients of 0.1.0 receive as many replicas as they can read, voters first',
   const harness = stageOfThree()
   const learners = ['r5', 'r6', 'r7', 'r8', 'r9'] as ReplicaId[]
   harness.replica.members = { voters: three.voters, learners }
-  const request = harness.ask({ type: 'hello' }, { subject: on.hello('main' as never, owner) })
+  const request = harness.request({ type: 'hello' }, { subject: on.hello('main' as never, owner) })
   expect(harness.answers(request)).toMatchObject([{ replicas: [...three.voters, ...learners].slice(0, 7) }])
 })

@@ -35,7 +35,7 @@ export class MemorySpace implements StateSpace {
   }
 }
 
-/** The space of a group that nothing was recorded in yet: of the newest format, as new groups are, unless said. */
+/** The space of a group that nothing was recorded in yet: of the newest format, as new groups are, by default. */
 export function newGroup(format: number = newestFormat): MemorySpace {
   const space = new MemorySpace()
   raiseFormat(space, format, newestFormat)

@@ -25,11 +25,11 @@ async function counted(name: string): Promise<unknown[]> {
 
 test('votes are counted by participant and kind, and refusals by the codes that the protocol defines', async () => {
   const harness = LeaderHarness.leading()
-  harness.ask(commit(1))
+  harness.request(commit(1))
   vote(harness, p)
   vote(harness, q, { kind: 'busy', instance: instance(q), found: 'underway' })
   vote(harness, q, refused(q, 'lock-timeout'))
-  harness.ask(commit(2))
+  harness.request(commit(2))
   vote(harness, p, prepared(p), 2)
   vote(harness, q, refused(q, 'insufficient-funds'), 2)
   vote(harness, q, refused(q), 9)
@@ -43,19 +43,19 @@ test('votes are counted by participant and kind, and refusals by the codes that 
 
 test('decisions are counted by outcome and cause, and the waiting time of the owner is measured', async () => {
   const harness = LeaderHarness.leading()
-  harness.ask(commit(1))
+  harness.request(commit(1))
   await harness.clock.pass(10)
-  harness.ask(commit(1))
+  harness.request(commit(1))
   await harness.clock.pass(10)
   await voteAll(harness)
-  harness.ask(commit(2))
+  harness.request(commit(2))
   vote(harness, q, refused(q), 2)
   await settled()
-  harness.ask(commit(3))
+  harness.request(commit(3))
   for (const one of [p, q]) vote(harness, one, readOnly(one), 3)
-  harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [held(4)] })
+  harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held(4)] })
   await voteAll(harness, 4)
-  harness.ask(abort(5))
+  harness.request(abort(5))
   await settled()
   expect(await counted('verdict.coordinator.decisions')).toEqual([
     [{ 'verdict.outcome': 'committed' }, 2],
@@ -81,12 +81,12 @@ test('decisions are counted by outcome and cause, and the waiting time of the ow
 
 test('hazards are counted, once each', async () => {
   const harness = LeaderHarness.leading()
-  harness.ask(commit(1))
+  harness.request(commit(1))
   await voteAll(harness)
   const { digest } = sealed(id(1), calledList(p, q))
   const report: HazardReport = { type: 'hazard', id: id(1), digest, kind: 'effects-lost', note: 'gone' }
   for (let times = 0; times < 2; times += 1) {
-    harness.speak(p, report)
+    harness.sendAs(p, report)
     await settled()
   }
   expect(await counted('verdict.coordinator.hazards')).toEqual([
@@ -96,13 +96,13 @@ test('hazards are counted, once each', async () => {
 
 test('only refusals for lack of capacity are counted, by the name of the limit', async () => {
   const byNumber = LeaderHarness.leading({ maxUnderway: 1 })
-  byNumber.ask(commit(1))
-  byNumber.ask(commit(1))
-  byNumber.ask(commit(2))
-  byNumber.speak(p, { type: 'inquiry', instance: instance(p), branches: [held(1), held(3), held(4)] })
+  byNumber.request(commit(1))
+  byNumber.request(commit(1))
+  byNumber.request(commit(2))
+  byNumber.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held(1), held(3), held(4)] })
   const byBytes = LeaderHarness.leading({ maxUnderwayBytes: 1 })
-  byBytes.ask(commit(1))
-  byBytes.ask(commit(2))
+  byBytes.request(commit(1))
+  byBytes.request(commit(2))
   expect(await counted('verdict.limit.refusals')).toEqual([
     [{ 'verdict.limit': 'maxUnderway' }, 2],
     [{ 'verdict.limit': 'maxUnderwayBytes' }, 1],
@@ -149,7 +149,7 @@ test('ids are in no metric, however many went through', async () => {
   const harness = LeaderHarness.leading()
   for (let number = 1; number <= 50; number += 1) {
     const list = calledList(p, q)
-    harness.ask(commit(number, { list, digest: sealed(id(number), list).digest }))
+    harness.request(commit(number, { list, digest: sealed(id(number), list).digest }))
     for (const one of [p, q]) vote(harness, one, prepared(one), number, list)
   }
   await settled()

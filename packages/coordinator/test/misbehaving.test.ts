@@ -6,22 +6,22 @@ import { calledList, group, id, instance, otherDigest, p, prepared, q, s, sealed
 const list = calledList(p, q)
 const { digest } = sealed(id(1), list)
 
-function ask(harness: LeaderHarness): number {
-  return harness.ask({ type: 'commit', id: id(1), list, digest, leftMs: 2_000, wait: 'decided' })
+function requestCommit(harness: LeaderHarness): number {
+  return harness.request({ type: 'commit', id: id(1), list, digest, leftMs: 2_000, wait: 'decided' })
 }
 
 function vote(harness: LeaderHarness, of: typeof p, cast: Vote = prepared(of), under = digest): void {
-  harness.speak(of, { type: 'vote', id: id(1), digest: under, vote: cast })
+  harness.sendAs(of, { type: 'vote', id: id(1), digest: under, vote: cast })
 }
 
 /** A vote as a participant of another release would send it, or one that was damaged. */
-function misspeak(harness: LeaderHarness, of: typeof p, change: (bytes: Uint8Array) => void): void {
+function sendCorrupted(harness: LeaderHarness, of: typeof p, change: (bytes: Uint8Array) => void): void {
   const payload = encodePacket({ request: 0, message: { type: 'vote', id: id(1), digest, vote: prepared(of) } })
   change(payload)
   harness.bus.bring({ subject: on.vote(group, of), payload, replyTo: undefined })
 }
 
-const complaints = (harness: LeaderHarness) => harness.events.filter(({ kind }) => kind === 'unusableMessage')
+const warnings = (harness: LeaderHarness) => harness.events.filter(({ kind }) => kind === 'unusableMessage')
 
 describe('an abort because a vote was unreadable', () => {
   test.each([
@@ -29,9 +29,9 @@ describe('an abort because a vote was unreadable', () => {
     ['damaged on its way', (bytes: Uint8Array) => bytes.set([0xff], bytes.length - 1), 'malformed-message', true],
   ] as const)('names the participant: %s', async (_, change, code, retryable) => {
     const harness = LeaderHarness.leading()
-    const request = ask(harness)
+    const request = requestCommit(harness)
     vote(harness, p)
-    misspeak(harness, q, change)
+    sendCorrupted(harness, q, change)
     await harness.clock.pass(2_000)
     expect(harness.decided(request)).toMatchObject([
       {
@@ -44,13 +44,13 @@ describe('an abort because a vote was unreadable', () => {
         },
       },
     ])
-    expect(complaints(harness)).toMatchObject([{ sender: q }])
+    expect(warnings(harness)).toMatchObject([{ sender: q }])
   })
 
   test('names the silent participant instead if the vote arrived later', async () => {
     const harness = LeaderHarness.leading()
-    const request = ask(harness)
-    misspeak(harness, q, (bytes) => bytes.set([2]))
+    const request = requestCommit(harness)
+    sendCorrupted(harness, q, (bytes) => bytes.set([2]))
     vote(harness, q)
     await harness.clock.pass(2_000)
     expect(harness.decided(request)).toMatchObject([{ kind: 'aborted', reason: { code: 'budget-spent' } }])
@@ -62,24 +62,24 @@ describe('an invalid message is reported with its sender, and changes nothing:',
     ['a vote on another list', (harness) => vote(harness, q, prepared(q), otherDigest(id(1))), q],
     ['a vote of a participant that takes no part', (harness) => vote(harness, s), s],
     ['a vote for another opening', (harness) => vote(harness, q, prepared(q, { token: token(q, 7) })), q],
-    ['what no participant says', (harness) => harness.speak(q, { type: 'hello' }), q],
-  ])('%s', async (_, speak, sender) => {
+    ['a message that no participant sends', (harness) => harness.sendAs(q, { type: 'hello' }), q],
+  ])('%s', async (_, send, sender) => {
     const harness = LeaderHarness.leading()
-    const request = ask(harness)
-    speak(harness)
-    expect(complaints(harness)).toMatchObject([{ sender }])
+    const request = requestCommit(harness)
+    send(harness)
+    expect(warnings(harness)).toMatchObject([{ sender }])
     for (const one of [p, q]) vote(harness, one)
     await settled()
     expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
-    expect(complaints(harness)).toHaveLength(1)
+    expect(warnings(harness)).toHaveLength(1)
   })
 
   test('an acknowledgement of another list', async () => {
     const harness = LeaderHarness.leading()
-    ask(harness)
+    requestCommit(harness)
     for (const one of [p, q]) vote(harness, one)
     await settled()
-    harness.speak(q, { type: 'ack', id: id(1), digest: otherDigest(id(1)), instance: instance(q), applied: 'aborted' })
-    expect(complaints(harness)).toMatchObject([{ sender: q }])
+    harness.sendAs(q, { type: 'ack', id: id(1), digest: otherDigest(id(1)), instance: instance(q), applied: 'aborted' })
+    expect(warnings(harness)).toMatchObject([{ sender: q }])
   })
 })

@@ -16,7 +16,7 @@ const abort = { kind: 'abort', by: 'alice', because: 'orders is down for good' }
 const resolve = { kind: 'resolve', participant: p, by: 'alice', because: 'written again by hand' } as const
 
 function commitOf(harness: LeaderHarness, of: TransactionId = id(1)): number {
-  return harness.ask({
+  return harness.request({
     type: 'commit',
     id: of,
     list,
@@ -37,10 +37,10 @@ function committing(harness: LeaderHarness): void {
 describe('R16: a forced abort', () => {
   test('of a pending commit is recorded with its author and reason, and sent to owner, operator and participants', async () => {
     const harness = LeaderHarness.leading()
-    const asked = commitOf(harness)
+    const request = commitOf(harness)
     const ordered = harness.order(id(1), abort, ops)
     await settled()
-    expect(harness.decided(asked)).toMatchObject([
+    expect(harness.decided(request)).toMatchObject([
       { kind: 'aborted', reason: { code: 'operator-aborted', message: abort.because, retryable: false } },
     ])
     const actor = { kind: 'operator', by: 'alice', as: ops }
@@ -55,7 +55,7 @@ describe('R16: a forced abort', () => {
     harness.replica.held = true
     commitOf(harness)
     const { digest } = sealed(id(1), list)
-    for (const one of [p, q]) harness.speak(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
+    for (const one of [p, q]) harness.sendAs(one, { type: 'vote', id: id(1), digest, vote: prepared(one) })
     const ordered = harness.order(id(1), abort)
     harness.replica.release()
     await settled()
@@ -72,12 +72,12 @@ describe('R16: a forced abort', () => {
 
   test('of an idempotency key whose commit was not requested prevents any later commit', async () => {
     const harness = LeaderHarness.leading()
-    const kept = id(1, { mark: 'kept' })
-    const ordered = harness.order(kept, abort)
+    const idempotencyKey = id(1, { mark: 'kept' })
+    const ordered = harness.order(idempotencyKey, abort)
     await settled()
     expect(harness.answers(ordered)).toMatchObject([{ done: 'recorded', found: { outcome: 'aborted', settled: true } }])
-    const asked = commitOf(harness, kept)
-    expect(harness.decided(asked)).toMatchObject([{ kind: 'aborted', reason: { code: 'operator-aborted' } }])
+    const request = commitOf(harness, idempotencyKey)
+    expect(harness.decided(request)).toMatchObject([{ kind: 'aborted', reason: { code: 'operator-aborted' } }])
     expect(harness.take('prepare')).toEqual([])
   })
 
@@ -96,7 +96,7 @@ describe('R16: a forced abort', () => {
   test('of a resumed transaction, with or without a list, is recorded for the known branch', async () => {
     const harness = LeaderHarness.leading()
     const { digest } = sealed(id(1), list)
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [{ id: id(1), digest, token: token(p) }] })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [{ id: id(1), digest, token: token(p) }] })
     harness.order(id(1), abort)
     await settled()
     expect(recordOf(harness.replica.space, id(1))).toMatchObject({
@@ -109,7 +109,7 @@ describe('R16: a forced abort', () => {
   test('of another group’s transaction is refused, and so is a message that is not a command', () => {
     const harness = LeaderHarness.leading()
     expect(harness.answers(harness.order(foreignId(1), abort))).toMatchObject([{ type: 'failure' }])
-    const look = harness.ask(
+    const look = harness.request(
       { type: 'look', ids: [id(1)] },
       { subject: on.operate(group, ops), inbox: on.inbox(ops, 'a'.repeat(20) as never) },
     )
@@ -120,7 +120,7 @@ describe('R16: a forced abort', () => {
   test('is accepted only on the subject for operators, not from a client that may commit', () => {
     const harness = LeaderHarness.leading()
     const message = { type: 'operate', id: id(1), order: abort } as const
-    expect(harness.answers(harness.ask(message))).toMatchObject([{ type: 'failure' }])
+    expect(harness.answers(harness.request(message))).toMatchObject([{ type: 'failure' }])
     expect(harness.replica.proposed).toEqual([])
   })
 })
@@ -128,14 +128,14 @@ describe('R16: a forced abort', () => {
 describe('R16: a resolution', () => {
   test('of a hazard is recorded with its author, reason and time, and settles a transaction that waits for no other participant', async () => {
     const harness = LeaderHarness.leading({}, committing)
-    harness.speak(q, {
+    harness.sendAs(q, {
       type: 'ack',
       id: id(1),
       digest: sealed(id(1), list).digest,
       instance: instance(q),
       applied: 'committed',
     })
-    harness.speak(p, hazard())
+    harness.sendAs(p, hazard())
     await settled()
     const ordered = harness.order(id(1), resolve, ops)
     await settled()
@@ -153,7 +153,7 @@ describe('R16: a resolution', () => {
 
   test('of a branch that never acknowledged ends the waiting for it', async () => {
     const harness = LeaderHarness.leading({}, committing)
-    harness.speak(q, {
+    harness.sendAs(q, {
       type: 'ack',
       id: id(1),
       digest: sealed(id(1), list).digest,
@@ -189,7 +189,7 @@ describe('R16: a resolution', () => {
   test.each([
     ['a transaction that is not decided', id(2), p],
     ['a participant that is not in it', id(1), s],
-  ] as const)('of %s is none', async (_, of, participant) => {
+  ] as const)('of %s has no effect', async (_, of, participant) => {
     const harness = LeaderHarness.leading({}, committing)
     const ordered = harness.order(of, { ...resolve, participant })
     await settled()
@@ -218,17 +218,17 @@ describe('R13, R16: a branch in quarantine', () => {
     harness: LeaderHarness,
     digest = sealed(id(1), calledList(p)).digest,
   ): Promise<InquiryAnswer['answers']> => {
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [{ id: id(1), digest, token: token(p) }] })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [{ id: id(1), digest, token: token(p) }] })
     await settled()
     return harness.take('inquiryAnswer').flatMap(({ message }) => message.answers)
   }
 
   test('is released by an operator, but only if its participant has reported that it holds it', async () => {
     const harness = LeaderHarness.leading({}, committing)
-    harness.speak(q, report('quarantined'))
-    harness.speak(p, report('failing'))
+    harness.sendAs(q, report('quarantined'))
+    harness.sendAs(p, report('failing'))
     for (const one of [p, q]) {
-      harness.speak(one, {
+      harness.sendAs(one, {
         type: 'ack',
         id: id(1),
         digest: sealed(id(1), list).digest,
@@ -240,7 +240,7 @@ describe('R13, R16: a branch in quarantine', () => {
     expect(harness.answers(harness.order(id(1), resolve))).toEqual([])
     await settled()
     expect(await inquire(harness)).toMatchObject([{ answer: 'discard' }])
-    harness.speak(p, report('quarantined'))
+    harness.sendAs(p, report('quarantined'))
     const ordered = harness.order(id(1), resolve)
     await settled()
     expect(harness.answers(ordered)).toMatchObject([{ done: 'released', found: { outcome: 'committed' } }])

@@ -38,22 +38,22 @@ function whySpent(events: readonly CommitEvent[], atMs = 2_000): string | undefi
   return effect?.kind === 'propose' ? effect.decision.reason?.message : undefined
 }
 
-function asked(list: BranchList, ordered = false): CommitEvent {
-  const what = { ...sealed(id(1), list), ordered }
-  return { kind: 'asked', sealed: what, endsAtMs: 2_000, begunAtMs: -500, trace: undefined }
+function commitRequested(list: BranchList, ordered = false): CommitEvent {
+  const sealedList = { ...sealed(id(1), list), ordered }
+  return { kind: 'asked', sealed: sealedList, endsAtMs: 2_000, begunAtMs: -500, trace: undefined }
 }
 
 describe('the reason of a timeout has the budget and the state of the silent participants, and', () => {
   test('names the unfinished operations, but not the participants that voted', () => {
     const shots = sealList([oneShot(p), oneShot(q)])
     const { digest } = sealed(id(1), shots)
-    expect(whySpent([asked(shots), { kind: 'voted', participant: p, digest, vote: prepared(p) }])).toBe(
+    expect(whySpent([commitRequested(shots), { kind: 'voted', participant: p, digest, vote: prepared(p) }])).toBe(
       `Not all have voted within the budget of 2500 ms (budgetMs): ${q} was not done with debit.`,
     )
   })
 
   test('has the age of the transaction if the request arrived after the end of a budget that the group does not know', () => {
-    const late = { ...asked(calledList(p)), endsAtMs: 0 } as CommitEvent
+    const late = { ...commitRequested(calledList(p)), endsAtMs: 0 } as CommitEvent
     expect(whySpent([late], 10)).toBe(
       `Not all have voted within the budget (budgetMs), which was over when the group was asked for the commit, 510 ms after the transaction began: ${p} did not answer.`,
     )
@@ -62,7 +62,7 @@ describe('the reason of a timeout has the budget and the state of the silent par
   test('mentions a lock timeout, which an earlier copy may have caused', () => {
     const shots = sealList([oneShot(p), oneShot(q)])
     const { digest } = sealed(id(1), shots)
-    const events: CommitEvent[] = [asked(shots), { kind: 'woke' }, { kind: 'woke' }]
+    const events: CommitEvent[] = [commitRequested(shots), { kind: 'woke' }, { kind: 'woke' }]
     const refusal: CommitEvent = { kind: 'voted', participant: p, digest, vote: refused(p, 'lock-timeout') }
     const commit = newCommit(id(1), false)
     for (const [nowMs, event] of [...events, refusal].entries()) advanceCommit(commit, event, nowMs * 600, timing)
@@ -74,15 +74,15 @@ describe('the reason of a timeout has the budget and the state of the silent par
   test('distinguishes unreachable participants from those that did not reply', () => {
     const none: CommitEvent = { kind: 'unreachable', participant: p, instance: undefined }
     const named: CommitEvent = { ...none, instance: instance(p) }
-    expect(whySpent([asked(calledList(p, q)), named, none])).toMatch(
+    expect(whySpent([commitRequested(calledList(p, q)), named, none])).toMatch(
       new RegExp(`: ${p} could not be reached: .*; ${q} did not answer`),
     )
     // It was found by its own name.
-    expect(whySpent([asked(calledList(p, q)), none])).toContain(`: ${p} did not answer; ${q} did not answer`)
+    expect(whySpent([commitRequested(calledList(p, q)), none])).toContain(`: ${p} did not answer; ${q} did not answer`)
   })
 
   test('names participants that got no prepare because earlier ones had not voted', () => {
-    const ordered = asked(sealList([oneShot(p), oneShot(q), oneShot(s)]), true)
+    const ordered = commitRequested(sealList([oneShot(p), oneShot(q), oneShot(s)]), true)
     expect(whySpent([ordered])).toMatch(/not done with debit; .* was not asked yet; .* was not asked yet\./)
   })
 
@@ -92,6 +92,6 @@ describe('the reason of a timeout has the budget and the state of the silent par
     const held: CommitEvent = { kind: 'held', holder, list: undefined, endsAtMs: 2_000, trace: undefined }
     expect(whySpent([held])).toContain('within the time of 2000 ms in which a group ends what a client has left')
     expect(whySpent([held, { ...held, list }])).toContain('within the time of 2000 ms')
-    expect(whySpent([held, asked(list)])).toContain('within the budget of 2500 ms (budgetMs)')
+    expect(whySpent([held, commitRequested(list)])).toContain('within the budget of 2500 ms (budgetMs)')
   })
 })

@@ -20,9 +20,9 @@ test('incomplete results are not stored, because no reply could use them', () =>
 test('the oldest results are dropped when there are too many', () => {
   const recent = new RecentResults(10_000)
   for (let number = 1; number <= 100; number += 1) recent.keep(id(number), whole)
-  const kept = Array.from({ length: 100 }, (_, place) => recent.get(id(place + 1)) !== undefined)
-  expect(kept.indexOf(true)).toBeGreaterThan(50)
-  expect(kept.lastIndexOf(false)).toBe(kept.indexOf(true) - 1)
+  const isRetained = Array.from({ length: 100 }, (_, position) => recent.get(id(position + 1)) !== undefined)
+  expect(isRetained.indexOf(true)).toBeGreaterThan(50)
+  expect(isRetained.lastIndexOf(false)).toBe(isRetained.indexOf(true) - 1)
 })
 
 test('stored results do not change with the message that carried them', () => {

@@ -26,12 +26,12 @@ describe('R16: decisions of operators', () => {
 
   test('an abort that names no branch covers every list, and is settled at once', () => {
     const log = new Log()
-    const kept = id(1, { mark: 'kept' })
-    const applied = log.decide(abortOfAll(kept))
+    const idempotencyKey = id(1, { mark: 'kept' })
+    const applied = log.decide(abortOfAll(idempotencyKey))
     expect(applied).toMatchObject({ kind: 'recorded', record: { outcome: 'aborted', settled: true, actor: operator } })
-    const record = recordOf(log.space, kept)
-    expect(record && isRecordOf(record, decision(kept, 'committed').digest)).toBe(true)
-    expect(log.decide(decision(kept, 'committed'))).toEqual(applied)
+    const record = recordOf(log.space, idempotencyKey)
+    expect(record && isRecordOf(record, decision(idempotencyKey, 'committed').digest)).toBe(true)
+    expect(log.decide(decision(idempotencyKey, 'committed'))).toEqual(applied)
   })
 
   test('an abort without branches needs an idempotency key, because any other id may be decided without the group', () => {
@@ -39,10 +39,12 @@ describe('R16: decisions of operators', () => {
   })
 
   test('a decision without branches is accepted only from an operator, and only as an abort', () => {
-    const kept = id(1, { mark: 'kept' })
-    const byOwner: Decision = { ...abortOfAll(kept), actor: { kind: 'owner' } }
+    const idempotencyKey = id(1, { mark: 'kept' })
+    const byOwner: Decision = { ...abortOfAll(idempotencyKey), actor: { kind: 'owner' } }
     expect(new Log().decide(byOwner)).toMatchObject({ kind: 'malformed' })
-    expect(new Log().decide({ ...abortOfAll(kept), outcome: 'committed' })).toMatchObject({ kind: 'malformed' })
+    expect(new Log().decide({ ...abortOfAll(idempotencyKey), outcome: 'committed' })).toMatchObject({
+      kind: 'malformed',
+    })
   })
 
   test('a resolution ends the alarm and lets the record settle, and leaves the outcome as it is', () => {
@@ -91,7 +93,7 @@ describe('R16: decisions of operators', () => {
     ['a settled transaction', id(1), p],
     ['a branch that is not listed', id(2), s],
     ['a transaction that is not decided', id(3), p],
-  ] as const)('there is nothing to resolve of %s', (_, of, participant) => {
+  ] as const)('there is nothing to resolve for %s', (_, of, participant) => {
     const log = new Log()
     log.decide(decision(id(1), 'committed'))
     log.apply({ kind: 'settled', ids: [id(1)] })
@@ -115,11 +117,11 @@ describe('R16: decisions of operators', () => {
     const log = new Log()
     log.advance(1)
     log.apply({ kind: 'release', id: id(1), participant: p, resolution })
-    const keptFor = Array.from({ length: 4 }, () => {
+    const retainedFor = Array.from({ length: 4 }, () => {
       log.advance(3)
       return isRollbackForced(log.space, id(1), p)
     })
-    expect(keptFor).toEqual([true, true, false, false])
+    expect(retainedFor).toEqual([true, true, false, false])
     expect([log.space.list('released/', 9), log.space.list('releases/', 9)]).toEqual([[], []])
     expect(hasMoreToDelete(log.space)).toBe(false)
   })

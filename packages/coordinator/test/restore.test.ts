@@ -51,9 +51,9 @@ function restored(...committed: number[]): LeaderHarness {
   })
 }
 
-function ask(harness: LeaderHarness, participant: ParticipantName, of = lost) {
+function inquire(harness: LeaderHarness, participant: ParticipantName, of = lost) {
   const branches = [{ id: of, digest: sealed(of, list).digest, token: token(participant) }]
-  harness.speak(participant, { type: 'inquiry', instance: instance(participant), branches })
+  harness.sendAs(participant, { type: 'inquiry', instance: instance(participant), branches })
 }
 
 function answers(harness: LeaderHarness): unknown[] {
@@ -62,20 +62,24 @@ function answers(harness: LeaderHarness): unknown[] {
 
 function sweep(harness: LeaderHarness, participant: ParticipantName, of = lost) {
   const rows = [{ id: of, digest: sealed(of, list).digest, token: token(participant) }]
-  harness.speak(participant, { type: 'sweep', instance: instance(participant), rows })
+  harness.sendAs(participant, { type: 'sweep', instance: instance(participant), rows })
 }
 
 function forget(replica: ScriptedReplica): void {
   for (let times = 0; times < 2 * keptEpochs; times += 1) replica.apply(encodeCommand({ kind: 'advance', keptEpochs }))
 }
 
-async function kept(harness: LeaderHarness, participant: ParticipantName, of = lost): Promise<string | undefined> {
+async function sweepAnswer(
+  harness: LeaderHarness,
+  participant: ParticipantName,
+  of = lost,
+): Promise<string | undefined> {
   sweep(harness, participant, of)
   await settled()
   return harness.take('sweepAnswer')[0]?.message.answers[0]?.answer
 }
 
-const told = (harness: LeaderHarness): string[] =>
+const sentOutcomes = (harness: LeaderHarness): string[] =>
   harness.take('outcome').map(({ subject, message }) => `${message.outcome} ${subject.split('.')[4]}`)
 
 describe('R13: a restored group', () => {
@@ -104,7 +108,7 @@ describe('R13: a restored group', () => {
   })
 
   test.each(['committed', 'aborted'] as const)(
-    'does not send again what was %s before the backup, and has it for a participant that returns after any time',
+    'does not resend a transaction that was %s before the backup, and retains it for a participant that returns after any time',
     async (outcome) => {
       const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => {
         replica.record(decision(id(1), outcome))
@@ -114,9 +118,9 @@ describe('R13: a restored group', () => {
       expect(unsettledCount(harness.replica.space, 10)).toBe(0)
       forget(harness.replica)
       await harness.clock.pass(defaultSettings.maxResendMs)
-      expect(told(harness)).toEqual([])
+      expect(sentOutcomes(harness)).toEqual([])
       const branches = [{ id: id(1), digest: decision(id(1), outcome).digest, token: token(p) }]
-      harness.speak(p, { type: 'inquiry', instance: instance(p), branches })
+      harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches })
       await settled()
       expect(answers(harness)).toEqual([outcome])
     },
@@ -128,10 +132,10 @@ describe('R13: a restored group', () => {
       replica.apply(encodeCommand({ ...restoring, rowsSinceMs: decision(id(1), 'committed').decidedAtMs }, 2))
     })
     await settled()
-    expect(told(harness)).toEqual([`committed ${p}`, `committed ${q}`])
+    expect(sentOutcomes(harness)).toEqual([`committed ${p}`, `committed ${q}`])
     harness.replica.apply(encodeCommand({ kind: 'settled', ids: [id(1)] }))
-    // It may be told once more, by a message that was under way for long.
-    expect(await kept(harness, p, id(1))).toBe('kept')
+    // It may be sent once more, by a delayed message.
+    expect(await sweepAnswer(harness, p, id(1))).toBe('kept')
   })
 
   test('lets participants delete the rows of settled transactions despite the record, so that millions are not swept repeatedly', async () => {
@@ -140,7 +144,7 @@ describe('R13: a restored group', () => {
       replica.apply(encodeCommand({ kind: 'settled', ids: [id(1)] }))
       replica.apply(restore)
     })
-    expect(await kept(harness, p, id(1))).toBe('forgotten')
+    expect(await sweepAnswer(harness, p, id(1))).toBe('forgotten')
     expect(recordOf(harness.replica.space, id(1))).toMatchObject({ outcome: 'committed' })
   })
 
@@ -148,22 +152,22 @@ describe('R13: a restored group', () => {
     const harness = restored(1)
     const { digest: of } = decision(id(1), 'committed')
     const lostThere = { type: 'hazard', id: id(1), digest: of, kind: 'effects-lost', note: 'gone' } as const
-    harness.speak(p, { ...lostThere, instance: instance(p) })
+    harness.sendAs(p, { ...lostThere, instance: instance(p) })
     await harness.clock.pass(defaultSettings.hazardResendMs)
     expect(recordOf(harness.replica.space, id(1))).toMatchObject({
       hazards: [{ participant: p, kind: 'effects-lost' }],
     })
-    expect(told(harness)).toEqual([])
+    expect(sentOutcomes(harness)).toEqual([])
   })
 
   test('answers an inquiry from the backup, but gives no outcome that the backup may lack', async () => {
     const harness = restored(1)
     const known = decision(id(1), 'committed')
     const branches = [{ id: id(1), digest: known.digest, token: token(p) }]
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches })
     await settled()
     expect(answers(harness)).toEqual(['committed'])
-    ask(harness, p)
+    inquire(harness, p)
     await settled()
     expect(answers(harness)).toEqual(['pending'])
     expect(harness.take('prepare')).toEqual([])
@@ -176,8 +180,8 @@ describe('R13: a restored group', () => {
       replica.apply(encodeCommand({ ...restoring, rowsSinceMs: 0, later }, 2))
       replica.apply(encodeCommand({ ...restoring, rowsSinceMs: 0, skippedEpochs: 0 }, 2))
     })
-    ask(harness, p)
-    ask(harness, p, id(51))
+    inquire(harness, p)
+    inquire(harness, p, id(51))
     await settled()
     expect(answers(harness)).toEqual(['pending', 'pending'])
     expect(harness.leader.unaccounted.list(10)).toEqual([
@@ -192,8 +196,8 @@ describe('R13: a restored group', () => {
   test('shows the participants that hold no branch, if a holder has the list', async () => {
     const harness = restored()
     const branches = [{ id: lost, digest, token: token(p), list }]
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches })
-    ask(harness, q)
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches })
+    inquire(harness, q)
     await settled()
     expect(harness.leader.unaccounted.list(10)).toEqual([{ id: lost, heldBy: [p, q], missing: [s], ageMs: 0 }])
   })
@@ -205,32 +209,32 @@ describe('R13: a restored group', () => {
       forget(replica)
       replica.apply(restore)
     })
-    ask(harness, p, id(1))
+    inquire(harness, p, id(1))
     await settled()
     expect(harness.leader.unaccounted.list(10)).toMatchObject([{ id: id(1), heldBy: [p], mayBeForgotten: true }])
   })
 
   test('commits everywhere what one participant has committed', async () => {
     const harness = restored()
-    ask(harness, p)
-    ask(harness, q)
+    inquire(harness, p)
+    inquire(harness, q)
     sweep(harness, s)
     await settled()
     expect(recordOf(harness.replica.space, lost)).toMatchObject({
       ...{ outcome: 'committed', digest, settled: false },
       actor: { kind: 'holder', participant: s },
     })
-    expect(told(harness)).toEqual([`committed ${p}`, `committed ${q}`])
+    expect(sentOutcomes(harness)).toEqual([`committed ${p}`, `committed ${q}`])
     expect(harness.leader.unaccounted.list(10)).toEqual([])
   })
 
   test('records each commit that a row proves, so that the row may be deleted and a late holder still gets the outcome', async () => {
     const harness = restored()
-    expect(await kept(harness, s)).toBe('forgotten')
+    expect(await sweepAnswer(harness, s)).toBe('forgotten')
     expect(harness.events).not.toContainEqual(expect.objectContaining({ kind: 'recovered' }))
     forget(harness.replica)
     harness.bus.sent.length = 0
-    ask(harness, q)
+    inquire(harness, q)
     await settled()
     const [answer] = harness.take('inquiryAnswer')
     expect(answer?.message.answers).toMatchObject([{ answer: 'committed', token: token(q) }])
@@ -239,13 +243,13 @@ describe('R13: a restored group', () => {
   test('records no hazard for a row that it allowed the participant to delete', async () => {
     const harness = restored()
     const known = [q, s]
-    for (const participant of known) expect(await kept(harness, participant)).toBe('forgotten')
+    for (const participant of known) expect(await sweepAnswer(harness, participant)).toBe('forgotten')
     const lostAt = (participant: ParticipantName): void =>
-      harness.speak(participant, {
+      harness.sendAs(participant, {
         ...{ type: 'hazard', id: lost, digest, kind: 'effects-lost', note: 'gone' },
         instance: instance(participant),
       })
-    // One of its instances has held the branch in mind, and asks.
+    // One of its instances still has the branch in memory, and inquires.
     for (const participant of known) lostAt(participant)
     await settled()
     expect(recordOf(harness.replica.space, lost)).toMatchObject({ hazards: [] })
@@ -274,9 +278,9 @@ describe('R13: a restored group', () => {
   test('lets no participant delete a row that proves a commit before that is recorded', async () => {
     const harness = restored()
     harness.replica.refusal = new Error('overloaded')
-    expect(await kept(harness, s)).toBeUndefined()
+    expect(await sweepAnswer(harness, s)).toBeUndefined()
     harness.replica.refusal = undefined
-    expect(await kept(harness, s)).toBe('forgotten')
+    expect(await sweepAnswer(harness, s)).toBe('forgotten')
   })
 
   test('confirms a hazard only once it has a record of the transaction', async () => {
@@ -289,12 +293,12 @@ describe('R13: a restored group', () => {
       note: 'gone',
       instance: instance(p),
     } as const
-    harness.speak(p, report)
+    harness.sendAs(p, report)
     await settled()
     expect(harness.take('hazardNoted')).toEqual([])
     sweep(harness, s)
     await settled()
-    harness.speak(p, report)
+    harness.sendAs(p, report)
     await settled()
     expect(harness.take('hazardNoted')).toHaveLength(1)
     expect(recordOf(harness.replica.space, lost)).toMatchObject({ hazards: [{ participant: p, kind: 'effects-lost' }] })
@@ -308,7 +312,7 @@ describe('R13: a restored group', () => {
       replica.apply(restore)
       expect(replica.apply(encodeCommand({ kind: 'release', id: id(51), ...order }))).toEqual({ kind: 'done' })
     })
-    ask(harness, p)
+    inquire(harness, p)
     await settled()
     expect(answers(harness)).toEqual(['released'])
   })
@@ -317,8 +321,8 @@ describe('R13: a restored group', () => {
     'lets an operator %s a remaining transaction, once the participants have had time to report a commit',
     async (kind) => {
       const harness = restored()
-      ask(harness, p)
-      ask(harness, q)
+      inquire(harness, p)
+      inquire(harness, q)
       const partly = kind === 'commit' ? { partly: true as const } : {}
       const order = () => harness.order(lost, { kind, by: 'alice', because: 'the receipt says so', ...partly })
       const early = order()
@@ -329,7 +333,7 @@ describe('R13: a restored group', () => {
       await settled()
       const outcome = kind === 'commit' ? 'committed' : 'aborted'
       expect(harness.answers(late)).toMatchObject([{ done: 'recorded', found: { outcome, actor: { by: 'alice' } } }])
-      expect(told(harness)).toEqual([`${outcome} ${p}`, `${outcome} ${q}`])
+      expect(sentOutcomes(harness)).toEqual([`${outcome} ${p}`, `${outcome} ${q}`])
     },
   )
 
@@ -337,14 +341,14 @@ describe('R13: a restored group', () => {
     const harness = restored()
     const hold = (participant: ParticipantName): void => {
       const branches = [{ id: lost, digest, token: token(participant), list }]
-      harness.speak(participant, { type: 'inquiry', instance: instance(participant), branches })
+      harness.sendAs(participant, { type: 'inquiry', instance: instance(participant), branches })
     }
     const commit = async (): Promise<unknown> => {
       const request = harness.order(lost, { kind: 'commit', by: 'alice', because: 'the receipt says so' })
       await settled()
       return harness.answers(request).map((answer) => answer.type === 'operated' && answer.done)
     }
-    ask(harness, p) // without the list the other participants are unknown
+    inquire(harness, p) // without the list the other participants are unknown
     await harness.clock.pass(defaultSettings.evidenceMs)
     expect(await commit()).toEqual(['partial'])
     hold(p)
@@ -356,7 +360,7 @@ describe('R13: a restored group', () => {
 
   test('does not wait for the holders of a transaction, whatever other commits they report', async () => {
     const harness = restored()
-    ask(harness, p)
+    inquire(harness, p)
     await harness.clock.pass(defaultSettings.evidenceMs)
     sweep(harness, p, id(52))
     await settled()
@@ -367,7 +371,7 @@ describe('R13: a restored group', () => {
 
   test('lets no operator decide while participants still report commits, because this one may be among the next', async () => {
     const harness = restored()
-    ask(harness, p)
+    inquire(harness, p)
     await harness.clock.pass(defaultSettings.evidenceMs)
     sweep(harness, s, id(52))
     await settled()
@@ -379,10 +383,10 @@ describe('R13: a restored group', () => {
 
   test('does not commit by hand if several lists are held, because at most one of them had all votes', async () => {
     const harness = restored()
-    ask(harness, p)
+    inquire(harness, p)
     const other = sealed(lost, calledList(q, s)).digest
     const branches = [{ id: lost, digest: other, token: token(q) }]
-    harness.speak(q, { type: 'inquiry', instance: instance(q), branches })
+    harness.sendAs(q, { type: 'inquiry', instance: instance(q), branches })
     await harness.clock.pass(defaultSettings.evidenceMs)
     const request = harness.order(lost, { kind: 'commit', by: 'alice', because: 'it looked right' })
     await settled()
@@ -458,7 +462,7 @@ test('R13: a group that is restored from the store of a killed replica shows its
       ...decision(id(52), 'committed').branches,
       { participant: logParticipant, vote: 'prepared', token: token(p) },
     ] as const
-    const many = Array.from({ length: 600 }, (_, place) => id(100 + place))
+    const many = Array.from({ length: 600 }, (_, position) => id(100 + position))
     const decide = (of: TransactionId, outcome: Outcome): Command => ({
       kind: 'decide',
       decision: decision(of, outcome),
@@ -470,7 +474,11 @@ test('R13: a group that is restored from the store of a killed replica shows its
       decide(id(51), 'aborted'),
       {
         ...{ kind: 'decideUnder', decision: { ...decision(id(52), 'committed'), branches }, clockUs },
-        steps: [changed, refused].map((place) => ({ kind: 'put', place, value: encodePayload(1, 'A value') })),
+        steps: [changed, refused].map((position) => ({
+          kind: 'put',
+          place: position,
+          value: encodePayload(1, 'A value'),
+        })),
       },
       { kind: 'enter', owner, inbox: 'there', ttlMs: 10_000, clockUs },
       { kind: 'act', session, n: 1, deeds: [{ kind: 'set', place: limit, value }], clockUs: 2_000 },
@@ -483,11 +491,11 @@ test('R13: a group that is restored from the store of a killed replica shows its
       },
       ...many.map((of) => decide(of, 'committed')),
     ]
-    const entries = commands.map((command, place): Entry => {
+    const entries = commands.map((command, position): Entry => {
       return {
         kind: 'command',
         term: 1 as Term,
-        index: (place + 1) as LogIndex,
+        index: (position + 1) as LogIndex,
         command: encodeCommand(command, newestFormat),
       }
     })
@@ -515,7 +523,7 @@ test('R13: a group that is restored from the store of a killed replica shows its
 
 test('a group that was not restored commits nothing by hand, and resumes a transaction after an inquiry', async () => {
   const harness = LeaderHarness.leading()
-  ask(harness, p)
+  inquire(harness, p)
   await harness.clock.pass(defaultSettings.evidenceMs)
   const request = harness.order(lost, { kind: 'commit', by: 'alice', because: 'it looked right' })
   await settled()

@@ -10,7 +10,13 @@ import {
   type StoredRecord,
   unsettledCount,
 } from '../src/core/machine/records.ts'
-import { epochOf, hasMoreToDelete, horizonOf, keptSince, maxForgottenPerEntry } from '../src/core/machine/retention.ts'
+import {
+  epochOf,
+  hasMoreToDelete,
+  horizonOf,
+  maxForgottenPerEntry,
+  retainedSinceField,
+} from '../src/core/machine/retention.ts'
 import { Log, numbered, numbers, olderCommands, raisedLogs, resolution } from './log.ts'
 import { decision, id, p, q, unheard } from './samples.ts'
 
@@ -26,7 +32,7 @@ function passAborts(log: Log): readonly TransactionId[] {
   return Array.from({ length: keptEpochs + epochsForSweeps }).flatMap(() => forgotten(log))
 }
 
-/** Whether a record is still needed: by a participant that holds a branch of it, or by an operator who has to resolve a hazard. */
+/** Whether a record is still needed: by a participant that holds a branch of it, or by an operator that has to resolve a hazard. */
 function isNeeded({ outcome, branches, settled, hazards, form = 1, ended = [], heard }: StoredRecord): boolean {
   if (hazards.some(isOpen)) return true
   if (form === 1) {
@@ -178,18 +184,18 @@ describe('R11: a record is retained', () => {
     const decided = new Map<TransactionId, number>()
     for (let epoch = 1; epoch <= 4 * keptEpochs; epoch += 1) {
       // Of all ages that can be decided still.
-      for (let made = horizonOf(log.space) + 1; made <= epoch; made += 1) {
-        const own = id(100 * epoch + made, { epoch: made })
+      for (let idEpoch = horizonOf(log.space) + 1; idEpoch <= epoch; idEpoch += 1) {
+        const own = id(100 * epoch + idEpoch, { epoch: idEpoch })
         log.decide(decision(own, 'committed'))
         log.apply({ kind: 'settled', ids: [own] })
         decided.set(own, epoch)
       }
       const gone = forgotten(log).map((each) => decided.get(each) ?? 0)
-      const { keptSince: since = 0 } = keptSince(log.space)
+      const { keptSince: since = 0 } = retainedSinceField(log.space)
       expect(gone.filter((each) => each >= since)).toEqual([])
       if (gone.length > 0) expect(Math.max(...gone)).toBe(since - 1)
     }
-    expect(keptSince(new Log(firstFormat).space)).toEqual({})
+    expect(retainedSinceField(new Log(firstFormat).space)).toEqual({})
   })
 
   test('a little longer if it is an abort, because services sweep their old rows once the horizon has moved', () => {
@@ -299,7 +305,7 @@ describe('R11: in every log', () => {
   })
 })
 
-/** The last epoch that a record is kept for. */
+/** The last epoch that a record is retained for. */
 function epochIn({ id: of, epoch = parseId(of).epoch, form = 1, outcome }: StoredRecord): number {
   return form > 1 && outcome === 'aborted' ? epoch + epochsForSweeps : epoch
 }

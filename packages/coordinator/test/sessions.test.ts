@@ -21,26 +21,34 @@ const stock = makeKey('lock', 'stock')
 const other = makeKey('lock', 'other')
 
 async function enter(harness: LeaderHarness, ttlMs = 10_000, process?: string): Promise<Revision> {
-  const request = harness.ask({ type: 'enter', ttlMs, ...(process !== undefined && { process }) })
+  const request = harness.request({ type: 'enter', ttlMs, ...(process !== undefined && { process }) })
   await settled()
   const [answer] = harness.answers(request)
   if (answer?.type !== 'entered') throw new Error(`expected a session, not ${answer?.type}`)
   return answer.session
 }
 
-async function act(harness: LeaderHarness, session: Revision, n: number, ...deeds: SessionOperation[]) {
-  const request = harness.ask({ type: 'act', session, n, deeds })
+async function act(harness: LeaderHarness, session: Revision, n: number, ...operations: SessionOperation[]) {
+  const request = harness.request({ type: 'act', session, n, deeds: operations })
   await settled()
   return harness.answers(request)
 }
 
-async function claim(harness: LeaderHarness, session: Revision, { n = 1, place = stock as Key, quick = false } = {}) {
-  const [answer] = await act(harness, session, n, { kind: 'claim', place, permits: 1, ...(quick && { quick: true }) })
+async function claim(
+  harness: LeaderHarness,
+  session: Revision,
+  { n = 1, place: key = stock as Key, quick = false } = {},
+) {
+  const [answer] = await act(harness, session, n, {
+    kind: 'claim',
+    place: key,
+    permits: 1,
+    ...(quick && { quick: true }),
+  })
   return (answer?.type === 'acted' && answer.done[0]?.token) || (0 as Revision)
 }
 
-const isThere = (harness: LeaderHarness, place: Key = stock): boolean =>
-  claimsOf(harness.replica.space, place).length > 0
+const isThere = (harness: LeaderHarness, key: Key = stock): boolean => claimsOf(harness.replica.space, key).length > 0
 
 /** Time passes in which the process does nothing: its timers come late. */
 function stall(clock: ManualClock, ms: number): void {
@@ -49,7 +57,7 @@ function stall(clock: ManualClock, ms: number): void {
 }
 
 /** The bus reports for each probe that it had no receiver. */
-async function unheardFor(harness: LeaderHarness, ms: number): Promise<void> {
+async function disconnectFor(harness: LeaderHarness, ms: number): Promise<void> {
   for (let passed = 0; passed < ms; passed += 50) {
     for (const { options } of harness.take('stayed')) options?.onNoResponders?.()
     await harness.clock.pass(50)
@@ -66,8 +74,8 @@ test('waiting clients and watchers learn which process of an owner holds a key',
   await claim(harness, await enter(harness, 10_000, 'host-3, pid 17'))
   const token = await claim(harness, await enter(harness))
   const [waits, looks] = [
-    harness.ask({ type: 'await', place: stock, token, now: true }),
-    harness.ask({ type: 'view', place: stock }),
+    harness.request({ type: 'await', place: stock, token, now: true }),
+    harness.request({ type: 'view', place: stock }),
   ]
   await settled()
   expect(harness.answers(waits)).toMatchObject([{ is: 'waiting', behind: 'checkout (host-3, pid 17) holds it' }])
@@ -75,24 +83,24 @@ test('waiting clients and watchers learn which process of an owner holds a key',
 })
 
 describe('a claim that its client releases', () => {
-  const letGo = (harness: LeaderHarness, session: Revision, token: Revision): number =>
-    harness.ask({ type: 'stay', session, releases: [{ place: stock, token }] })
-  const told = (harness: LeaderHarness, request: number): unknown[] =>
+  const releaseClaim = (harness: LeaderHarness, session: Revision, token: Revision): number =>
+    harness.request({ type: 'stay', session, releases: [{ place: stock, token }] })
+  const released = (harness: LeaderHarness, request: number): unknown[] =>
     harness.answers(request).map((answer) => answer.type === 'stayed' && answer.released)
 
   test('is gone for later claims and views, though the log has it a moment later', async () => {
     const harness = LeaderHarness.leading()
     const [session, next] = [await enter(harness), await enter(harness)]
     const token = await claim(harness, session)
-    const request = letGo(harness, session, token)
-    expect([told(harness, request), isThere(harness)]).toEqual([[], true])
+    const request = releaseClaim(harness, session, token)
+    expect([released(harness, request), isThere(harness)]).toEqual([[], true])
     const [answer] = await act(harness, next, 1, { kind: 'claim', place: stock, permits: 1 })
     expect(answer).toMatchObject({ done: [{ holds: true }] })
-    expect(told(harness, request)).toEqual([true])
+    expect(released(harness, request)).toEqual([true])
 
     const [held] = claimsOf(harness.replica.space, stock)
-    letGo(harness, next, held?.token ?? (0 as Revision))
-    const looking = harness.ask({ type: 'view', place: stock })
+    releaseClaim(harness, next, held?.token ?? (0 as Revision))
+    const looking = harness.request({ type: 'view', place: stock })
     await settled()
     expect(harness.answers(looking)).toMatchObject([{ occupants: [] }])
   })
@@ -101,11 +109,11 @@ describe('a claim that its client releases', () => {
     const harness = LeaderHarness.leading()
     const session = await enter(harness)
     const token = await claim(harness, session)
-    letGo(harness, session, token)
-    const steps = encodeLogOperations([{ kind: 'hold', place: stock, token }])
-    const list = sealList([logBranch('called', steps)])
-    const commit = { type: 'commit', id: id(1), list, digest: digestOf(id(1), list), steps } as const
-    const request = harness.ask({ ...commit, leftMs: 1_000, wait: 'decided' })
+    releaseClaim(harness, session, token)
+    const logOperations = encodeLogOperations([{ kind: 'hold', place: stock, token }])
+    const list = sealList([logBranch('called', logOperations)])
+    const commit = { type: 'commit', id: id(1), list, digest: digestOf(id(1), list), steps: logOperations } as const
+    const request = harness.request({ ...commit, leftMs: 1_000, wait: 'decided' })
     await settled()
     expect(harness.answers(request)).toMatchObject([{ answer: { kind: 'aborted', reason: { code: 'lease-lost' } } }])
   })
@@ -113,7 +121,7 @@ describe('a claim that its client releases', () => {
   test('is recorded alone after 5 ms, and at once where a client waits', async () => {
     const harness = LeaderHarness.leading()
     const session = await enter(harness)
-    letGo(harness, session, await claim(harness, session))
+    releaseClaim(harness, session, await claim(harness, session))
     await harness.clock.pass(4)
     expect(isThere(harness)).toBe(true)
     await harness.clock.pass(1)
@@ -121,7 +129,7 @@ describe('a claim that its client releases', () => {
 
     const token = await claim(harness, session, { n: 2 })
     await claim(harness, await enter(harness))
-    letGo(harness, session, token)
+    releaseClaim(harness, session, token)
     await settled()
     expect(claimsOf(harness.replica.space, stock)).toHaveLength(1)
   })
@@ -131,30 +139,30 @@ describe('a claim that its client releases', () => {
     const session = await enter(harness)
     const token = await claim(harness, session)
     harness.replica.refusal = new Error('overloaded')
-    const request = letGo(harness, session, token)
-    const looking = harness.ask({ type: 'view', place: stock })
+    const request = releaseClaim(harness, session, token)
+    const looking = harness.request({ type: 'view', place: stock })
     await settled()
-    expect([harness.answers(looking), told(harness, request)]).toEqual([[], []])
+    expect([harness.answers(looking), released(harness, request)]).toEqual([[], []])
     harness.replica.refusal = undefined
     await harness.clock.pass(5)
     expect(harness.answers(looking)).toMatchObject([{ occupants: [] }])
-    expect(told(harness, request)).toEqual([true])
+    expect(released(harness, request)).toEqual([true])
   })
 
   test('ends once, and by its own session alone', async () => {
     const harness = LeaderHarness.leading()
     const [session, stranger] = [await enter(harness), await enter(harness)]
     const token = await claim(harness, session)
-    const foreign = letGo(harness, stranger, token)
+    const foreign = releaseClaim(harness, stranger, token)
     await harness.clock.pass(10)
-    expect(told(harness, foreign)).toEqual([true])
+    expect(released(harness, foreign)).toEqual([true])
     expect(isThere(harness)).toBe(true)
-    const twice = [letGo(harness, session, token), letGo(harness, session, token)]
+    const twice = [releaseClaim(harness, session, token), releaseClaim(harness, session, token)]
     await harness.clock.pass(10)
-    expect(twice.map((request) => told(harness, request))).toEqual([[true], [true]])
-    const late = letGo(harness, session, token)
+    expect(twice.map((request) => released(harness, request))).toEqual([[true], [true]])
+    const late = releaseClaim(harness, session, token)
     await settled()
-    expect(told(harness, late)).toEqual([true])
+    expect(released(harness, late)).toEqual([true])
   })
 })
 
@@ -163,13 +171,13 @@ test('R19: a silent session ends with all its claims an eighth after its time to
   const session = await enter(harness)
   await claim(harness, session)
   await harness.clock.pass(9_000)
-  harness.ask({ type: 'stay', session })
+  harness.request({ type: 'stay', session })
   await harness.clock.pass(11_000)
   expect(isThere(harness)).toBe(true)
   await harness.clock.pass(1_000)
   expect(isThere(harness)).toBe(false)
   expect(harness.events).toContainEqual({ kind: 'silenced', places: [stock] })
-  const request = harness.ask({ type: 'stay', session })
+  const request = harness.request({ type: 'stay', session })
   await settled()
   expect(harness.answers(request)).toEqual([{ type: 'stayed', session, isOver: true }])
 })
@@ -184,15 +192,15 @@ test('R19: a leader that was paused has received nothing, and ends no session fo
 
 test('R19: silence is measured anew when NATS is back', async () => {
   const regained: (() => void)[] = []
-  const whenRegained = (told: () => void): object => {
-    regained.push(told)
+  const whenRegained = (released: () => void): object => {
+    regained.push(released)
     return { unsubscribe: () => undefined }
   }
   const before = LeaderHarness.leading()
   await claim(before, await enter(before))
   const harness = LeaderHarness.leading({}, ({ bus }) => void Object.assign(bus, { whenRegained }), before.replica)
   await harness.clock.pass(10_000)
-  for (const told of regained) told()
+  for (const released of regained) released()
   await harness.clock.pass(10_000)
   const session = await enter(harness)
   expect([session > 0, regained.length]).toEqual([true, 1])
@@ -204,12 +212,12 @@ test('R19: no client gets the reply that a session is alive while its end is bei
   const session = await enter(harness)
   harness.replica.held = true
   await harness.clock.pass(12_000)
-  const request = harness.ask({ type: 'stay', session })
+  const request = harness.request({ type: 'stay', session })
   await settled()
   expect(harness.answers(request)).toEqual([])
   harness.replica.release()
   await settled()
-  const again = harness.ask({ type: 'stay', session })
+  const again = harness.request({ type: 'stay', session })
   await settled()
   expect(harness.answers(again)).toEqual([{ type: 'stayed', session, isOver: true }])
 })
@@ -218,12 +226,12 @@ test('R19: a client that is disconnected for a moment loses nothing', async () =
   const harness = LeaderHarness.leading()
   await claim(harness, await enter(harness), { quick: true })
   const next = await claim(harness, await enter(harness))
-  harness.ask({ type: 'await', place: stock, token: next })
+  harness.request({ type: 'await', place: stock, token: next })
   await harness.clock.pass(300)
-  const asked = harness.take('stayed')
-  for (const { options } of asked) options?.onNoResponders?.()
+  const probes = harness.take('stayed')
+  for (const { options } of probes) options?.onNoResponders?.()
   await harness.clock.pass(300)
-  expect(asked.length).toBeGreaterThan(0)
+  expect(probes.length).toBeGreaterThan(0)
   expect(claimsOf(harness.replica.space, stock)).toHaveLength(2)
 })
 
@@ -231,19 +239,19 @@ test('R16: an operator ends a claim, and changes a setting in a separate session
   const harness = LeaderHarness.leading()
   const token = await claim(harness, await enter(harness))
   const orders = { subject: harness.operateSubject }
-  const dismissed = harness.ask({ type: 'dismiss', place: stock, token, by: 'alice', because: 'it hangs' }, orders)
-  const entered = harness.ask({ type: 'enter', ttlMs: 2_000 }, orders)
+  const dismissed = harness.request({ type: 'dismiss', place: stock, token, by: 'alice', because: 'it hangs' }, orders)
+  const entered = harness.request({ type: 'enter', ttlMs: 2_000 }, orders)
   await settled()
   expect(harness.answers(dismissed)).toEqual([{ type: 'dismissed', wasThere: true }])
   const session =
     harness.answers(entered)[0]?.type === 'entered'
       ? (harness.answers(entered)[0] as { session: Revision }).session
       : (0 as Revision)
-  const [place, value] = [makeKey('setting', 'rate'), encodePayload(5, 'A value')]
+  const [key, value] = [makeKey('setting', 'rate'), encodePayload(5, 'A value')]
   const order = { by: 'alice', because: 'it was too low' }
   const set = (n: number) =>
-    harness.ask(
-      { type: 'act', session, n, deeds: [{ kind: 'set', place, value, expect: 0 as Revision, order }] },
+    harness.request(
+      { type: 'act', session, n, deeds: [{ kind: 'set', place: key, value, expect: 0 as Revision, order }] },
       orders,
     )
   const requests = [set(1), set(1), set(2)]
@@ -253,7 +261,7 @@ test('R16: an operator ends a claim, and changes a setting in a separate session
     { done: [{ revision: expect.any(Number) }] }, // the same order twice is one
     { done: [{ refused: { code: 'setting-changed' } }] },
   ])
-  const viewed = harness.ask({ type: 'view', place })
+  const viewed = harness.request({ type: 'view', place: key })
   await settled()
   const atMs = Math.round(harness.clock.wallMs())
   expect(harness.answers(viewed)).toMatchObject([{ occupants: [{ value, changed: { ...order, as: owner, atMs } }] }])
@@ -262,8 +270,9 @@ test('R16: an operator ends a claim, and changes a setting in a separate session
 
 test('R20: a commit with other log operations than its list binds is refused', async () => {
   const harness = LeaderHarness.leading()
-  const steps = (token: number) => encodeLogOperations([{ kind: 'hold', place: stock, token: token as Revision }])
-  const list = sealList([logBranch('oneShot', steps(1))])
+  const logOperations = (token: number) =>
+    encodeLogOperations([{ kind: 'hold', place: stock, token: token as Revision }])
+  const list = sealList([logBranch('oneShot', logOperations(1))])
   const commit = {
     type: 'commit',
     id: id(1),
@@ -272,14 +281,14 @@ test('R20: a commit with other log operations than its list binds is refused', a
     leftMs: 1_000,
     wait: 'decided',
   } as const
-  const request = harness.ask({ ...commit, operations: [steps(1)], steps: steps(2) })
+  const request = harness.request({ ...commit, operations: [logOperations(1)], steps: logOperations(2) })
   await settled()
   expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
 })
 
 test('a group of an earlier format replies that it needs an upgrade', async () => {
   const harness = LeaderHarness.leading({ format: 2 })
-  const request = harness.ask({ type: 'enter', ttlMs: 10_000 })
+  const request = harness.request({ type: 'enter', ttlMs: 10_000 })
   await settled()
   expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'needs-upgrade' }])
 })
@@ -304,7 +313,7 @@ test('R13, R19: a lock that was released after the backup is free after the rest
   before.replica.apply(restore)
   const harness = LeaderHarness.leading({}, undefined, before.replica)
   for (let minutes = 0; minutes < 20; minutes += 1) {
-    harness.ask({ type: 'stay', session })
+    harness.request({ type: 'stay', session })
     await harness.clock.pass(3_000)
   }
   expect(isThere(harness)).toBe(false)
@@ -314,12 +323,12 @@ test('R19: no client is probed, nor loses a claim early, for a client that waits
   const harness = LeaderHarness.leading()
   await claim(harness, await enter(harness), { quick: true })
   const waiter = await enter(harness)
-  harness.ask({ type: 'await', place: stock, token: await claim(harness, waiter) })
+  harness.request({ type: 'await', place: stock, token: await claim(harness, waiter) })
   await settled()
-  harness.ask({ type: 'stay', session: waiter, leaves: true })
+  harness.request({ type: 'stay', session: waiter, leaves: true })
   await settled()
   expect(claimsOf(harness.replica.space, stock)).toHaveLength(1)
-  await unheardFor(harness, 2_000)
+  await disconnectFor(harness, 2_000)
   expect(isThere(harness)).toBe(true)
 })
 
@@ -329,8 +338,8 @@ test('R19: a claim that may not end early does not, though another one of its cl
   await claim(harness, session, { quick: true })
   await claim(harness, session, { n: 2, place: other })
   const waiter = await enter(harness)
-  harness.ask({ type: 'await', place: stock, token: await claim(harness, waiter) })
-  await unheardFor(harness, 2_000)
+  harness.request({ type: 'await', place: stock, token: await claim(harness, waiter) })
+  await disconnectFor(harness, 2_000)
   expect(claimsOf(harness.replica.space, stock)).toHaveLength(1)
   expect(isThere(harness, other)).toBe(true)
 })
@@ -338,7 +347,7 @@ test('R19: a claim that may not end early does not, though another one of its cl
 test('R19: a leader that was paused takes no client for disconnected for that', async () => {
   const harness = LeaderHarness.leading()
   await claim(harness, await enter(harness), { quick: true })
-  harness.ask({ type: 'await', place: stock, token: await claim(harness, await enter(harness)) })
+  harness.request({ type: 'await', place: stock, token: await claim(harness, await enter(harness)) })
   await harness.clock.pass(260)
   for (const { options } of harness.take('stayed')) options?.onNoResponders?.() // for a moment
   stall(harness.clock, 5_000)
@@ -348,8 +357,8 @@ test('R19: a leader that was paused takes no client for disconnected for that', 
 
 test('R19: silence is measured anew when NATS is back, also by the first leader of a new group', async () => {
   const regained: (() => void)[] = []
-  const whenRegained = (told: () => void): object => {
-    regained.push(told)
+  const whenRegained = (released: () => void): object => {
+    regained.push(released)
     return { unsubscribe: () => undefined }
   }
   const fresh = new ScriptedReplica(undefined, 1)
@@ -360,7 +369,7 @@ test('R19: silence is measured anew when NATS is back, also by the first leader 
   await settled()
   await claim(harness, await enter(harness))
   await harness.clock.pass(10_000)
-  for (const told of regained) told()
+  for (const released of regained) released()
   await harness.clock.pass(5_000)
   expect(isThere(harness)).toBe(true)
 })
@@ -368,9 +377,9 @@ test('R19: silence is measured anew when NATS is back, also by the first leader 
 test('R19: a leader that has stepped down ends no session, also when it leads again', async () => {
   const before = LeaderHarness.leading()
   before.replica.held = true
-  before.ask({ type: 'enter', ttlMs: 10_000 })
+  before.request({ type: 'enter', ttlMs: 10_000 })
   await settled()
-  // One turn of Raft applies the entry, and hears of a later term.
+  // One turn of Raft applies the entry, and learns of a later term.
   before.replica.release()
   before.leader.stop()
   before.replica.held = false
@@ -387,13 +396,13 @@ test('R10: while a candidate stands by, others settle many transactions in one e
     })
     if (isWaiting) {
       await claim(harness, await enter(harness))
-      harness.ask({ type: 'await', place: stock, token: await claim(harness, await enter(harness)) })
+      harness.request({ type: 'await', place: stock, token: await claim(harness, await enter(harness)) })
     }
     await harness.clock.pass(50)
     for (const number of numbers) {
       for (const one of [p, q]) {
         const { digest } = decision(id(number), 'committed')
-        harness.speak(one, { type: 'ack', id: id(number), digest, instance: instance(one), applied: 'committed' })
+        harness.sendAs(one, { type: 'ack', id: id(number), digest, instance: instance(one), applied: 'committed' })
       }
       await harness.clock.pass(5)
     }
@@ -413,21 +422,21 @@ test('R13: the time of the last decision counts those under leases and settings'
 
 test('the entries of a key are read once for all watchers', async () => {
   const harness = LeaderHarness.leading()
-  const place = makeKey('service', 'mesh')
+  const key = makeKey('service', 'mesh')
   const session = await enter(harness)
-  const made = await act(harness, session, 1, { kind: 'claim', place, permits: 1_024 })
-  const [answer] = made
+  const replies = await act(harness, session, 1, { kind: 'claim', place: key, permits: 1_024 })
+  const [answer] = replies
   const mark = (answer?.type === 'acted' && answer.done[0]?.token) || (0 as Revision)
   const watchers = 100
   const { space } = harness.replica
-  for (let n = 0; n < watchers; n += 1) harness.ask({ type: 'view', place, known: mark })
+  for (let n = 0; n < watchers; n += 1) harness.request({ type: 'view', place: key, known: mark })
   const list = space.list.bind(space)
   let reads = 0
   space.list = (prefix, ...rest) => {
     if (prefix.startsWith('claim/')) reads += 1
     return list(prefix, ...rest)
   }
-  await act(harness, session, 2, { kind: 'tell', place, token: mark, value: encodePayload(1, 'A value') })
+  await act(harness, session, 2, { kind: 'tell', place: key, token: mark, value: encodePayload(1, 'A value') })
   expect(harness.take('viewed')).toHaveLength(watchers)
   expect(reads).toBeLessThan(10)
 })

@@ -5,9 +5,9 @@ import { type HarnessSettings, LeaderHarness, on, settled } from './leader-harne
 import { Log, resolution } from './log.ts'
 import { group, inboxToken, instance, p, q, s, token } from './samples.ts'
 
-const [east, west, north] = [p, q, s].map((of, place) => ({
+const [east, west, north] = [p, q, s].map((of, position) => ({
   mark: token(of),
-  text: `the store at ${['east', 'west', 'north'][place]}`,
+  text: `the store at ${['east', 'west', 'north'][position]}`,
 })) as [Store, Store, Store]
 type Store = NonNullable<Recalled['other']>
 const ops = ownerName('ops')
@@ -39,9 +39,9 @@ test('R16: a late command does not release a store that has replaced the one tha
   expect([stand(log, north), storeOf(log.space, p)?.left]).toEqual([west.text, undefined])
 })
 
-/** An instance of p says where it stands; returns what it is told. */
+/** An instance of p reports its store. Returns the reply. */
 async function recall(harness: LeaderHarness, store: Store): Promise<unknown[]> {
-  harness.say(on.recall(p), { type: 'recall', instance: instance(p), store })
+  harness.publish(on.recall(p), { type: 'recall', instance: instance(p), store })
   await settled()
   return harness.take('recalled').map(({ subject, message }) => {
     expect(subject).toBe(on.standingInstance(p, instance(p)))
@@ -74,7 +74,7 @@ test('R9: a refused store is shown until its instance is accepted, or has not co
   const refused = { participant: p, known: east.text, found: west.text }
   expect(refusedStores.list()).toEqual([{ ...refused, ageMs: 60_000 }])
   const order = { from: east.mark, by: 'alice', because: 'a new cluster' }
-  harness.ask(
+  harness.request(
     { type: 'move', participant: p, order },
     { subject: on.operate(group, ops), inbox: on.inbox(ops, inboxToken(1)) },
   )
@@ -101,9 +101,9 @@ test('R16: an operator sees which store is remembered, and lets the next store r
   await recall(harness, east)
   const move = async (order?: { from: Store['mark']; by: string; because: string }): Promise<unknown> => {
     const message = { type: 'move', participant: p, ...(order && { order }) } as const
-    const asked = harness.ask(message, { subject: on.operate(group, ops), inbox: on.inbox(ops, inboxToken(1)) })
+    const request = harness.request(message, { subject: on.operate(group, ops), inbox: on.inbox(ops, inboxToken(1)) })
     await settled()
-    return harness.answers(asked)
+    return harness.answers(request)
   }
   expect(await move()).toEqual([{ type: 'moved', store: east }])
   expect(await move({ from: west.mark, by: 'alice', because: 'a slip' })).toEqual([{ type: 'moved', store: east }])

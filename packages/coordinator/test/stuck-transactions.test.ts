@@ -7,20 +7,27 @@ import { calledList, decision, foreignId, id, instance, p, prepared, q, s, seale
 const list = calledList(p, q)
 
 function commitOf(harness: LeaderHarness, of: TransactionId): number {
-  return harness.ask({ type: 'commit', id: of, list, digest: sealed(of, list).digest, leftMs: 10_000, wait: 'decided' })
+  return harness.request({
+    type: 'commit',
+    id: of,
+    list,
+    digest: sealed(of, list).digest,
+    leftMs: 10_000,
+    wait: 'decided',
+  })
 }
 
 function voteFor(harness: LeaderHarness, of: TransactionId): void {
   const { digest } = sealed(of, list)
-  for (const by of [p, q]) harness.speak(by, { type: 'vote', id: of, digest, vote: prepared(by) })
+  for (const by of [p, q]) harness.sendAs(by, { type: 'vote', id: of, digest, vote: prepared(by) })
 }
 
 /** A replica on which nothing can be read of one transaction. */
-function spoilt(of: TransactionId): ScriptedReplica & { mended: boolean } {
-  const replica = Object.assign(new ScriptedReplica(), { mended: false })
+function withUnreadableRecord(of: TransactionId): ScriptedReplica & { isRepaired: boolean } {
+  const replica = Object.assign(new ScriptedReplica(), { isRepaired: false })
   const get = replica.space.get.bind(replica.space)
   replica.space.get = (key) => {
-    if (!replica.mended && key === `record/${of}`) throw new Error('this record cannot be read')
+    if (!replica.isRepaired && key === `record/${of}`) throw new Error('this record cannot be read')
     return get(key)
   }
   return replica
@@ -37,10 +44,10 @@ const report = (of: TransactionId, kind: TroubleReport['branches'][number]['kind
 describe('R16: a branch that its participant cannot end', () => {
   test('is shown, and an alarm is raised once', async () => {
     const harness = LeaderHarness.leading()
-    harness.speak(p, report(id(1)))
+    harness.sendAs(p, report(id(1)))
     await harness.clock.pass(10_000)
-    harness.speak(p, report(id(1)))
-    harness.speak(q, report(id(2), 'overdue'))
+    harness.sendAs(p, report(id(1)))
+    harness.sendAs(q, report(id(2), 'overdue'))
     expect(harness.leader.stuck.list(9)).toEqual([
       { id: id(1), participant: p, kind: 'failing', note: 'the disk is full', ageMs: 40_000 },
       { id: id(2), participant: q, kind: 'overdue', note: 'the disk is full', ageMs: 30_000 },
@@ -52,17 +59,17 @@ describe('R16: a branch that its participant cannot end', () => {
     const harness = LeaderHarness.leading()
     const [branch] = report(id(1)).branches
     if (branch === undefined) throw new Error('nothing is reported')
-    harness.speak(p, { type: 'trouble', branches: [{ ...branch, code: 'disk-full' }] })
+    harness.sendAs(p, { type: 'trouble', branches: [{ ...branch, code: 'disk-full' }] })
     expect(harness.leader.stuck.list(9)).toMatchObject([{ code: 'disk-full', note: 'the disk is full' }])
-    harness.speak(p, { type: 'trouble', branches: [{ ...branch, note: 'no answer', code: 'unreachable' }] })
+    harness.sendAs(p, { type: 'trouble', branches: [{ ...branch, note: 'no answer', code: 'unreachable' }] })
     expect(harness.leader.stuck.list(9)).toMatchObject([{ code: 'unreachable', note: 'no answer' }])
   })
 
   test('is no longer shown once it is not reported any more, or is acknowledged', async () => {
     const harness = LeaderHarness.leading()
-    harness.speak(p, report(id(1)))
-    harness.speak(q, report(id(1)))
-    harness.speak(q, {
+    harness.sendAs(p, report(id(1)))
+    harness.sendAs(q, report(id(1)))
+    harness.sendAs(q, {
       type: 'ack',
       id: id(1),
       digest: sealed(id(1), list).digest,
@@ -77,23 +84,23 @@ describe('R16: a branch that its participant cannot end', () => {
 
   test('is ignored if it belongs to another group, and the oldest is dropped above the limit', () => {
     const harness = LeaderHarness.leading({ maxTroubles: 2 })
-    for (const one of [foreignId(1), id(1), id(2), id(3)]) harness.speak(p, report(one))
+    for (const one of [foreignId(1), id(1), id(2), id(3)]) harness.sendAs(p, report(one))
     expect(harness.leader.stuck.list(9).map((trouble) => trouble.id)).toEqual([id(2), id(3)])
   })
 
   test('is shown for each participant, however many another one reports', () => {
     const harness = LeaderHarness.leading({ maxTroubles: 10 })
-    harness.speak(q, report(id(100)))
-    for (let number = 1; number <= 50; number += 1) harness.speak(p, report(id(number)))
+    harness.sendAs(q, report(id(100)))
+    for (let number = 1; number <= 50; number += 1) harness.sendAs(p, report(id(number)))
     expect(harness.leader.stuck.list(99).map(({ participant }) => participant)).toContain(q)
-    harness.speak(s, report(id(101), 'overdue'))
+    harness.sendAs(s, report(id(101), 'overdue'))
     expect(harness.leader.stuck.list(3).map(({ participant }) => participant)).toEqual([q, p, s])
   })
 })
 
 describe('R16: a transaction whose handling throws', () => {
   test('affects no other: these commit, it is shown, and paused for a while', async () => {
-    const replica = spoilt(id(1))
+    const replica = withUnreadableRecord(id(1))
     const harness = LeaderHarness.leading({}, undefined, replica)
     commitOf(harness, id(1))
     const other = commitOf(harness, id(2))
@@ -105,7 +112,7 @@ describe('R16: a transaction whose handling throws', () => {
     ])
     expect(harness.events).toContainEqual({ kind: 'poisoned', id: id(1), error: expect.any(Error) })
 
-    replica.mended = true
+    replica.isRepaired = true
     commitOf(harness, id(1))
     expect(harness.take('prepare').filter(({ message }) => message.id === id(1))).toEqual([])
     await harness.clock.pass(30_000)
@@ -116,14 +123,14 @@ describe('R16: a transaction whose handling throws', () => {
   })
 
   test('while its decision is in the log gets the result all the same', async () => {
-    const replica = Object.assign(spoilt(id(1)), { mended: true, slow: true })
+    const replica = Object.assign(withUnreadableRecord(id(1)), { isRepaired: true, slow: true })
     const harness = LeaderHarness.leading({}, undefined, replica)
     const request = commitOf(harness, id(1))
     voteFor(harness, id(1))
-    replica.mended = false
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [inquired(1)] })
+    replica.isRepaired = false
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [inquired(1)] })
     expect(harness.events).toContainEqual({ kind: 'poisoned', id: id(1), error: expect.any(Error) })
-    replica.mended = true
+    replica.isRepaired = true
     replica.release()
     await settled()
     expect(harness.decided(request)).toMatchObject([{ kind: 'committed' }])
@@ -133,17 +140,17 @@ describe('R16: a transaction whose handling throws', () => {
     const harness = LeaderHarness.leading(
       {},
       ({ replica }) => replica.record(decision(id(2), 'aborted')),
-      spoilt(id(1)),
+      withUnreadableRecord(id(1)),
     )
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [1, 2].map(inquired) })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [1, 2].map(inquired) })
     expect(harness.take('inquiryAnswer').map(({ message }) => message.answers)).toMatchObject([
       [{ id: id(2), answer: 'aborted' }],
     ])
   })
 
   test('in a timer is tried again after the pause', async () => {
-    const replica = spoilt(id(1))
-    replica.mended = true
+    const replica = withUnreadableRecord(id(1))
+    replica.isRepaired = true
     const harness = LeaderHarness.leading({}, undefined, replica)
     const request = commitOf(harness, id(1))
     const publish = harness.bus.publish.bind(harness.bus)
@@ -162,10 +169,10 @@ describe('R16: a transaction whose handling throws', () => {
   })
 
   test('is tried at once when an operator wants it', () => {
-    const replica = spoilt(id(1))
+    const replica = withUnreadableRecord(id(1))
     const harness = LeaderHarness.leading({}, undefined, replica)
     commitOf(harness, id(1))
-    replica.mended = true
+    replica.isRepaired = true
     harness.order(id(1), { kind: 'retry' })
     harness.take('prepare')
     commitOf(harness, id(1))

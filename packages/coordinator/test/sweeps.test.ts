@@ -14,7 +14,7 @@ function row(number: number, over: Partial<SweptRow> = {}): SweptRow {
 }
 
 function sweep(harness: LeaderHarness, ...rows: SweptRow[]): void {
-  harness.speak(p, { type: 'sweep', instance: instance(p), rows })
+  harness.sendAs(p, { type: 'sweep', instance: instance(p), rows })
 }
 
 const answers = (harness: LeaderHarness): string[] =>
@@ -67,7 +67,7 @@ describe('R12: a sweep', () => {
     const harness = leading(1)
     sweep(harness, row(1))
     const { digest } = row(1)
-    harness.speak(q, { type: 'ack', id: id(1), digest, instance: instance(q), applied: 'committed' })
+    harness.sendAs(q, { type: 'ack', id: id(1), digest, instance: instance(q), applied: 'committed' })
     await harness.clock.pass(defaultSettings.settleDelayMs)
     expect(recordOf(harness.replica.space, id(1))).toMatchObject({ settled: true })
     await harness.clock.pass(defaultSettings.epochMs)
@@ -82,7 +82,7 @@ describe('R12: a sweep', () => {
   ] as const)('of a row of %s acknowledges nothing', async (_, over) => {
     const harness = leading(1)
     sweep(harness, row(1, over))
-    harness.speak(q, { type: 'ack', id: id(1), digest: row(1).digest, instance: instance(q), applied: 'committed' })
+    harness.sendAs(q, { type: 'ack', id: id(1), digest: row(1).digest, instance: instance(q), applied: 'committed' })
     await harness.clock.pass(defaultSettings.settleDelayMs)
     expect(unsettledCount(harness.replica.space, 10)).toBe(1)
   })
@@ -90,7 +90,7 @@ describe('R12: a sweep', () => {
   test('of a row that contradicts an abort acknowledges nothing', async () => {
     const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => replica.record(decision(id(1), 'aborted')))
     sweep(harness, row(1))
-    harness.speak(q, { type: 'ack', id: id(1), digest: row(1).digest, instance: instance(q), applied: 'aborted' })
+    harness.sendAs(q, { type: 'ack', id: id(1), digest: row(1).digest, instance: instance(q), applied: 'aborted' })
     await harness.clock.pass(defaultSettings.settleDelayMs)
     expect(unsettledCount(harness.replica.space, 10)).toBe(1)
     expect(answers(harness)).toEqual(['kept'])
@@ -101,7 +101,7 @@ describe('R12: a sweep', () => {
     sweep(harness, row(1, { id: foreignId(1) }))
     await settled()
     expect(harness.take('sweepAnswer')).toEqual([])
-    sweep(harness, ...Array.from({ length: maxIdsPerMessage }, (_, place) => row(place + 1)))
+    sweep(harness, ...Array.from({ length: maxIdsPerMessage }, (_, position) => row(position + 1)))
     await settled()
     expect(harness.take('sweepAnswer').map(({ message }) => message.answers.length)).toEqual([maxIdsPerMessage])
   })

@@ -18,12 +18,12 @@ import { calledList, id, instance, p, prepared, q, sealed, token } from './sampl
 
 export const list: BranchList = calledList(p, q)
 /** The span of the requesting client, in another process. */
-export const asker: { readonly traceId: string; readonly spanId: string } = {
+export const caller: { readonly traceId: string; readonly spanId: string } = {
   traceId: 'a'.repeat(32),
   spanId: 'b'.repeat(16),
 }
-export const trace: TraceContext = { traceparent: `00-${asker.traceId}-${asker.spanId}-01` }
-export const unsampled: TraceContext = { traceparent: `00-${asker.traceId}-${asker.spanId}-00` }
+export const trace: TraceContext = { traceparent: `00-${caller.traceId}-${caller.spanId}-01` }
+export const unsampled: TraceContext = { traceparent: `00-${caller.traceId}-${caller.spanId}-00` }
 const reason: Reason = { code: reasonCodes.clientAborted, message: 'Given up.', retryable: true }
 
 export function commit(number = 1, over: Partial<Commit> = {}): Commit {
@@ -43,11 +43,11 @@ export function held(number = 1, over: Partial<HeldBranch> = {}): HeldBranch {
 export function vote(
   harness: LeaderHarness,
   of: ParticipantName,
-  given: Vote = prepared(of),
+  cast: Vote = prepared(of),
   number = 1,
   branches = list,
 ): void {
-  harness.speak(of, { type: 'vote', id: id(number), digest: sealed(id(number), branches).digest, vote: given })
+  harness.sendAs(of, { type: 'vote', id: id(number), digest: sealed(id(number), branches).digest, vote: cast })
 }
 
 export async function voteAll(harness: LeaderHarness, number = 1): Promise<void> {
@@ -57,16 +57,16 @@ export async function voteAll(harness: LeaderHarness, number = 1): Promise<void>
 
 export async function acknowledge(harness: LeaderHarness, of: ParticipantName, over: Partial<Ack> = {}): Promise<void> {
   const { digest } = sealed(id(1), list)
-  harness.speak(of, { type: 'ack', id: id(1), digest, instance: instance(of), applied: 'committed', ...over })
+  harness.sendAs(of, { type: 'ack', id: id(1), digest, instance: instance(of), applied: 'committed', ...over })
   await settled()
 }
 
-/** What the SDK complains of from now on: spans that are ended twice, or used after their end. */
-export function complaints(): readonly string[] {
+/** The warnings of the SDK from now on: spans that are ended twice, or used after their end. */
+export function warnings(): readonly string[] {
   const found: string[] = []
-  const complain = (message: string): void => void found.push(message)
+  const warn = (message: string): void => void found.push(message)
   const ignore = (): void => {}
-  diag.setLogger({ error: complain, warn: complain, info: ignore, debug: ignore, verbose: ignore })
+  diag.setLogger({ error: warn, warn, info: ignore, debug: ignore, verbose: ignore })
   return found
 }
 
@@ -78,7 +78,7 @@ function causeOf({ attributes, status }: ReadableSpan): string {
 /** Ended spans as a picture: one a line below its parent, with what ended badly, what happened within, and links. */
 export function picture({ spans }: Recorded): string[] {
   const known = new Map(spans.map((span) => [idOf(span), span.name]))
-  const nameOf = (spanId: string): string => known.get(spanId) ?? (spanId === asker.spanId ? 'asker' : 'elsewhere')
+  const nameOf = (spanId: string): string => known.get(spanId) ?? (spanId === caller.spanId ? 'caller' : 'elsewhere')
   const lineOf = (span: ReadableSpan): string =>
     [
       span.name,
@@ -90,7 +90,7 @@ export function picture({ spans }: Recorded): string[] {
     spans
       .filter((span) => parentOf(span) === parent)
       .flatMap((span) => [`${'  '.repeat(depth)}${lineOf(span)}`, ...below(idOf(span), depth + 1)])
-  return [...below(asker.spanId, 0), ...below(undefined, 0).map((line) => (line.startsWith(' ') ? line : `/${line}`))]
+  return [...below(caller.spanId, 0), ...below(undefined, 0).map((line) => (line.startsWith(' ') ? line : `/${line}`))]
 }
 
 export function contextOf(span: ReadableSpan, flags = '01'): TraceContext {

@@ -7,9 +7,8 @@ import { LeaderHarness, settled } from './leader-harness.ts'
 import { decision, foreignId, id, instance, otherDigest, p, q, sealed } from './samples.ts'
 import {
   acknowledge,
-  asker,
+  caller,
   commit,
-  complaints,
   contextOf,
   held,
   list,
@@ -17,24 +16,25 @@ import {
   trace,
   unsampled,
   voteAll,
+  warnings,
 } from './traced.ts'
 
 let recorded: Recorded
-let complained: readonly string[]
+let warned: readonly string[]
 beforeEach(() => {
   recorded = new Recorded()
-  complained = complaints()
+  warned = warnings()
 })
 afterEach(() => {
   recorded[Symbol.dispose]()
   diag.disable()
-  expect(complained).toEqual([])
+  expect(warned).toEqual([])
 })
 
 describe('work that no caller waits for', () => {
   test('a resent outcome is a separate trace, linked with the transaction', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     await voteAll(harness)
     harness.take('outcome')
     await acknowledge(harness, p)
@@ -44,7 +44,7 @@ describe('work that no caller waits for', () => {
     expect(picture(recorded).slice(-3)).toEqual([
       '  payments/outcome',
       '  quotes/outcome ERROR timeout',
-      '/quotes/outcome ~ asker',
+      '/quotes/outcome ~ caller',
     ])
     const [first, second] = recorded.spans.filter(({ name }) => name === 'quotes/outcome')
     expect(first?.status.message).toBe('not acknowledged in time, sent again')
@@ -55,7 +55,7 @@ describe('work that no caller waits for', () => {
 
   test('an acknowledgement of something else ends nothing', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     await voteAll(harness)
     await acknowledge(harness, p, { digest: otherDigest(id(1)) })
     expect(recorded.spans.map(({ name }) => name)).not.toContain('payments/outcome')
@@ -63,7 +63,7 @@ describe('work that no caller waits for', () => {
 
   test('an outcome without a receiver is marked, and is resent at once', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     await voteAll(harness)
     harness.take('outcome')[0]?.options?.onNoResponders?.()
     expect(picture(recorded).filter((line) => line.includes('ERROR'))).toEqual(['  payments/outcome ERROR unreachable'])
@@ -72,16 +72,16 @@ describe('work that no caller waits for', () => {
   test('an outcome that a new leader found in its store is a separate trace, linked with that of the record', async () => {
     const found = { ...decision(id(1), 'committed'), trace }
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(found))
-    const told = harness.take('outcome')
+    const outcomes = harness.take('outcome')
     for (const one of [p, q]) await acknowledge(harness, one)
-    expect(picture(recorded)).toEqual(['/payments/outcome ~ asker', '/quotes/outcome ~ asker'])
-    expect(told[0]?.message.trace).toEqual(contextOf(recorded.named('payments/outcome')))
+    expect(picture(recorded)).toEqual(['/payments/outcome ~ caller', '/quotes/outcome ~ caller'])
+    expect(outcomes[0]?.message.trace).toEqual(contextOf(recorded.named('payments/outcome')))
     expect(recorded.open).toBe(0)
   })
 
   test('an outcome that finds no room is sent once, and its span does not wait for the acknowledgement', async () => {
     const harness = LeaderHarness.leading({ maxDelivering: 0 })
-    harness.ask(commit())
+    harness.request(commit())
     await voteAll(harness)
     expect(harness.take('outcome')).toHaveLength(2)
     expect(recorded.open).toBe(0)
@@ -89,10 +89,10 @@ describe('work that no caller waits for', () => {
 
   test('an outcome that cannot be applied has error status and the hazard, and ends without an acknowledgement', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     await voteAll(harness)
     const { digest } = sealed(id(1), list)
-    harness.speak(p, { type: 'hazard', id: id(1), digest, kind: 'effects-lost', note: 'gone' })
+    harness.sendAs(p, { type: 'hazard', id: id(1), digest, kind: 'effects-lost', note: 'gone' })
     await settled()
     expect(recorded.named('payments/outcome')).toMatchObject({
       status: { code: SpanStatusCode.ERROR },
@@ -102,12 +102,12 @@ describe('work that no caller waits for', () => {
 
   test('a resumed transaction is a separate trace, linked with that of the held branch', async () => {
     const harness = LeaderHarness.leading()
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
-    const [asked] = harness.take('prepare')
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
+    const [prepare] = harness.take('prepare')
     await voteAll(harness)
     for (const one of [p, q]) await acknowledge(harness, one)
     expect(picture(recorded)).toEqual([
-      '/take up ~ asker',
+      '/take up ~ caller',
       '  votes',
       '    payments/prepare',
       '    quotes/prepare',
@@ -120,24 +120,24 @@ describe('work that no caller waits for', () => {
       'verdict.participant': p,
       'verdict.outcome': 'committed',
     })
-    expect(asked?.message.trace).toEqual(contextOf(recorded.named('payments/prepare')))
+    expect(prepare?.message.trace).toEqual(contextOf(recorded.named('payments/prepare')))
     expect(recorded.open).toBe(0)
   })
 
   test('a resumed transaction that is not decided leaves no span open', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.refusal = new Error('too many proposals wait')
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
     await voteAll(harness)
-    expect(picture(recorded)[0]).toBe('/take up ERROR too many proposals wait ~ asker')
+    expect(picture(recorded)[0]).toBe('/take up ERROR too many proposals wait ~ caller')
     expect(recorded.open).toBe(0)
   })
 
   test('a client that returns to a resumed transaction has a separate span, linked with the transaction', async () => {
     const harness = LeaderHarness.leading()
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
-    harness.ask(commit())
-    harness.ask(commit())
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
+    harness.request(commit())
+    harness.request(commit())
     await voteAll(harness)
     expect(picture(recorded)[0]).toBe('coordinator/commit (repeated) ~ take up')
   })
@@ -145,9 +145,9 @@ describe('work that no caller waits for', () => {
   test('an inquiry without a list waits for the owner until the budget is spent', async () => {
     const harness = LeaderHarness.leading()
     const { list: _, ...bare } = held()
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [bare] })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [bare] })
     await harness.clock.pass(defaultSettings.takeUpBudgetMs)
-    expect(picture(recorded).slice(0, 2)).toEqual(['/take up ~ asker', '  decide'])
+    expect(picture(recorded).slice(0, 2)).toEqual(['/take up ~ caller', '  decide'])
     expect(recorded.named('take up').attributes['verdict.outcome']).toBe('aborted')
   })
 })
@@ -155,7 +155,7 @@ describe('work that no caller waits for', () => {
 describe('a lookup', () => {
   test('gets its reply within a span below that of the client', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask({ type: 'look', ids: [id(1), id(2)], trace })
+    harness.request({ type: 'look', ids: [id(1), id(2)], trace })
     await settled()
     expect(picture(recorded)).toEqual(['coordinator/look'])
     expect(recorded.named('coordinator/look')).toMatchObject({
@@ -166,19 +166,19 @@ describe('a lookup', () => {
 
   test('in another group has error status', () => {
     const harness = LeaderHarness.leading()
-    harness.ask({ type: 'look', ids: [foreignId(1)], trace })
+    harness.request({ type: 'look', ids: [foreignId(1)], trace })
     expect(picture(recorded)).toEqual([expect.stringMatching(/^coordinator\/look ERROR .* belongs to another group/)])
   })
 })
 
 describe('the trace field of a message', () => {
-  /** The trace that each message of a transaction carries which is asked for, decided, and told twice. */
-  async function carried(asked: TraceContext): Promise<(TraceContext | undefined)[]> {
+  /** The trace of each message of a transaction that is requested and decided, and whose outcome is sent twice. */
+  async function carried(requestTrace: TraceContext): Promise<(TraceContext | undefined)[]> {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(1, { trace: asked }))
+    harness.request(commit(1, { trace: requestTrace }))
     await voteAll(harness)
     await harness.clock.pass(defaultSettings.resendMs + defaultSettings.waveMs)
-    harness.speak(p, { type: 'inquiry', instance: instance(p), branches: [held(2, { trace: asked })] })
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held(2, { trace: requestTrace })] })
     const messages = [...harness.take('prepare'), ...harness.take('outcome')]
     expect(messages.map(({ message }) => message.type)).toEqual([
       ...Array(4).fill('prepare'),
@@ -197,7 +197,7 @@ describe('the trace field of a message', () => {
     recorded[Symbol.dispose]()
     const harness = LeaderHarness.leading()
     const { trace: _, ...bare } = commit()
-    harness.ask(bare)
+    harness.request(bare)
     await voteAll(harness)
     for (const { message } of [...harness.take('prepare'), ...harness.take('outcome')]) {
       expect(message).not.toHaveProperty('trace')
@@ -206,21 +206,21 @@ describe('the trace field of a message', () => {
 
   test('is not sampled when the caller is not, and nothing is recorded', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(1, { trace: unsampled }))
+    harness.request(commit(1, { trace: unsampled }))
     await voteAll(harness)
     await acknowledge(harness, p)
     const traces = [...harness.take('prepare'), ...harness.take('outcome')].map(
       ({ message }) => message.trace?.traceparent,
     )
     expect(traces).toHaveLength(4)
-    for (const traceparent of traces) expect(traceparent).toMatch(new RegExp(`^00-${asker.traceId}-[0-9a-f]{16}-00$`))
+    for (const traceparent of traces) expect(traceparent).toMatch(new RegExp(`^00-${caller.traceId}-[0-9a-f]{16}-00$`))
     expect(recorded.spans).toEqual([])
   })
 
   test('is not taken from a request that joins the same request of an unsampled caller', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(1, { trace: unsampled }))
-    harness.ask(commit())
+    harness.request(commit(1, { trace: unsampled }))
+    harness.request(commit())
     await voteAll(harness)
     expect(harness.take('decided')).toHaveLength(2)
     expect(recorded.spans).toEqual([])

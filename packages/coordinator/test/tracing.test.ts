@@ -18,24 +18,24 @@ import {
   refused,
   s,
 } from './samples.ts'
-import { abort, acknowledge, commit, complaints, contextOf, picture, trace, vote, voteAll } from './traced.ts'
+import { abort, acknowledge, commit, contextOf, picture, trace, vote, voteAll, warnings } from './traced.ts'
 
 let recorded: Recorded
-let complained: readonly string[]
+let warned: readonly string[]
 beforeEach(() => {
   recorded = new Recorded()
-  complained = complaints()
+  warned = warnings()
 })
 afterEach(() => {
   recorded[Symbol.dispose]()
   diag.disable()
-  expect(complained).toEqual([])
+  expect(warned).toEqual([])
 })
 
 describe('a commit', () => {
   test('is one tree from the request to the last acknowledgement, below the span of the client', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     const prepares = harness.take('prepare')
     await voteAll(harness)
     const outcomes = harness.take('outcome')
@@ -64,7 +64,7 @@ describe('a commit', () => {
 
   test('records its mode, the votes and the outcome, following the conventions', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     await voteAll(harness)
     await acknowledge(harness, p)
     const call = { 'rpc.system.name': 'verdict', 'verdict.transaction.id': id(1) }
@@ -107,10 +107,10 @@ describe('a commit', () => {
     }
     const other = activeSpan.getTracer('test').startSpan('other')
     await context.with(activeSpan.setSpan(context.active(), other), async () => {
-      harness.ask(commit())
+      harness.request(commit())
       await voteAll(harness)
-      harness.speak(p, { type: 'hazard', id: id(1), digest: commit().digest, kind: 'effects-lost', note: 'gone' })
-      harness.ask(commit(2))
+      harness.sendAs(p, { type: 'hazard', id: id(1), digest: commit().digest, kind: 'effects-lost', note: 'gone' })
+      harness.request(commit(2))
       await voteAll(harness, 2)
       for (const one of [p, q]) await acknowledge(harness, one, { id: id(2), digest: commit(2).digest })
       await harness.clock.pass(Math.max(defaultSettings.settleDelayMs, defaultSettings.epochMs))
@@ -129,7 +129,7 @@ describe('a commit', () => {
 
   test('that only read decides nothing', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     for (const one of [p, q]) vote(harness, one, readOnly(one))
     await settled()
     expect(picture(recorded)).toEqual(['coordinator/commit', '  votes', '    payments/prepare', '    quotes/prepare'])
@@ -140,7 +140,7 @@ describe('a commit', () => {
   test('is marked if it is a one-shot', async () => {
     const harness = LeaderHarness.leading()
     const branches = sealList([oneShot(p), oneShot(q)])
-    harness.ask(commit(1, { list: branches, operations: [operations, operations] }))
+    harness.request(commit(1, { list: branches, operations: [operations, operations] }))
     for (const one of [p, q]) vote(harness, one, prepared(one), 1, branches)
     await settled()
     expect(recorded.named('coordinator/commit').attributes['verdict.mode']).toBe('one-shot')
@@ -148,7 +148,7 @@ describe('a commit', () => {
 
   test('has error status only in the refused prepare and in the votes span', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     vote(harness, q, refused(q))
     await settled()
     await acknowledge(harness, p, { applied: 'aborted' })
@@ -168,7 +168,7 @@ describe('a commit', () => {
 
   test('shows the silent participant, the number of prepares, and that the budget was spent', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(1, { leftMs: 2_000 }))
+    harness.request(commit(1, { leftMs: 2_000 }))
     vote(harness, p)
     await harness.clock.pass(defaultSettings.resendMs)
     await harness.clock.pass(2_000)
@@ -192,7 +192,7 @@ describe('a commit', () => {
 
   test('whose participant is busy waits on for its vote', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     vote(harness, p, { kind: 'busy', instance: instance(p), found: 'underway' })
     expect(recorded.spans).toEqual([])
     await voteAll(harness)
@@ -201,7 +201,7 @@ describe('a commit', () => {
 
   test('has error status in the branch whose instance died, and in the span where it ended', async () => {
     const harness = LeaderHarness.leading({ goneAfterMs: 0 })
-    harness.ask(commit())
+    harness.request(commit())
     while (harness.proposals('decide').length === 0) {
       for (const { subject, options } of harness.take('prepare')) if (subject.includes(p)) options?.onNoResponders?.()
       vote(harness, p, { kind: 'busy', instance: instance(p, 1), found: 'nothing' })
@@ -218,8 +218,8 @@ describe('a commit', () => {
 
   test('that its owner gave up has an abort beside it, linked with it, and no failure', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
-    harness.ask(abort())
+    harness.request(commit())
+    harness.request(abort())
     await settled()
     expect(picture(recorded).filter((line) => !line.includes('outcome'))).toEqual([
       'coordinator/commit',
@@ -233,18 +233,18 @@ describe('a commit', () => {
 
   test('that comes again joins the one under way, and is answered within its span', async () => {
     const harness = LeaderHarness.leading()
-    const request = harness.ask(commit())
-    harness.ask(commit(), { request })
-    harness.ask(commit())
+    const request = harness.request(commit())
+    harness.request(commit(), { request })
+    harness.request(commit())
     await voteAll(harness)
     expect(recorded.named('coordinator/commit').events.map(({ name }) => name)).toEqual(['repeated', 'repeated'])
-    harness.ask(commit())
+    harness.request(commit())
     expect(recorded.spans.filter(({ name }) => name === 'coordinator/commit')).toHaveLength(2)
   })
 
   test('that waits until all is applied has an open span until that reply', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(1, { wait: 'applied' }))
+    harness.request(commit(1, { wait: 'applied' }))
     await voteAll(harness)
     const names = (): string[] => recorded.spans.map(({ name }) => name)
     expect(names()).not.toContain('coordinator/commit')
@@ -255,21 +255,21 @@ describe('a commit', () => {
 
   test('under another list gets the conflict, with error status', async () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(decision(id(1), 'committed')))
-    harness.ask(commit(1, { list: calledList(p, s) }))
+    harness.request(commit(1, { list: calledList(p, s) }))
     expect(picture(recorded)).toEqual(['coordinator/commit ERROR conflict'])
   })
 
   test('that is refused for lack of capacity has error status and no child spans', async () => {
     const harness = LeaderHarness.leading({ maxUnderway: 1 })
-    harness.ask(commit(1))
-    harness.ask(commit(2))
+    harness.request(commit(1))
+    harness.request(commit(2))
     expect(picture(recorded)).toEqual(['coordinator/commit ERROR overloaded'])
   })
 
   test('that the log rejects fails in its decision, and leaves no span open', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.refusal = new Error('too many proposals wait')
-    harness.ask(commit())
+    harness.request(commit())
     await voteAll(harness)
     expect(picture(recorded)).toEqual([
       'coordinator/commit ERROR pending',
@@ -283,10 +283,10 @@ describe('a commit', () => {
 
   test('with too many waiting requests leaves no span open for the displaced ones', async () => {
     const harness = LeaderHarness.leading({ maxWaiters: 2 })
-    harness.ask(commit())
-    for (const one of [p, q]) harness.ask(commit(1, { list: calledList(one, s) }))
+    harness.request(commit())
+    for (const one of [p, q]) harness.request(commit(1, { list: calledList(one, s) }))
     expect(picture(recorded)).toEqual([expect.stringMatching(/^coordinator\/commit ERROR too many wait/)])
-    harness.ask(commit())
+    harness.request(commit())
     expect(recorded.spans).toHaveLength(2)
     harness.leader.stop()
     expect(recorded.open).toBe(0)
@@ -298,7 +298,7 @@ describe('the loss of leadership', () => {
 
   test('while votes arrive ends all open spans, with the reason', () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit())
+    harness.request(commit())
     vote(harness, p)
     harness.leader.stop()
     expect(picture(recorded)).toEqual([
@@ -313,7 +313,7 @@ describe('the loss of leadership', () => {
   test('while the log has the decision ends it once, whatever comes of it later', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.held = true
-    harness.ask(commit())
+    harness.request(commit())
     await voteAll(harness)
     harness.leader.stop()
     harness.replica.release()
@@ -324,7 +324,7 @@ describe('the loss of leadership', () => {
 
   test('while outcomes are sent ends these spans, and those of waiting clients', async () => {
     const harness = LeaderHarness.leading()
-    harness.ask(commit(1, { wait: 'applied' }))
+    harness.request(commit(1, { wait: 'applied' }))
     await voteAll(harness)
     await acknowledge(harness, p)
     harness.leader.stop()
@@ -338,7 +338,7 @@ describe('the loss of leadership', () => {
   test('while a lookup waits for its leadership check ends its span', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.unconfirmed = true
-    harness.ask({ type: 'look', ids: [id(1)], trace })
+    harness.request({ type: 'look', ids: [id(1)], trace })
     harness.leader.stop()
     harness.replica.depose()
     await settled()
@@ -349,7 +349,7 @@ describe('the loss of leadership', () => {
   test('just before the reply to a confirmed lookup also ends its span', async () => {
     const harness = LeaderHarness.leading()
     harness.replica.unconfirmed = true
-    harness.ask({ type: 'look', ids: [id(1)], trace })
+    harness.request({ type: 'look', ids: [id(1)], trace })
     harness.leader.stop()
     harness.replica.confirm()
     await settled()

@@ -8,7 +8,7 @@ const operators = { subject: on.operate(group, owner) }
 
 test('raising the format to its current value needs no log entry', async () => {
   const harness = LeaderHarness.leading()
-  const request = harness.ask({ type: 'upgrade', to: newestFormat }, operators)
+  const request = harness.request({ type: 'upgrade', to: newestFormat }, operators)
   await settled()
   expect(harness.answers(request)).toEqual([{ type: 'upgraded', format: newestFormat }])
   expect(harness.replica.proposed).toEqual([])
@@ -16,7 +16,7 @@ test('raising the format to its current value needs no log entry', async () => {
 
 test('the format is not raised beyond what the leader reads', async () => {
   const harness = LeaderHarness.leading()
-  const request = harness.ask({ type: 'upgrade', to: newestFormat + 1 }, operators)
+  const request = harness.request({ type: 'upgrade', to: newestFormat + 1 }, operators)
   await settled()
   expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'unreadable-format' }])
   expect(harness.replica.proposed).toEqual([])
@@ -24,14 +24,14 @@ test('the format is not raised beyond what the leader reads', async () => {
 
 test('no client can raise the format on a subject that every client may use', async () => {
   const harness = LeaderHarness.leading()
-  const request = harness.ask({ type: 'upgrade', to: 1 })
+  const request = harness.request({ type: 'upgrade', to: 1 })
   await settled()
   expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
 })
 
 test('the subject for operators refuses messages that are not commands', async () => {
   const harness = LeaderHarness.leading()
-  const request = harness.ask({ type: 'hello' }, operators)
+  const request = harness.request({ type: 'hello' }, operators)
   expect(harness.answers(request)).toMatchObject([{ type: 'failure', code: 'malformed-message' }])
 })
 
@@ -62,7 +62,7 @@ describe('a group has the format that it was made with', () => {
     const harness = LeaderHarness.leading({ format: firstFormat })
     await harness.clock.pass(60_000)
     expect(formatOf(harness.replica.space)).toBe(firstFormat)
-    const request = harness.ask({ type: 'upgrade', to: newestFormat }, operators)
+    const request = harness.request({ type: 'upgrade', to: newestFormat }, operators)
     await settled()
     expect(harness.answers(request)).toEqual([{ type: 'upgraded', format: newestFormat }])
   })

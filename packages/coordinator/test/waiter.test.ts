@@ -8,8 +8,8 @@ const committed: DecisionRecord = { ...decision(id(1), 'committed'), settled: fa
 const aborted: DecisionRecord = { ...decision(id(1), 'aborted'), settled: false, hazards: [] }
 
 function waiter(request: number, over: Partial<Waiter> = {}): Waiter {
-  const asker = { inbox: 'verdict.v1.ans.checkout.x', request }
-  return { asker, digest, wait: 'decided', oneShot: false, ...over }
+  const replyTo = { inbox: 'verdict.v1.ans.checkout.x', request }
+  return { replyTo, digest, wait: 'decided', oneShot: false, ...over }
 }
 
 describe('the reply to a waiter', () => {
@@ -36,8 +36,8 @@ describe('the reply to a waiter', () => {
     ['a branch has none to give', [[], [value('b')]], [[], [value('b')]]],
     ['one is missing', [[value('a')], undefined], 'pending'],
     ['nothing is known', undefined, 'pending'],
-  ] as const)('results of a one-shot when %s', (_, results, told) => {
-    expect(replyFrom(committed, waiter(1, { oneShot: true }), false, results)).toMatchObject({ results: told })
+  ] as const)('results of a one-shot when %s', (_, results, expected) => {
+    expect(replyFrom(committed, waiter(1, { oneShot: true }), false, results)).toMatchObject({ results: expected })
   })
 
   test('has pending results if they are too large for one message', () => {
@@ -60,6 +60,6 @@ describe('waiters', () => {
   test('the oldest is removed, so the requests of a dead client do not block others', () => {
     const waiters: Waiter[] = []
     for (const request of [1, 2, 3, 4]) joinWaiters(waiters, waiter(request), 3)
-    expect(waiters.map(({ asker }) => asker.request)).toEqual([2, 3, 4])
+    expect(waiters.map(({ replyTo }) => replyTo.request)).toEqual([2, 3, 4])
   })
 })

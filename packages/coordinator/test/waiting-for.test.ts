@@ -6,28 +6,28 @@ import { calledList, decision, id, instance, p, prepared, q, refused, s, sealed 
 const list = calledList(p, q, s)
 const digestOf = (number: number) => sealed(id(number), list).digest
 
-/** Whom each decided transaction waits for, as a status report has it. */
+/** The participants that each decided transaction waits for, as a status report has it. */
 function waitingFor(harness: LeaderHarness) {
   return harness.leader.deliveries.waitingFor(unsettled(harness.replica.space, 10).records)
 }
 
-function ask(harness: LeaderHarness, number = 1) {
-  harness.ask({ type: 'commit', id: id(number), list, digest: digestOf(number), leftMs: 10_000, wait: 'decided' })
+function requestCommit(harness: LeaderHarness, number = 1) {
+  harness.request({ type: 'commit', id: id(number), list, digest: digestOf(number), leftMs: 10_000, wait: 'decided' })
 }
 
 function vote(harness: LeaderHarness, of: typeof p, number = 1, cast = prepared(of)) {
-  harness.speak(of, { type: 'vote', id: id(number), digest: digestOf(number), vote: cast })
+  harness.sendAs(of, { type: 'vote', id: id(number), digest: digestOf(number), vote: cast })
 }
 
 function acknowledge(harness: LeaderHarness, of: typeof p, number = 1, applied: 'committed' | 'aborted' = 'committed') {
-  harness.speak(of, { type: 'ack', id: id(number), digest: digestOf(number), instance: instance(of), applied })
+  harness.sendAs(of, { type: 'ack', id: id(number), digest: digestOf(number), instance: instance(of), applied })
 }
 
 describe('a participant is awaited', () => {
   test('with its count, its age and its last contact, until it has acknowledged all outcomes', async () => {
     const harness = LeaderHarness.leading()
     for (const number of [1, 2]) {
-      ask(harness, number)
+      requestCommit(harness, number)
       for (const one of [p, q, s]) vote(harness, one, number)
       await settled()
     }
@@ -60,10 +60,10 @@ describe('a participant is awaited', () => {
 describe('a transaction waits only for', () => {
   test('participants that have not voted, while votes are collected', async () => {
     const harness = LeaderHarness.leading()
-    ask(harness)
+    requestCommit(harness)
     vote(harness, q)
     await harness.clock.pass(1_200)
-    ask(harness, 2)
+    requestCommit(harness, 2)
     expect(harness.leader.commits.list(10)).toEqual([
       { id: id(1), ageMs: 1_200, waitingFor: [p, s] },
       { id: id(2), ageMs: 0, waitingFor: [p, q, s] },
@@ -73,7 +73,7 @@ describe('a transaction waits only for', () => {
 
   test('participants that have not acknowledged, once it is decided', async () => {
     const harness = LeaderHarness.leading()
-    ask(harness)
+    requestCommit(harness)
     for (const one of [p, q, s]) vote(harness, one)
     await settled()
     expect(harness.leader.commits.list(10)).toEqual([])
@@ -85,9 +85,9 @@ describe('a transaction waits only for', () => {
 
   test('participants whose branch did not end with its vote, when it is aborted', async () => {
     const harness = LeaderHarness.leading()
-    ask(harness)
+    requestCommit(harness)
     vote(harness, p)
-    harness.speak(q, { type: 'vote', id: id(1), digest: digestOf(1), vote: refused(q) })
+    harness.sendAs(q, { type: 'vote', id: id(1), digest: digestOf(1), vote: refused(q) })
     await settled()
     expect(waitingFor(harness)).toEqual([[p, s]])
     acknowledge(harness, s, 1, 'aborted')
@@ -96,11 +96,11 @@ describe('a transaction waits only for', () => {
 
   test('the participant with a hazard, until an operator has resolved it', async () => {
     const harness = LeaderHarness.leading()
-    ask(harness)
+    requestCommit(harness)
     for (const one of [p, q, s]) vote(harness, one)
     await settled()
     acknowledge(harness, p)
-    harness.speak(q, { type: 'hazard', id: id(1), digest: digestOf(1), kind: 'effects-lost', note: 'gone' })
+    harness.sendAs(q, { type: 'hazard', id: id(1), digest: digestOf(1), kind: 'effects-lost', note: 'gone' })
     await settled()
     expect(harness.leader.deliveries.waitingFor(hazardous(harness.replica.space, 10))).toEqual([[q, s]])
     harness.order(id(1), { kind: 'resolve', participant: q, by: 'alice', because: 'written again' })
@@ -111,7 +111,7 @@ describe('a transaction waits only for', () => {
   test('the silent participant, even if its window is full', async () => {
     const harness = LeaderHarness.leading({ deliveryWindow: 1 })
     for (const number of [1, 2, 3]) {
-      ask(harness, number)
+      requestCommit(harness, number)
       for (const one of [p, q, s]) vote(harness, one, number)
       await settled()
       acknowledge(harness, q, number)

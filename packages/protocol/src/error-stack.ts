@@ -1,16 +1,15 @@
 /** Lines of such a stack. After a timer Node's own frames take three, which would push the user's call out of V8's ten. */
 const maxFrames = 20
 
-const led = new WeakSet<Error>()
+const rewritten = new WeakSet<Error>()
 
 /**
- * Lets the stack of an error begin at the user's call instead of at the socket or timer that it came from, whose frames would fill the ten lines that
- * V8 keeps. Only the first call for an error counts, since it is the nearest to the user's code. An error without a `code` keeps its own stack,
- * because it is no reply.
+ * Lets the stack of an error begin at the user's call instead of at the socket or timer that it came from, whose frames would fill the ten lines that V8 keeps.
+ * Only the first call for an error counts, since it is the nearest to the user's code. An error without a `code` keeps its own stack, because it is no reply.
  */
 export function startStackAtCaller(error: unknown): void {
-  if (!(error instanceof Error && 'code' in error) || led.has(error)) return
-  led.add(error)
+  if (!(error instanceof Error && 'code' in error) || rewritten.has(error)) return
+  rewritten.add(error)
   const { stackTraceLimit } = Error
   if (stackTraceLimit > 0) Error.stackTraceLimit = Math.max(stackTraceLimit, maxFrames)
   Error.captureStackTrace(error, startStackAtCaller)

@@ -7,19 +7,24 @@ export type OptionNames<Options> = Readonly<Record<Options extends unknown ? key
 /**
  * Returns what is wrong with the options that a program passed, or undefined if they can be used. An unknown name is not refused, since earlier
  * versions ignored it, but the process is warned of it.
- * @param what takes them, for people: `connect`.
+ * @param caller the function that takes the options, for the message: `connect`.
  * @param beside names of the options of another function, which the same object may hold.
  */
-export function faultInOptions(what: string, options: unknown, known: object, beside: object = {}): string | undefined {
+export function faultInOptions(
+  caller: string,
+  options: unknown,
+  known: object,
+  beside: object = {},
+): string | undefined {
   const names = Object.keys(known)
   if (typeof options !== 'object' || options === null || Array.isArray(options))
-    return `${what} takes its options in an object, as in { ${names[0]}: … }, and was given ${kindOf(options)}.`
-  const unknown = unknownOption(what, options, known, beside)
+    return `${caller} takes its options in an object, as in { ${names[0]}: … }, and was given ${kindOf(options)}.`
+  const unknown = unknownOption(caller, options, known, beside)
   if (unknown !== undefined) warnOnce(unknown, { code: 'VERDICT_UNKNOWN_OPTION' })
   return undefined
 }
 
-function unknownOption(what: string, options: object, known: object, beside: object): string | undefined {
+function unknownOption(caller: string, options: object, known: object, beside: object): string | undefined {
   // An instance of a class has fields for other purposes as well.
   const prototype: unknown = Object.getPrototypeOf(options)
   if (prototype !== Object.prototype && prototype !== null) return undefined
@@ -29,13 +34,13 @@ function unknownOption(what: string, options: object, known: object, beside: obj
   )
   for (const [name] of unknown) {
     const near = names.find((one) => begins(one, name) || begins(name, one))
-    if (near !== undefined) return `${what} has no option ${name}, so it is ignored. Did you mean ${near}?`
+    if (near !== undefined) return `${caller} has no option ${name}, so it is ignored. Did you mean ${near}?`
   }
   // An object that also holds functions or objects is more than a list of options: what `startInProcess` returns, for example.
   const isMore = unknown.some(([, value]) => value !== null && ['object', 'function'].includes(typeof value))
   const [first] = unknown
   if (first === undefined || isMore) return undefined
-  return `${what} has no option ${first[0]}, so it is ignored. The valid options are ${names.join(', ')}.`
+  return `${caller} has no option ${first[0]}, so it is ignored. The valid options are ${names.join(', ')}.`
 }
 
 function begins(text: string, beginning: string): boolean {

@@ -14,8 +14,7 @@ export interface Permissions {
   readonly publish: readonly string[]
   readonly subscribe: readonly string[]
   /**
-   * Subjects without which the role still works: it notices later that no receiver is connected, and does not notice that a participant has changed
-   * its store.
+   * Subjects without which the role still works: it notices later that no receiver is connected, and does not notice that a participant has changed its store.
    */
   readonly dispensable: readonly string[]
 }
@@ -33,8 +32,8 @@ export function permissionsOf(role: Role, namespace: Namespace): Permissions {
     case 'replica': {
       const { group, replica } = role
       const fromOthers = of.raft(group, any, replica)
-      const words = of.vote(group, any)
-      const unheard = [unanswered(fromOthers), unanswered(words)]
+      const votes = of.vote(group, any)
+      const noResponders = [unanswered(fromOthers), unanswered(votes)]
       return {
         holder: 'a replica',
         publish: [
@@ -52,17 +51,17 @@ export function permissionsOf(role: Role, namespace: Namespace): Permissions {
           of.look(group, any),
           of.status(group, replica, any),
           of.operate(group, any),
-          words,
-          ...unheard,
+          votes,
+          ...noResponders,
           of.recall(any),
         ],
-        dispensable: [...unheard, of.standingInstance(any, any), of.recall(any)],
+        dispensable: [...noResponders, of.standingInstance(any, any), of.recall(any)],
       }
     }
     case 'participant': {
       const { participant } = role
       const stores = [of.standing(participant), of.standingInstance(participant, any)]
-      const heardOfStores = [...stores, unanswered(of.standingInstance(participant, any))]
+      const storeSubjects = [...stores, unanswered(of.standingInstance(participant, any))]
       return {
         holder: 'a participant',
         publish: [
@@ -76,9 +75,9 @@ export function permissionsOf(role: Role, namespace: Namespace): Permissions {
           of.control(any, participant),
           of.controlInstance(any, participant, any),
           of.news(any),
-          ...heardOfStores,
+          ...storeSubjects,
         ],
-        dispensable: heardOfStores,
+        dispensable: storeSubjects,
       }
     }
     case 'client': {

@@ -39,7 +39,7 @@ export interface Subjects {
   hello(group: GroupName | Wildcard, owner: OwnerName | Wildcard): string
   /** A client's first call, for any instance (queue group). */
   firstCall(participant: ParticipantName, owner: OwnerName | Wildcard): string
-  /** Asks every instance which of them runs a first call, or a one-phase one-shot, that has no reply yet. */
+  /** Queries all instances for the one that runs a first call, or a one-phase one-shot, that has no reply yet. */
   takenCall(participant: ParticipantName, owner: OwnerName | Wildcard): string
   /** A client's later calls and releases, for the instance that holds the branch. */
   call(participant: ParticipantName, instance: InstanceId, owner: OwnerName | Wildcard): string
@@ -54,15 +54,15 @@ export interface Subjects {
   control(group: GroupId | Wildcard, participant: ParticipantName): string
   /** A group's message to one instance. */
   controlInstance(group: GroupId | Wildcard, participant: ParticipantName, instance: InstanceId): string
-  /** Asks every instance which of them runs a one-shot that has no vote yet. */
+  /** Queries all instances for the one that runs a one-shot that has no vote yet. */
   controlAll(group: GroupId | Wildcard, participant: ParticipantName): string
   /** A participant's votes, acknowledgements, hazards, inquiries and sweeps. */
   vote(group: GroupId, participant: ParticipantName | Wildcard): string
-  /** An instance asks all others of its participant which store they use. */
+  /** An instance queries the stores of all other instances of its participant. */
   standing(participant: ParticipantName): string
   /** Their replies. */
   standingInstance(participant: ParticipantName, instance: InstanceId): string
-  /** An instance asks all groups whether they remember another store of its participant. They reply on its `standingInstance`. */
+  /** An instance checks whether any group remembers another store of its participant. Groups reply on its `standingInstance`. */
   recall(participant: ParticipantName | Wildcard): string
   /** A leader's announcements to all participants. */
   news(group: GroupId | Wildcard): string
@@ -113,20 +113,17 @@ export function answerSubject(inbox: string, answerer: Answerer): string {
 
 /** The sender of a reply, from the subject of the reply; undefined for any other subject. */
 export function readAnswerer(subject: string): Answerer | undefined {
-  const [, , kind, , , who, first, second, ...rest] = subject.split('.')
+  const [, , kind, , , senderKind, first, second, ...rest] = subject.split('.')
   if (kind !== 'ans' || first === undefined || rest.length > 0) return undefined
   return attempt(() => {
-    if (who === 'p' && second === undefined) return { kind: 'participant', participant: participantName(first) }
-    if (who !== 'g' || second === undefined) return undefined
+    if (senderKind === 'p' && second === undefined) return { kind: 'participant', participant: participantName(first) }
+    if (senderKind !== 'g' || second === undefined) return undefined
     parseGroupId(first)
     return { kind: 'replica', group: first as GroupId, replica: second }
   })
 }
 
-/**
- * Whether a reply subject is an inbox of `owner`. Requests with another one are refused, so that no reply goes to an inbox of another owner (rule
- * R15).
- */
+/** Whether a reply subject is an inbox of `owner`. Requests with another one are refused, so that no reply goes to an inbox of another owner (rule R15). */
 export function isInboxOf(subject: string, of: Namespace, owner: OwnerName): boolean {
   const [name, version, kind, o, x, ...rest] = subject.split('.')
   return (
@@ -152,10 +149,10 @@ export function readVoter(subject: string): ParticipantName | undefined {
   return attempt(() => participantName(participant))
 }
 
-/** The participant whose store an instance asks groups about. */
+/** The participant whose store an instance reports to the groups. */
 export function readRecalled(subject: string): ParticipantName | undefined {
-  const [, , kind, participant, whom, ...rest] = subject.split('.')
-  if (kind !== 'store' || participant === undefined || whom !== 'groups' || rest.length > 0) return undefined
+  const [, , kind, participant, audience, ...rest] = subject.split('.')
+  if (kind !== 'store' || participant === undefined || audience !== 'groups' || rest.length > 0) return undefined
   return attempt(() => participantName(participant))
 }
 
@@ -177,7 +174,7 @@ export function readGreetedGroup(subject: string): GroupName | undefined {
 }
 
 /**
- * The sender of a message, for people: a participant, an owner, a group or one of its replicas. It comes from the subject, which NATS permissions
+ * The sender of a message, for logs and metrics: a participant, an owner, a group or one of its replicas. It comes from the subject, which NATS permissions
  * protect, so it is known even if the message cannot be read. Undefined for a subject without a sender.
  */
 export function senderOf(subject: string): string | undefined {
@@ -193,8 +190,8 @@ export function senderOf(subject: string): string | undefined {
 }
 
 function isRequest(subject: string): boolean {
-  const [, , kind = '', , who] = subject.split('.')
-  return who !== undefined && ['hello', 'call', 'group', 'look', 'operate', 'status'].includes(kind)
+  const [, , kind = '', , target] = subject.split('.')
+  return target !== undefined && ['hello', 'call', 'group', 'look', 'operate', 'status'].includes(kind)
 }
 
 function attempt<T>(read: () => T | undefined): T | undefined {

@@ -2,12 +2,12 @@ import { Readable } from 'node:stream'
 import { runInThisContext } from 'node:vm'
 import fc from 'fast-check'
 
-/** The place of something that cannot travel, as an error names it: `.lines[0]`. */
+/** The path of a value that cannot be sent, as an error names it: `.lines[0]`. */
 export class Stuck {
   readonly place: string
 
-  constructor(place: string) {
-    this.place = place
+  constructor(path: string) {
+    this.place = path
   }
 }
 
@@ -31,11 +31,11 @@ export function promised({ arrives }: Sample): unknown {
   }
 }
 
-function inside<T>(place: string, arrives: () => T): T {
+function inside<T>(path: string, arrives: () => T): T {
   try {
     return arrives()
   } catch (error) {
-    throw error instanceof Stuck ? new Stuck(`${place}${error.place}`) : error
+    throw error instanceof Stuck ? new Stuck(`${path}${error.place}`) : error
   }
 }
 
@@ -55,12 +55,12 @@ const dates = fc.date({ noInvalidDate: true }).map((at): Sample => {
 })
 
 /** Windows on a larger memory, as programs often have them. */
-const bytes = fc.tuple(fc.uint8Array({ maxLength: 100 }), fc.boolean()).map(([given, isBuffer]): Sample => {
+const bytes = fc.tuple(fc.uint8Array({ maxLength: 100 }), fc.boolean()).map(([content, isBuffer]): Sample => {
   const make = (): Uint8Array => {
-    const around = new Uint8Array([7, ...given, 7]).buffer
-    return isBuffer ? Buffer.from(around, 1, given.length) : new Uint8Array(around, 1, given.length)
+    const around = new Uint8Array([7, ...content, 7]).buffer
+    return isBuffer ? Buffer.from(around, 1, content.length) : new Uint8Array(around, 1, content.length)
   }
-  return { make, arrives: () => (isBuffer ? Buffer.from(given) : new Uint8Array(given)) }
+  return { make, arrives: () => (isBuffer ? Buffer.from(content) : new Uint8Array(content)) }
 })
 
 class Secret {
@@ -125,11 +125,11 @@ const stuck: Readonly<Record<string, () => unknown>> = {
 }
 
 const refused = fc.constantFrom(...Object.entries(stuck)).map(([name, make]): Sample => {
-  const place = name === 'a list in itself' ? '[0]' : ''
+  const path = name === 'a list in itself' ? '[0]' : ''
   return {
     make,
     arrives() {
-      throw new Stuck(place)
+      throw new Stuck(path)
     },
   }
 })
@@ -171,7 +171,7 @@ function fieldsOf(child: fc.Arbitrary<Sample>, minLength: number): fc.Arbitrary<
   return fc.uniqueArray(fc.tuple(key, child), { minLength, maxLength: 4, selector: ([name]) => name })
 }
 
-/** As a Set and a Map tell them apart. */
+/** As a Set and a Map distinguish them. */
 const distinct = (items: readonly Sample[]): readonly Sample[] => [
   ...new Map(items.map((item) => [item.make(), item])).values(),
 ]
@@ -180,7 +180,7 @@ const { any } = fc.letrec<{ any: Sample }>((tie) => {
   const child = tie('any')
   const children = fc.array(child, { maxLength: 4 })
   const list = (items: readonly Sample[], inInstance: boolean): unknown[] =>
-    items.map(({ arrives }, place) => inside(`[${place}]`, () => arrives(inInstance)))
+    items.map(({ arrives }, path) => inside(`[${path}]`, () => arrives(inInstance)))
   return {
     any: fc.oneof(
       { maxDepth: 4, depthSize: 'small' },
@@ -213,7 +213,7 @@ const { any } = fc.letrec<{ any: Sample }>((tie) => {
               entries.map(([, sample]) => sample),
               inInstance,
             )
-            return new Map(entries.map(([name], place) => [name, values[place]]))
+            return new Map(entries.map(([name], path) => [name, values[path]]))
           },
         })),
       },

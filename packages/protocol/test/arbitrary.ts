@@ -123,10 +123,10 @@ export const oneShots: fc.Arbitrary<{ list: BranchList; operations: Operation[][
   (names) =>
     fc.tuple(...names.map(() => operations)).map((all) => ({
       list: sealList(
-        names.toSorted().map((participant, place) => ({
+        names.toSorted().map((participant, position) => ({
           kind: 'oneShot',
           participant,
-          operations: operationsHash(all[place] ?? []),
+          operations: operationsHash(all[position] ?? []),
         })),
       ),
       operations: all,

@@ -28,7 +28,7 @@ describe('a child span', () => {
   })
 
   test.each([whole(0), INVALID_SPAN_CONTEXT])(
-    'has the identity of a whole that is not sampled, and no attributes',
+    'has the identity of a parent that is not sampled, and no attributes',
     (context) => {
       const within = trace.setSpanContext(ROOT_CONTEXT, context)
       const part = startChildSpan(trace.getTracer('test'), 'part', within, () => {

@@ -248,17 +248,17 @@ describe('a message', () => {
           const list = sealList(branches.slice(0, count))
           return { id, list, digest: digestOf(id, list), leftMs: 1 }
         }
-        const isKept = parseId(id).mark === 'kept'
+        const hasIdempotencyKey = parseId(id).mark === 'kept'
         const groups = (count: number) => [
           { type: 'commit', ...bound(count), wait: 'decided' },
           { type: 'abort', ...bound(count), reason: { code: 'given-up', message: 'No.', retryable: true } },
           { type: 'prepare', ...bound(count), term: 1, horizon: 0 },
         ]
         const participants = (count: number) => ({ type: 'alone', ...bound(count), again: false })
-        for (const message of [...groups(2), ...(isKept ? groups(1) : [participants(1)])]) {
+        for (const message of [...groups(2), ...(hasIdempotencyKey ? groups(1) : [participants(1)])]) {
           expect(decodePacket(packet(packr.pack(message))).request).toBe(7)
         }
-        for (const message of [participants(2), ...(isKept ? [participants(1)] : groups(1))]) {
+        for (const message of [participants(2), ...(hasIdempotencyKey ? [participants(1)] : groups(1))]) {
           expect(refusalOf(message)).toContain('list')
         }
       }),

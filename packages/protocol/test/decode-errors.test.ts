@@ -6,28 +6,28 @@ const later = new WireError('unsupported-version', 'It is of version 2.', 7)
 const all = () => true
 
 test('the reason names the sender of an unreadable reply, and whether a retry may help', () => {
-  const garbled = new DecodeErrors<string>()
-  garbled.note('p', 'payments', later, 10)
-  expect(garbled.since(10, all)).toEqual({
+  const errors = new DecodeErrors<string>()
+  errors.note('p', 'payments', later, 10)
+  expect(errors.since(10, all)).toEqual({
     code: 'unsupported-version',
     message: 'payments answered, and the answer cannot be read: It is of version 2.',
     retryable: false,
     participant: 'payments',
   })
-  garbled.note('p', 'payments', damaged, 20)
-  expect(garbled.since(20, all)).toMatchObject({ code: 'malformed-message', retryable: true })
+  errors.note('p', 'payments', damaged, 20)
+  expect(errors.since(20, all)).toMatchObject({ code: 'malformed-message', retryable: true })
 })
 
 test('messages from before the request or from other senders give no reason', () => {
-  const garbled = new DecodeErrors<string>()
-  garbled.note('p', 'payments', later, 10)
-  expect(garbled.since(11, all)).toBeUndefined()
-  expect(garbled.since(0, (sender) => sender === 'o')).toBeUndefined()
+  const errors = new DecodeErrors<string>()
+  errors.note('p', 'payments', later, 10)
+  expect(errors.since(11, all)).toBeUndefined()
+  expect(errors.since(0, (sender) => sender === 'o')).toBeUndefined()
 })
 
 test('the last hundred senders are remembered', () => {
-  const garbled = new DecodeErrors<number>()
-  for (let n = 0; n <= 100; n += 1) garbled.note(n, `p${n}`, later, n)
-  expect(garbled.since(0, (sender) => sender === 0)).toBeUndefined()
-  expect(garbled.since(0, (sender) => sender === 1)).toBeDefined()
+  const errors = new DecodeErrors<number>()
+  for (let n = 0; n <= 100; n += 1) errors.note(n, `p${n}`, later, n)
+  expect(errors.since(0, (sender) => sender === 0)).toBeUndefined()
+  expect(errors.since(0, (sender) => sender === 1)).toBeDefined()
 })

@@ -14,8 +14,8 @@ test.each([
     new AggregateError([new Error('no'), new Error('so')]),
     'AggregateError, because of Error: no, because of Error: so',
   ],
-])('%j is described in words', (thrown, told) => {
-  expect(describeError(thrown)).toBe(told)
+])('%j is described in words', (thrown, expected) => {
+  expect(describeError(thrown)).toBe(expected)
 })
 
 test('the cause of an error from another realm is found too', () => {

@@ -23,11 +23,11 @@ function idOf(epoch: number, seed = 1, name = 'main'): TransactionId {
 const holds = (ranges: readonly IdRange[], id: string): number =>
   ranges.filter(({ after, before }) => after < id && id < before).length
 
-// Near each other, and of any size: the digits of both differ at any place.
+// Near each other, and of any size: the digits of both differ at any position.
 const epochs = fc.oneof(fc.nat(2_000), fc.nat(2 ** 32 - 1))
 
 test('the ids up to an epoch are those with this epoch or a lower one, each in one range', () => {
-  // Each pair around the first places where a digit takes the place of a letter, and where a second one begins.
+  // Each pair around the first epochs in which a digit replaces a letter, and where a second one begins.
   const first = Array.from({ length: 70 }, (_, epoch) => ({ epoch, id: idOf(epoch) }))
   for (const { epoch: floor } of first) {
     const ranges = idsUpTo(group, floor as Epoch)
@@ -48,17 +48,22 @@ test('those of a group whose name begins alike are not among them', () => {
 
 test('pages that continue behind the last id have each id once', () => {
   fc.assert(
-    fc.property(fc.array(fc.tuple(epochs, fc.nat(255)), { maxLength: 30 }), epochs, fc.nat(6), (made, floor, more) => {
-      const ids = [...new Set(made.map(([epoch, seed]) => idOf(epoch, seed)))].toSorted()
-      const met: TransactionId[] = []
-      for (let after: TransactionId | undefined; ; after = met.at(-1)) {
-        const ranges = idsUpTo(group, floor as Epoch, after)
-        const left = ranges.flatMap((range) => ids.filter((id) => range.after < id && id < range.before))
-        if (left.length === 0) break
-        met.push(...left.slice(0, more + 1))
-      }
-      expect(met.toSorted()).toEqual(ids.filter((id) => holds(idsUpTo(group, floor as Epoch), id) === 1))
-      expect(new Set(met).size).toBe(met.length)
-    }),
+    fc.property(
+      fc.array(fc.tuple(epochs, fc.nat(255)), { maxLength: 30 }),
+      epochs,
+      fc.nat(6),
+      (samples, floor, more) => {
+        const ids = [...new Set(samples.map(([epoch, seed]) => idOf(epoch, seed)))].toSorted()
+        const visited: TransactionId[] = []
+        for (let after: TransactionId | undefined; ; after = visited.at(-1)) {
+          const ranges = idsUpTo(group, floor as Epoch, after)
+          const left = ranges.flatMap((range) => ids.filter((id) => range.after < id && id < range.before))
+          if (left.length === 0) break
+          visited.push(...left.slice(0, more + 1))
+        }
+        expect(visited.toSorted()).toEqual(ids.filter((id) => holds(idsUpTo(group, floor as Epoch), id) === 1))
+        expect(new Set(visited).size).toBe(visited.length)
+      },
+    ),
   )
 })

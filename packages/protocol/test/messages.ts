@@ -64,8 +64,8 @@ const hazards = fc.array(
   ),
   { maxLength: 2 },
 )
-const places = fc.constantFrom('lock/stock', 'election/billing/run', 'service/render', 'setting/orders/routing')
-const claimable = places.filter((place) => !place.startsWith('setting/'))
+const keys = fc.constantFrom('lock/stock', 'election/billing/run', 'service/render', 'setting/orders/routing')
+const claimable = keys.filter((key) => !key.startsWith('setting/'))
 const storeFields = { mark: tokens(), text: fc.string() }
 const stores = fc.record(storeFields)
 const actors = fc.oneof(
@@ -146,7 +146,7 @@ const ageMs = leftMs
 const isolation = of('serializable')
 
 /** What the log is to look at and to change, with the branch that binds it. */
-const steps = fc.tuple(payloads, counts).map(([value, mark]) =>
+const logOperations = fc.tuple(payloads, counts).map(([value, mark]) =>
   encodeLogOperations([
     { kind: 'hold', place: makeKey('lock', 'stock'), token: mark as Revision },
     { kind: 'expect', place: makeKey('setting', 'rate'), revision: mark as Revision },
@@ -324,14 +324,14 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
         const known = { ...(last && { lastCall: last }), trace }
         return { type: 'alone', id, list, digest: digestOf(id, list), leftMs: left, again, ...known }
       }),
-      fc.tuple(onceIds, operations, participants, instances).map(([id, own, participant, lastHeard]) => {
-        const list = sealList([{ kind: 'oneShot', participant, operations: operationsHash(own) }])
+      fc.tuple(onceIds, operations, participants, instances).map(([id, encoded, participant, lastHeard]) => {
+        const list = sealList([{ kind: 'oneShot', participant, operations: operationsHash(encoded) }])
         return {
           type: 'alone',
           id,
           list,
           digest: digestOf(id, list),
-          operations: own,
+          operations: encoded,
           leftMs: 1,
           again: true,
           lastHeard,
@@ -371,18 +371,18 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       fc
         .tuple(sealed, leftMs, traces)
         .map(([all, left, trace]) => ({ type: 'commit', ...all, leftMs: left, wait: 'decided', trace })),
-      fc.tuple(ids, oneShots).map(([id, { list, operations: own }]) => ({
+      fc.tuple(ids, oneShots).map(([id, { list, operations: encoded }]) => ({
         type: 'commit',
         id,
         list,
         digest: digestOf(id, list),
         leftMs: 1,
-        operations: own,
+        operations: encoded,
         wait: 'applied',
       })),
-      fc.tuple(ids, calledBranches, steps).map(([id, called, own]) => {
-        const list = sealList([...called, logBranch('called', own)])
-        return { type: 'commit', id, list, digest: digestOf(id, list), leftMs: 1, steps: own, wait: 'applied' }
+      fc.tuple(ids, calledBranches, logOperations).map(([id, called, encoded]) => {
+        const list = sealList([...called, logBranch('called', encoded)])
+        return { type: 'commit', id, list, digest: digestOf(id, list), leftMs: 1, steps: encoded, wait: 'applied' }
       }),
     ),
     { ageMs, ordered: isTrue, isolation, thenApplied: isTrue, about: labels },
@@ -682,7 +682,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   await: some(
     {
       type: of('await'),
-      place: places,
+      place: keys,
       token: counts,
       now: isTrue,
       early: isTrue,
@@ -693,17 +693,17 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   awaited: some(
     {
       type: of('awaited'),
-      place: places,
+      place: keys,
       token: counts,
       is: fc.constantFrom('held', 'waiting', 'gone'),
       behind: because,
     },
     'behind',
   ),
-  view: some({ type: of('view'), place: places, known: counts }, 'known'),
+  view: some({ type: of('view'), place: keys, known: counts }, 'known'),
   viewed: fc.record({
     type: of('viewed'),
-    place: places,
+    place: keys,
     version: counts,
     occupants: fc.array(
       some(
@@ -722,11 +722,11 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     ),
   }),
   survey: some(
-    { type: of('survey'), kind: fc.constantFrom('lock', 'election', 'service', 'setting'), after: places },
+    { type: of('survey'), kind: fc.constantFrom('lock', 'election', 'service', 'setting'), after: keys },
     'after',
   ),
-  surveyed: fc.record({ type: of('surveyed'), places: fc.array(places, { maxLength: 3 }) }),
-  dismiss: fc.record({ type: of('dismiss'), place: places, token: counts, by: operator.by, because }),
+  surveyed: fc.record({ type: of('surveyed'), places: fc.array(keys, { maxLength: 3 }) }),
+  dismiss: fc.record({ type: of('dismiss'), place: keys, token: counts, by: operator.by, because }),
   dismissed: fc.record({ type: of('dismissed'), wasThere: fc.boolean() }),
   failure: fc.record({ type: of('failure'), code: of('malformed-message'), message: fc.string() }),
   prepare: also(
@@ -739,14 +739,14 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
           id,
           {
             list,
-            operations: [own],
+            operations: [encoded],
           },
         ]) => ({
           type: 'prepare',
           id,
           list,
           digest: digestOf(id, list),
-          operations: own,
+          operations: encoded,
           leftMs: 1,
           term: 1,
           horizon: 0,

@@ -151,14 +151,14 @@ describe('lists', () => {
         const digest = digestOf(id, sealList(branches))
         fc.pre(id !== other)
         expect(digestOf(other, sealList(branches))).not.toBe(digest)
-        branches.forEach((branch, place) => {
+        branches.forEach((branch, position) => {
           const flipped = branch.token.startsWith('a') ? 'b' : 'a'
           for (const change of [
             { calls: branch.calls + 1 },
             { token: `${flipped}${branch.token.slice(1)}` as typeof branch.token },
             { instance: `${branch.instance.slice(1)}7` as typeof branch.instance },
           ]) {
-            expect(digestOf(id, sealList(branches.with(place, { ...branch, ...change })))).not.toBe(digest)
+            expect(digestOf(id, sealList(branches.with(position, { ...branch, ...change })))).not.toBe(digest)
           }
         })
       }),

@@ -14,9 +14,9 @@ import type { RequestCopies } from '../src/internal.ts'
 
 const [one, other] = ['a'.repeat(20), 'b'.repeat(20)] as [InstanceId, InstanceId]
 
-/** What each message is; `unheard` says of each whether the one before had no receivers. */
-function sendings(copies: RequestCopies, unheard: readonly boolean[]): string[] {
-  return unheard.map((isUnheard) => nextSending(copies, isUnheard, false))
+/** What each message is; `noResponders` is true for a message if the one before had no receivers. */
+function sendings(copies: RequestCopies, noResponders: readonly boolean[]): string[] {
+  return noResponders.map((hadNoResponders) => nextSending(copies, hadNoResponders, false))
 }
 
 describe('a request that any instance may run', () => {

@@ -5,8 +5,8 @@ type Schema = z.core.$ZodType
 /** Notes which fields, kinds and words of a schema some values have. */
 export class SchemaCoverage {
   readonly #schema: Schema
-  readonly #isMet = new Map<string, boolean>()
-  #met = 0
+  readonly #isCovered = new Map<string, boolean>()
+  #covered = 0
 
   constructor(schema: Schema) {
     this.#schema = schema
@@ -14,14 +14,14 @@ export class SchemaCoverage {
 
   /** Paths of what no value had, as far as values led there. */
   get missing(): readonly string[] {
-    return [...this.#isMet].filter(([, isMet]) => !isMet).map(([path]) => path)
+    return [...this.#isCovered].filter(([, isCovered]) => !isCovered).map(([path]) => path)
   }
 
   /** Returns whether the value has something that no earlier one had. */
   add(value: unknown): boolean {
-    const before = this.#met
+    const before = this.#covered
     this.#visit(this.#schema, value, '')
-    return this.#met > before
+    return this.#covered > before
   }
 
   #visit(schema: Schema, value: unknown, path: string): void {
@@ -39,11 +39,11 @@ export class SchemaCoverage {
   #visitOptions(options: readonly Schema[], value: unknown, path: string): void {
     for (const option of options) {
       const words = wordsOf(option)
-      const place = `${path}<${words?.join() ?? option._zod.def.type}>`
+      const optionPath = `${path}<${words?.join() ?? option._zod.def.type}>`
       const { type, kind = type }: { readonly type?: unknown; readonly kind?: unknown } = Object(value)
-      const isMet = words?.includes(kind) ?? z.safeParse(option, value).success
-      this.#note(place, isMet)
-      if (isMet) this.#visit(option, value, place)
+      const isCovered = words?.includes(kind) ?? z.safeParse(option, value).success
+      this.#note(optionPath, isCovered)
+      if (isCovered) this.#visit(option, value, optionPath)
     }
   }
 
@@ -55,14 +55,14 @@ export class SchemaCoverage {
     }
   }
 
-  #note(path: string, isMet: boolean): void {
-    const wasMet = this.#isMet.get(path) === true
-    this.#isMet.set(path, isMet || wasMet)
-    if (isMet && !wasMet) this.#met += 1
+  #note(path: string, isCovered: boolean): void {
+    const wasCovered = this.#isCovered.get(path) === true
+    this.#isCovered.set(path, isCovered || wasCovered)
+    if (isCovered && !wasCovered) this.#covered += 1
   }
 }
 
-/** By which words of its field `kind` or `type` an option is told from the others of its union; undefined where it has none. */
+/** By which words of its field `kind` or `type` an option is distinguished from the others of its union; undefined where it has none. */
 function wordsOf(option: Schema): readonly unknown[] | undefined {
   if (!(option instanceof z.ZodObject)) return undefined
   const { type, kind = type } = option.shape

@@ -100,8 +100,8 @@ describe('every kind of value', () => {
       fc.property(anyValue, (sample) => {
         const expected = promised(sample)
         if (expected instanceof Stuck) {
-          const place = expected.place.replace(/^\./, '') || 'it'
-          expect(() => bytesOf(sample.make())).toThrow(`it cannot be sent: ${place} is `)
+          const path = expected.place.replace(/^\./, '') || 'it'
+          expect(() => bytesOf(sample.make())).toThrow(`it cannot be sent: ${path} is `)
         } else expect(read(bytesOf(sample.make()))).toStrictEqual(expected)
       }),
       { numRuns: 1_000 },
@@ -140,7 +140,7 @@ const carried: readonly [string, unknown, unknown, unknown][] = [
 ]
 
 describe.each(carried)('%s', (_, value, arrived, earlier) => {
-  test('arrives as its type says', () => {
+  test('arrives as its type promises', () => {
     expect(read(bytesOf({ deep: [value] }))).toStrictEqual({ deep: [arrived] })
   })
 
@@ -166,9 +166,9 @@ test('an object with many references is refused before it fills the memory', () 
 
 /** An instance of a class that has nothing but a method. */
 function withMethod(name: string): object {
-  const made = class {}
-  Reflect.set(made.prototype, name, () => 1)
-  return new made()
+  const Class = class {}
+  Reflect.set(Class.prototype, name, () => 1)
+  return new Class()
 }
 
 /** Entities as object-relational mappers load them. */

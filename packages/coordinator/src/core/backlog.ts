@@ -4,14 +4,14 @@ import { FairQuota } from '@verdict/runtime'
 import { OldestAge } from './oldest-age.ts'
 
 /** An outcome that some participant has not acknowledged. */
-export interface Owed {
+export interface UnacknowledgedOutcome {
   readonly index: LogIndex
   readonly owner: OwnerName
   readonly decidedAtMs: number
 }
 
-/** What a participant has not acknowledged. */
-interface Debt {
+/** The outcomes that one participant has not acknowledged. */
+interface ParticipantBacklog {
   /** How many outcomes, by owner. */
   readonly quota: FairQuota
   readonly oldest: OldestAge
@@ -20,7 +20,7 @@ interface Debt {
 }
 
 /** A participant that has not acknowledged some outcomes. */
-interface Debtor {
+interface LaggingParticipant {
   readonly participant: ParticipantName
   readonly count: number
   /** When the oldest was decided, or a little earlier. */
@@ -54,20 +54,20 @@ const maxEmpty = 4_096
  */
 export class Backlog {
   readonly #window: number
-  readonly #mostOwed: number
+  readonly #maxUnacknowledged: number
   readonly #queues = new Map<string, OwnerQueue>()
   readonly #queuesOf = new Map<ParticipantName, Set<OwnerQueue>>()
-  readonly #onTheirWay = new Map<ParticipantName, number>()
+  readonly #inFlight = new Map<ParticipantName, number>()
   readonly #waiting = new Map<ParticipantName, number>()
-  readonly #owed = new Map<ParticipantName, Debt>()
+  readonly #unacknowledged = new Map<ParticipantName, ParticipantBacklog>()
   /** Participants with room in their window for a waiting outcome. */
   readonly #ready = new Set<ParticipantName>()
   #count = 0
 
-  /** @param mostOwed outcomes of one owner that a participant may leave unacknowledged, if it has none of other owners */
-  constructor(window: number, mostOwed: number) {
+  /** @param maxUnacknowledged outcomes of one owner that a participant may leave unacknowledged, if it has none of other owners */
+  constructor(window: number, maxUnacknowledged: number) {
     this.#window = window
-    this.#mostOwed = mostOwed
+    this.#maxUnacknowledged = maxUnacknowledged
   }
 
   /** Outcomes that wait in the store. */
@@ -82,28 +82,28 @@ export class Backlog {
 
   /** Whether one more outcome may be sent to it. */
   hasRoom(participant: ParticipantName): boolean {
-    return (this.#onTheirWay.get(participant) ?? 0) < this.#window
+    return (this.#inFlight.get(participant) ?? 0) < this.#window
   }
 
   /** How many outcomes it has not acknowledged: of one owner, or of all. */
-  owedBy(participant: ParticipantName, owner?: string): number {
-    const owed = this.#owed.get(participant)?.quota
-    return (owner === undefined ? owed?.total : owed?.of(owner)) ?? 0
+  unacknowledgedBy(participant: ParticipantName, owner?: string): number {
+    const quota = this.#unacknowledged.get(participant)?.quota
+    return (owner === undefined ? quota?.total : quota?.of(owner)) ?? 0
   }
 
   /** Whether it has so many outcomes of an owner to acknowledge that no more transactions should begin. */
-  owesTooMany(participant: ParticipantName, owner: string): boolean {
-    return this.#owed.get(participant)?.quota.isSpent(owner) ?? this.#mostOwed === 0
+  hasTooManyUnacknowledged(participant: ParticipantName, owner: string): boolean {
+    return this.#unacknowledged.get(participant)?.quota.isSpent(owner) ?? this.#maxUnacknowledged === 0
   }
 
   /** Whether it has more outcomes to acknowledge than fit into its window. */
   isCrowded(participant: ParticipantName): boolean {
-    return this.owedBy(participant) > this.#window
+    return this.unacknowledgedBy(participant) > this.#window
   }
 
   /** The participants that have not acknowledged some outcomes, the one with the oldest first. */
-  debtors(limit: number): readonly Debtor[] {
-    return [...this.#owed]
+  laggingParticipants(limit: number): readonly LaggingParticipant[] {
+    return [...this.#unacknowledged]
       .map(([participant, { quota, oldest, nextTryAtMs }]) => {
         return { participant, count: quota.total, sinceMs: oldest.sinceMs ?? Infinity, nextTryAtMs }
       })
@@ -112,34 +112,35 @@ export class Backlog {
   }
 
   /** An outcome was sent for the first time. */
-  told(participant: ParticipantName, outcome: Owed): void {
-    this.#owe(this.#onTheirWay, participant, outcome)
+  addInFlight(participant: ParticipantName, outcome: UnacknowledgedOutcome): void {
+    this.#track(this.#inFlight, participant, outcome)
   }
 
   /** An outcome was sent at `nowMs`, and is sent again at `againAtMs`. */
   sent(participant: ParticipantName, nowMs: number, againAtMs: number): void {
-    const debt = this.#owed.get(participant)
-    if (debt !== undefined && (debt.nextTryAtMs <= nowMs || againAtMs < debt.nextTryAtMs)) debt.nextTryAtMs = againAtMs
+    const backlog = this.#unacknowledged.get(participant)
+    if (backlog !== undefined && (backlog.nextTryAtMs <= nowMs || againAtMs < backlog.nextTryAtMs))
+      backlog.nextTryAtMs = againAtMs
   }
 
   /** An outcome that was sent is acknowledged, or returns to the store. */
-  untold(participant: ParticipantName, outcome: Owed): void {
-    this.#unowe(this.#onTheirWay, participant, outcome)
+  removeInFlight(participant: ParticipantName, outcome: UnacknowledgedOutcome): void {
+    this.#untrack(this.#inFlight, participant, outcome)
   }
 
   /** Adds an outcome at the end of its owner's queue. */
-  add(outcome: Owed, waitingFor: readonly ParticipantName[]): void {
+  add(outcome: UnacknowledgedOutcome, waitingFor: readonly ParticipantName[]): void {
     this.#queueOf(outcome.owner, waitingFor).indexes.push(outcome.index)
     this.#count += 1
-    for (const participant of waitingFor) this.#owe(this.#waiting, participant, outcome)
+    for (const participant of waitingFor) this.#track(this.#waiting, participant, outcome)
   }
 
   /** The participants that each of these outcomes waits for, if it is in the backlog. */
   waitingFor(wanted: ReadonlySet<LogIndex>): ReadonlyMap<LogIndex, readonly ParticipantName[]> {
     const found = new Map<LogIndex, readonly ParticipantName[]>()
     for (const { indexes, first, waitingFor } of this.#queues.values()) {
-      for (let place = first; place < indexes.length && found.size < wanted.size; place += 1) {
-        const index = indexes[place]
+      for (let position = first; position < indexes.length && found.size < wanted.size; position += 1) {
+        const index = indexes[position]
         if (index !== undefined && wanted.has(index)) found.set(index, waitingFor)
       }
     }
@@ -151,7 +152,7 @@ export class Backlog {
     for (const participant of this.#ready) {
       this.#ready.delete(participant)
       const taken = this.#takeFor(participant)
-      this.#note(participant)
+      this.#updateReady(participant)
       return taken
     }
     return undefined
@@ -161,11 +162,11 @@ export class Backlog {
     const queues = this.#queuesOf.get(participant)
     for (const queue of queues ?? []) {
       const index = queue.indexes[queue.first]
-      if (index === undefined) throw new Error('Broken invariant: nothing waits in a queue that was kept.')
+      if (index === undefined) throw new Error('Broken invariant: an empty queue was not removed.')
       queue.first += 1
       this.#count -= 1
       const { owner, waitingFor } = queue
-      for (const each of waitingFor) this.#unowe(this.#waiting, each, { index, owner })
+      for (const each of waitingFor) this.#untrack(this.#waiting, each, { index, owner })
       this.#afterTake(queue)
       return { index, waitingFor }
     }
@@ -174,8 +175,8 @@ export class Backlog {
 
   #queueOf(owner: OwnerName, waitingFor: readonly ParticipantName[]): OwnerQueue {
     const key = keyOf(owner, waitingFor)
-    const known = this.#queues.get(key)
-    if (known !== undefined) return known
+    const existing = this.#queues.get(key)
+    if (existing !== undefined) return existing
     const queue: OwnerQueue = { owner, waitingFor, indexes: [], first: 0 }
     this.#queues.set(key, queue)
     for (const participant of waitingFor) {
@@ -200,24 +201,24 @@ export class Backlog {
     queue.first = 0
   }
 
-  #owe(counts: Map<ParticipantName, number>, participant: ParticipantName, outcome: Owed): void {
-    const debt = this.#owed.get(participant) ?? newDebt(this.#mostOwed)
-    debt.quota.take(outcome.owner)
-    debt.oldest.add(outcome.index, outcome.decidedAtMs)
-    this.#owed.set(participant, debt)
+  #track(counts: Map<ParticipantName, number>, participant: ParticipantName, outcome: UnacknowledgedOutcome): void {
+    const backlog = this.#unacknowledged.get(participant) ?? newParticipantBacklog(this.#maxUnacknowledged)
+    backlog.quota.take(outcome.owner)
+    backlog.oldest.add(outcome.index, outcome.decidedAtMs)
+    this.#unacknowledged.set(participant, backlog)
     this.#change(counts, participant, 1)
   }
 
-  #unowe(
+  #untrack(
     counts: Map<ParticipantName, number>,
     participant: ParticipantName,
-    { index, owner }: Omit<Owed, 'decidedAtMs'>,
+    { index, owner }: Omit<UnacknowledgedOutcome, 'decidedAtMs'>,
   ): void {
-    const debt = this.#owed.get(participant)
-    if (debt === undefined) throw new Error('Broken invariant: an outcome ended that was not counted.')
-    debt.quota.giveBack(owner)
-    debt.oldest.remove(index)
-    if (debt.quota.total === 0) this.#owed.delete(participant)
+    const backlog = this.#unacknowledged.get(participant)
+    if (backlog === undefined) throw new Error('Broken invariant: an outcome ended that was not counted.')
+    backlog.quota.giveBack(owner)
+    backlog.oldest.remove(index)
+    if (backlog.quota.total === 0) this.#unacknowledged.delete(participant)
     this.#change(counts, participant, -1)
   }
 
@@ -225,17 +226,17 @@ export class Backlog {
     const count = (counts.get(participant) ?? 0) + by
     if (count === 0) counts.delete(participant)
     else counts.set(participant, count)
-    this.#note(participant)
+    this.#updateReady(participant)
   }
 
-  #note(participant: ParticipantName): void {
+  #updateReady(participant: ParticipantName): void {
     if (this.#waiting.has(participant) && this.hasRoom(participant)) this.#ready.add(participant)
     else this.#ready.delete(participant)
   }
 }
 
-function newDebt(mostOwed: number): Debt {
-  return { quota: new FairQuota(mostOwed), oldest: new OldestAge(), nextTryAtMs: Number.NEGATIVE_INFINITY }
+function newParticipantBacklog(maxUnacknowledged: number): ParticipantBacklog {
+  return { quota: new FairQuota(maxUnacknowledged), oldest: new OldestAge(), nextTryAtMs: Number.NEGATIVE_INFINITY }
 }
 
 function keyOf(owner: OwnerName, waitingFor: readonly ParticipantName[]): string {

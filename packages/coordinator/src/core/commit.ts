@@ -56,7 +56,7 @@ export interface BranchProgress {
   /** That instance was absent for longer than a reconnect takes. It will not return, since a restarted process is another instance. */
   namedGone: boolean
   /** The last message to any instance had no receiver. */
-  unheard: boolean
+  hasNoResponders: boolean
 }
 
 /** A transaction's branch list, with all that belongs to it. */
@@ -80,9 +80,7 @@ export interface Holder {
   readonly token: Token
 }
 
-/**
- * One commit at the leader: list → votes → decision (rules R2, R4, R6, R10). Plain data, which may be lost at any time: only the log has decisions.
- */
+/** One commit at the leader: list → votes → decision (rules R2, R4, R6, R10). Plain data, which may be lost at any time: only the log has decisions. */
 export interface Commit {
   readonly id: TransactionId
   /** Whether the id is an idempotency key: such transactions are always logged (rule R17). */
@@ -119,14 +117,14 @@ const absentPauseMs = 50
 /** An instance that runs a one-shot reports that at once, so a longer wait is useless. */
 const atOnceMs = 200
 
-/** Longest pause between questions to all instances while one of them runs the one-shot: its death is noticed within this time. */
+/** Longest pause between queries to all instances while one of them runs the one-shot: its death is noticed within this time. */
 const maxAtWorkPauseMs = 1_000
 
 /** A commit of which only the id is known. */
-export function newCommit(id: TransactionId, kept: boolean): Commit {
+export function newCommit(id: TransactionId, hasIdempotencyKey: boolean): Commit {
   return {
     id,
-    kept,
+    kept: hasIdempotencyKey,
     actor: { kind: 'owner' },
     sealed: undefined,
     holder: undefined,
@@ -171,8 +169,8 @@ export type CommitEvent =
   | { readonly kind: 'voted'; readonly participant: ParticipantName; readonly digest: Digest; readonly vote: Vote }
   /** A prepare had no receiver. */
   | { readonly kind: 'unreachable'; readonly participant: ParticipantName; readonly instance: InstanceId | undefined }
-  /** `garbled` has the reason if a missing vote arrived, but was unreadable. */
-  | { readonly kind: 'woke'; readonly garbled?: Reason | undefined }
+  /** `undecodable` has the reason if a missing vote arrived, but was unreadable. */
+  | { readonly kind: 'woke'; readonly undecodable?: Reason | undefined }
 
 type EventOf<Kind extends CommitEvent['kind']> = Extract<CommitEvent, { kind: Kind }>
 
@@ -182,7 +180,7 @@ export type CommitEffect =
   | {
       readonly kind: 'prepare'
       readonly participant: ParticipantName
-      /** The instance to send to; any of them when undefined. `all` are asked which of them runs a one-shot. */
+      /** The instance to send to; any of them when undefined. `all` queries which of them runs a one-shot. */
       readonly instance: InstanceId | 'all' | undefined
       readonly operations: readonly Operation[] | undefined
     }
@@ -195,7 +193,7 @@ export function advanceCommit(commit: Commit, event: CommitEvent, nowMs: number,
   if (commit.stage === 'deciding') return []
   switch (event.kind) {
     case 'asked':
-      return asked(commit, event, nowMs, timing)
+      return onRequest(commit, event, nowMs, timing)
     case 'abortAsked':
       commit.trace ??= event.trace
       if (commit.sealed === undefined) seal(commit, event.sealed)
@@ -207,20 +205,20 @@ export function advanceCommit(commit: Commit, event: CommitEvent, nowMs: number,
       commit.actor = event.actor
       return [propose(commit, 'aborted', event.reason)]
     case 'held':
-      return held(commit, event, nowMs, timing)
+      return onInquiry(commit, event, nowMs, timing)
     case 'voted':
-      return voted(commit, event, nowMs, timing)
+      return onVote(commit, event, nowMs, timing)
     case 'unreachable':
-      return unreachable(commit, event, nowMs, timing)
+      return onUnreachable(commit, event, nowMs, timing)
     case 'woke':
-      return woke(commit, event.garbled, nowMs, timing)
+      return onTimer(commit, event.undecodable, nowMs, timing)
   }
 }
 
 /** When the commit needs its next `woke`. */
 export function wakeAtMs(commit: Commit): number | undefined {
   if (commit.stage === 'deciding') return undefined
-  return asking(commit).reduce((earliest, branch) => Math.min(earliest, branch.resendAtMs), commit.endsAtMs)
+  return branchesToPrepare(commit).reduce((earliest, branch) => Math.min(earliest, branch.resendAtMs), commit.endsAtMs)
 }
 
 /** Whether this participant has still to vote. */
@@ -257,12 +255,12 @@ export function voteMismatch(
 }
 
 /** The branches that get prepares now: all that have not voted, or the next of them where they are prepared in order (rule R7). */
-function asking({ branches, sealed }: Commit): readonly BranchProgress[] {
+function branchesToPrepare({ branches, sealed }: Commit): readonly BranchProgress[] {
   const awaited = branches.filter(({ vote }) => vote === 'awaited')
   return sealed?.ordered ? awaited.slice(0, 1) : awaited
 }
 
-function asked(commit: Commit, event: EventOf<'asked'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
+function onRequest(commit: Commit, event: EventOf<'asked'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
   commit.trace ??= event.trace
   commit.about ??= event.about
   commit.begunAtMs ??= event.begunAtMs
@@ -272,7 +270,7 @@ function asked(commit: Commit, event: EventOf<'asked'>, nowMs: number, timing: C
     commit.budgetMs = budgetOf(event, nowMs)
     seal(commit, event.sealed)
     // A transaction without calls needs no votes.
-    return whenAllVoted(commit) ?? askAll(commit, nowMs, timing)
+    return whenAllVoted(commit) ?? prepareAll(commit, nowMs, timing)
   }
   if (commit.sealed.digest !== event.sealed.digest) return []
   // The owner has returned: its budget counts, and it brings the operations that the participant could not know.
@@ -281,12 +279,12 @@ function asked(commit: Commit, event: EventOf<'asked'>, nowMs: number, timing: C
     commit.budgetMs = budgetOf(event, nowMs)
   }
   commit.actor = { kind: 'owner' }
-  const { operations, steps } = commit.sealed
+  const { operations, steps: logOperations } = commit.sealed
   const bringsOperations = operations === undefined && event.sealed.operations !== undefined
-  const bringsSteps = steps === undefined && event.sealed.steps !== undefined
-  if (!bringsOperations && !bringsSteps) return []
+  const bringsLogOperations = logOperations === undefined && event.sealed.steps !== undefined
+  if (!bringsOperations && !bringsLogOperations) return []
   commit.sealed = event.sealed
-  return whenAllVoted(commit) ?? askAll(commit, nowMs, timing)
+  return whenAllVoted(commit) ?? prepareAll(commit, nowMs, timing)
 }
 
 /** The whole budget. A request that arrives after the budget's end carries only the age of the transaction. */
@@ -294,7 +292,7 @@ function budgetOf({ endsAtMs, begunAtMs }: EventOf<'asked'>, nowMs: number): num
   return endsAtMs > nowMs ? Math.round(endsAtMs - begunAtMs) : undefined
 }
 
-function held(commit: Commit, event: EventOf<'held'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
+function onInquiry(commit: Commit, event: EventOf<'held'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
   if (commit.sealed !== undefined) return []
   commit.trace ??= event.trace
   if (commit.holder === undefined) {
@@ -305,7 +303,7 @@ function held(commit: Commit, event: EventOf<'held'>, nowMs: number, timing: Com
   }
   if (event.list === undefined) return []
   seal(commit, { list: event.list, digest: event.holder.digest, operations: undefined })
-  return askAll(commit, nowMs, timing)
+  return prepareAll(commit, nowMs, timing)
 }
 
 function seal(commit: Commit, sealed: SealedList): void {
@@ -328,7 +326,7 @@ function seal(commit: Commit, sealed: SealedList): void {
     absentSinceMs: undefined,
     isAbsent: false,
     namedGone: false,
-    unheard: false,
+    hasNoResponders: false,
   }))
 }
 
@@ -336,7 +334,7 @@ function tokenOfLog(listed: ListedBranch): Token {
   return listed.kind === 'called' ? listed.token : (listed.operations.slice(0, 20) as string as Token)
 }
 
-function voted(
+function onVote(
   commit: Commit,
   { participant, digest, vote }: EventOf<'voted'>,
   nowMs: number,
@@ -347,21 +345,21 @@ function voted(
   const branch = commit.branches.find(({ listed }) => listed.participant === participant)
   if (branch === undefined) return []
   if (branch.vote !== 'awaited') {
-    const reason = whyTakenBack(branch, vote)
+    const reason = whyVoteWithdrawn(branch, vote)
     if (reason === undefined) return []
     branch.reason = { ...reason, participant }
     return [propose(commit, 'aborted', branch.reason)]
   }
   switch (vote.kind) {
     case 'busy':
-      if (branch.listed.kind === 'oneShot') return heardOfCopy(branch, vote, nowMs, timing)
+      if (branch.listed.kind === 'oneShot') return onCopyStatus(branch, vote, nowMs, timing)
       if (!foundNothing(branch, vote)) return []
       if (branch.namedGone) return [propose(commit, 'aborted', goneReason(participant))]
-      // The named instance was asked before this one, and may have died since. The bus reports at once whether it is connected.
-      return branch.isAbsent ? [] : [askNamed(commit, branch, branch.listed.instance)]
+      // The named instance got its prepare before this one, and may have died since. The bus reports at once whether it is connected.
+      return branch.isAbsent ? [] : [prepareAtNamed(commit, branch, branch.listed.instance)]
     case 'refused':
-      if (hasLeftOneShot(branch, vote)) return [ask(commit, branch, nowMs, timing)]
-      if (isOwnEcho(commit, branch, vote)) return []
+      if (hasWithdrawnOffer(branch, vote)) return [prepareBranch(commit, branch, nowMs, timing)]
+      if (mayWaitForItself(commit, branch, vote)) return []
       branch.vote = 'refused'
       branch.instance = vote.instance
       branch.reason = { ...vote.reason, participant }
@@ -377,16 +375,15 @@ function voted(
       // A called branch is not executed again. A one-shot may be, and certainly writes nothing only if its operations are declared read-only.
       branch.harmless = vote.kind === 'read-only' && (branch.listed.kind === 'called' || vote.declared === true)
       branch.locksOnly = vote.kind === 'prepared' && vote.locksOnly === true
-      return whenAllVoted(commit) ?? (commit.sealed.ordered ? askAll(commit, nowMs, timing) : [])
+      return whenAllVoted(commit) ?? (commit.sealed.ordered ? prepareAll(commit, nowMs, timing) : [])
   }
 }
 
 /**
- * Why a counted promise is no longer valid: a failover or a person has removed the prepared branch. Either the participant reports it, or a late copy
- * of the one-shot is prepared in its place, since a store has one branch of an id. Before the decision this causes an abort; afterwards it is a
- * hazard (rule R13).
+ * Why a counted promise is no longer valid: a failover or a person has removed the prepared branch. Either the participant reports it, or a late copy of the
+ * one-shot is prepared instead, since a store has one branch of an id. Before the decision this causes an abort; afterwards it is a hazard (rule R13).
  */
-function whyTakenBack({ vote: counted, listed, token }: BranchProgress, vote: Vote): Reason | undefined {
+function whyVoteWithdrawn({ vote: counted, listed, token }: BranchProgress, vote: Vote): Reason | undefined {
   if (counted !== 'prepared') return undefined
   if (vote.kind === 'refused') return vote.reason.code === reasonCodes.unknownBranch ? vote.reason : undefined
   return listed.kind === 'oneShot' && vote.kind === 'prepared' && vote.token !== token ? replacedReason : undefined
@@ -404,7 +401,7 @@ function foundNothing(
 }
 
 /** An instance has reported whether it runs a one-shot. If it does not, another copy may be sent to it. */
-function heardOfCopy(
+function onCopyStatus(
   branch: BranchProgress,
   { instance, found, atWork }: VoteOf<'busy'>,
   nowMs: number,
@@ -422,7 +419,7 @@ function heardOfCopy(
  * Whether an instance refused a one-shot that it had offered to run, because it is stopping: then another one gets it. An operation may refuse with
  * the same code.
  */
-function hasLeftOneShot({ copies }: BranchProgress, { instance, reason }: VoteOf<'refused'>): boolean {
+function hasWithdrawnOffer({ copies }: BranchProgress, { instance, reason }: VoteOf<'refused'>): boolean {
   return reason.code === reasonCodes.draining && reason.operation === undefined && noteDraining(copies, instance)
 }
 
@@ -431,7 +428,7 @@ function hasLeftOneShot({ copies }: BranchProgress, { instance, reason }: VoteOf
  * It has not if every copy was refused, or an instance has timed out twice. Nor if other transactions are known to hold the locks: they may wait for
  * this one, and the younger one has to abort first (rule R7).
  */
-function isOwnEcho(
+function mayWaitForItself(
   { id, sealed }: Commit,
   { listed, copies }: BranchProgress,
   { instance, reason }: VoteOf<'refused'>,
@@ -449,7 +446,7 @@ function isHeldByOthers(id: TransactionId, { heldBy = [] }: Reason): boolean {
 }
 
 function whenAllVoted(commit: Commit): CommitEffect[] | undefined {
-  if (commit.branches.some(({ vote }) => vote === 'awaited') || lacksSteps(commit)) return undefined
+  if (commit.branches.some(({ vote }) => vote === 'awaited') || lacksLogOperations(commit)) return undefined
   const onlyRead = commit.branches.every(({ harmless }) => harmless)
   // These are logged: branches that may write when they are executed again, and idempotency keys, whose outcome may be requested again (rules R10,
   // R17).
@@ -459,14 +456,13 @@ function whenAllVoted(commit: Commit): CommitEffect[] | undefined {
 }
 
 /**
- * Whether the log operations are missing: a participant may know the list, but not them. Then all wait for the owner, or for the end of the time
- * (rule R20).
+ * Whether the log operations are missing: a participant may know the list, but not them. Then all wait for the owner, or for the end of the time (rule R20).
  */
-function lacksSteps({ branches, sealed }: Commit): boolean {
+function lacksLogOperations({ branches, sealed }: Commit): boolean {
   return sealed?.steps === undefined && branches.some(({ listed }) => isLogBranch(listed))
 }
 
-function unreachable(
+function onUnreachable(
   commit: Commit,
   { participant, instance }: EventOf<'unreachable'>,
   nowMs: number,
@@ -474,19 +470,19 @@ function unreachable(
 ): CommitEffect[] {
   const branch = commit.branches.find(({ listed }) => listed.participant === participant)
   if (branch === undefined || branch.vote !== 'awaited') return []
-  if (instance === undefined) branch.unheard = true
+  if (instance === undefined) branch.hasNoResponders = true
   if (branch.listed.kind === 'oneShot' && instance !== undefined) {
-    branch.unheard = true // the instance that offered to run it is gone
-    return [ask(commit, branch, nowMs, timing)]
+    branch.hasNoResponders = true // the instance that offered to run it is gone
+    return [prepareBranch(commit, branch, nowMs, timing)]
   }
   if (branch.listed.kind !== 'called' || instance !== branch.listed.instance || branch.namedGone) return []
-  const isNews = branch.absentSinceMs === undefined
+  const isNewlyAbsent = branch.absentSinceMs === undefined
   branch.absentSinceMs ??= nowMs
   branch.isAbsent = true
   const absentMs = nowMs - branch.absentSinceMs
   branch.namedGone = absentMs >= timing.goneAfterMs
-  // Another instance may reach the prepared branch in the database, so any of them is asked at once. If none is connected, the next retry asks again.
-  const effects = isNews || branch.namedGone ? [askAny(commit, branch, nowMs, timing)] : []
+  // Another instance may reach the prepared branch in the database, so a prepare goes to any of them at once. If none is connected, the next retry repeats it.
+  const effects = isNewlyAbsent || branch.namedGone ? [prepareAtAny(commit, branch, nowMs, timing)] : []
   if (!branch.namedGone) {
     const pauseMs = Math.min(Math.max(absentPauseMs, absentMs), timing.goneAfterMs - absentMs)
     branch.resendAtMs = Math.min(branch.resendAtMs, nowMs + pauseMs)
@@ -494,45 +490,45 @@ function unreachable(
   return effects
 }
 
-function woke(commit: Commit, garbled: Reason | undefined, nowMs: number, timing: CommitTiming): CommitEffect[] {
-  if (nowMs >= commit.endsAtMs) return [propose(commit, 'aborted', garbled ?? spentReason(commit, nowMs))]
-  return asking(commit)
+function onTimer(commit: Commit, undecodable: Reason | undefined, nowMs: number, timing: CommitTiming): CommitEffect[] {
+  if (nowMs >= commit.endsAtMs) return [propose(commit, 'aborted', undecodable ?? timeoutReason(commit, nowMs))]
+  return branchesToPrepare(commit)
     .filter(({ resendAtMs }) => nowMs >= resendAtMs)
-    .map((branch) => ask(commit, branch, nowMs, timing))
+    .map((branch) => prepareBranch(commit, branch, nowMs, timing))
 }
 
-function askAll(commit: Commit, nowMs: number, timing: CommitTiming): CommitEffect[] {
-  return asking(commit).map((branch) => ask(commit, branch, nowMs, timing))
+function prepareAll(commit: Commit, nowMs: number, timing: CommitTiming): CommitEffect[] {
+  return branchesToPrepare(commit).map((branch) => prepareBranch(commit, branch, nowMs, timing))
 }
 
-function ask(commit: Commit, branch: BranchProgress, nowMs: number, timing: CommitTiming): CommitEffect {
+function prepareBranch(commit: Commit, branch: BranchProgress, nowMs: number, timing: CommitTiming): CommitEffect {
   const { listed, isAbsent, namedGone, sent } = branch
-  if (listed.kind === 'oneShot') return askOneShot(commit, branch, nowMs, timing)
-  if (namedGone) return askAny(commit, branch, nowMs, timing)
+  if (listed.kind === 'oneShot') return prepareOneShot(commit, branch, nowMs, timing)
+  if (namedGone) return prepareAtAny(commit, branch, nowMs, timing)
   if (isAbsent) {
     // Either the instance receives this prepare, or the bus reports that it has not.
     branch.resendAtMs = nowMs + timing.resendMs
-    return askNamed(commit, branch, listed.instance)
+    return prepareAtNamed(commit, branch, listed.instance)
   }
   branch.absentSinceMs = undefined // the bus has reported no missing receiver for a whole pause
   // Retries alternate between the named instance and any, because each instance can vote for a branch that is already prepared.
-  if (sent % 2 === 1) return askAny(commit, branch, nowMs, timing)
+  if (sent % 2 === 1) return prepareAtAny(commit, branch, nowMs, timing)
   countSending(branch, nowMs, timing)
-  return askNamed(commit, branch, listed.instance)
+  return prepareAtNamed(commit, branch, listed.instance)
 }
 
 /** Sends another copy only if no instance is known to run one (rule R5). */
-function askOneShot(commit: Commit, branch: BranchProgress, nowMs: number, timing: CommitTiming): CommitEffect {
-  const { copies, unheard } = branch
+function prepareOneShot(commit: Commit, branch: BranchProgress, nowMs: number, timing: CommitTiming): CommitEffect {
+  const { copies, hasNoResponders } = branch
   const isLate = nowMs > commit.endsAtMs - (commit.budgetMs ?? 0) / 2
   // Without operations an instance runs nothing, and votes by what it finds in the store.
-  if (commit.sealed?.operations === undefined) return askAny(commit, branch, nowMs, timing)
+  if (commit.sealed?.operations === undefined) return prepareAtAny(commit, branch, nowMs, timing)
   branch.sent += 1
-  if (nextSending(copies, unheard, isLate) === 'question') {
+  if (nextSending(copies, hasNoResponders, isLate) === 'question') {
     branch.resendAtMs = nowMs + Math.min(atOnceMs, timing.resendMs)
     return prepareAt(commit, branch, 'all')
   }
-  branch.unheard = false
+  branch.hasNoResponders = false
   branch.resendAtMs = nowMs + pauseAfter(copies.sent, timing)
   return prepareAt(commit, branch, idleInstance(copies, chanceOf(commit.id, branch.sent)))
 }
@@ -542,13 +538,13 @@ function chanceOf(id: TransactionId, sent: number): number {
   return ((id.charCodeAt(id.length - 1) + 7 * sent) % 32) / 32
 }
 
-function askAny(commit: Commit, branch: BranchProgress, nowMs: number, timing: CommitTiming): CommitEffect {
+function prepareAtAny(commit: Commit, branch: BranchProgress, nowMs: number, timing: CommitTiming): CommitEffect {
   countSending(branch, nowMs, timing)
-  branch.unheard = false
+  branch.hasNoResponders = false
   return prepareAt(commit, branch, undefined)
 }
 
-function askNamed(commit: Commit, branch: BranchProgress, instance: InstanceId): CommitEffect {
+function prepareAtNamed(commit: Commit, branch: BranchProgress, instance: InstanceId): CommitEffect {
   branch.isAbsent = false // until the bus reports that it has not received this one either
   return prepareAt(commit, branch, instance)
 }
@@ -590,7 +586,7 @@ function decisionOf(commit: Commit, outcome: Outcome, reason: Reason | undefined
 }
 
 /** The reason of an abort after a time-out. */
-function spentReason(commit: Commit, nowMs: number): Reason {
+function timeoutReason(commit: Commit, nowMs: number): Reason {
   const { sealed, branches } = commit
   const inTime = withinBudget(commit, nowMs)
   if (sealed === undefined) {
@@ -600,7 +596,7 @@ function spentReason(commit: Commit, nowMs: number): Reason {
       retryable: true,
     }
   }
-  if (lacksSteps(commit) && !branches.some(({ vote }) => vote === 'awaited')) {
+  if (lacksLogOperations(commit) && !branches.some(({ vote }) => vote === 'awaited')) {
     return {
       code: reasonCodes.stepsLost,
       message: `All have voted, and no request with the leases and settings of the transaction arrived${inTime}.`,
@@ -609,7 +605,7 @@ function spentReason(commit: Commit, nowMs: number): Reason {
   }
   const silent = branches.flatMap((branch, position) =>
     branch.vote === 'awaited'
-      ? [`${branch.listed.participant} ${lastKnown(branch, sealed.operations?.[position])}`]
+      ? [`${branch.listed.participant} ${describeMissingVote(branch, sealed.operations?.[position])}`]
       : [],
   )
   return {
@@ -625,20 +621,20 @@ function withinBudget({ actor, budgetMs, begunAtMs, isOutlived }: Commit, nowMs:
     const ageMs = Math.round(nowMs - begunAtMs)
     return ` within the budget (budgetMs), which was over when the group was asked for the commit, ${ageMs} ms after the transaction began`
   }
-  const given = budgetMs === undefined ? '' : ` of ${budgetMs} ms`
+  const duration = budgetMs === undefined ? '' : ` of ${budgetMs} ms`
   return actor.kind === 'holder'
-    ? ` within the time${given} in which a group ends what a client has left (fixed)`
-    : ` within the budget${given} (budgetMs)`
+    ? ` within the time${duration} in which a group ends what a client has left (fixed)`
+    : ` within the budget${duration} (budgetMs)`
 }
 
 /** What the leader knows of a participant that has not voted. */
-function lastKnown(
-  { listed, sent, unheard, isAbsent, namedGone, copies }: BranchProgress,
+function describeMissingVote(
+  { listed, sent, hasNoResponders, isAbsent, namedGone, copies }: BranchProgress,
   operations: NonNullable<SealedList['operations']>[number] | undefined,
 ): string {
   if (sent === 0) return 'was not asked yet'
   const isConnected = listed.kind === 'called' && !isAbsent && !namedGone
-  if (unheard && !isConnected) return 'could not be reached: no instance of it was connected'
+  if (hasNoResponders && !isConnected) return 'could not be reached: no instance of it was connected'
   if (operations === undefined) return 'did not answer'
   const undone = `was not done with ${operations.map(({ name }) => name).join(', ')}`
   return copies.lockTimeouts.length === 0 ? undone : `${undone}, which had waited in vain for a lock`
@@ -671,7 +667,7 @@ function decidedBranches({ branches, holder }: Commit): DecidedBranch[] {
   // Without a list the record has only the branch whose participant inquired (rule R6).
   if (holder !== undefined) return [{ participant: holder.participant, vote: 'unknown', token: holder.token }]
   return branches.map(({ listed, vote, instance, token, locksOnly, copies }) => {
-    const known = {
+    const opening = {
       instance: instance ?? (listed.kind === 'called' ? listed.instance : undefined),
       token: token ?? (listed.kind === 'called' ? listed.token : undefined),
     }
@@ -680,8 +676,8 @@ function decidedBranches({ branches, holder }: Commit): DecidedBranch[] {
     return {
       participant: listed.participant,
       vote: isUnknown ? 'unknown' : vote,
-      ...(known.instance === undefined ? {} : { instance: known.instance }),
-      ...(known.token === undefined ? {} : { token: known.token }),
+      ...(opening.instance === undefined ? {} : { instance: opening.instance }),
+      ...(opening.token === undefined ? {} : { token: opening.token }),
       ...(locksOnly ? { locksOnly } : {}),
     }
   })

@@ -20,7 +20,7 @@ interface Recipient {
   sent: number
   /** When to send the outcome (again). */
   resendAtMs: number
-  /** It could not apply the outcome. Until an operator has mended that, the outcome is sent less often. */
+  /** It could not apply the outcome. Until an operator has repaired that, the outcome is sent less often. */
   hazardous: boolean
   /** It holds only locks, and receives the outcome after the branches whose changes these may protect. */
   last: 'yes' | 'waits' | 'no'
@@ -59,7 +59,7 @@ export type DeliveryEvent =
   /** `heldBack` are participants that have too many outcomes to acknowledge, and get no more now. */
   | { readonly kind: 'woke'; readonly heldBack: readonly ParticipantName[] }
   /** An operator wants the outcome sent to all now. */
-  | { readonly kind: 'hurried' }
+  | { readonly kind: 'resendRequested' }
 
 export type DeliveryEffect =
   | {
@@ -70,8 +70,8 @@ export type DeliveryEffect =
       readonly token: Token | undefined
       readonly first: boolean
     }
-  /** It has acknowledged, or an operator has resolved its branch. `told` says whether this delivery has sent the outcome to it. */
-  | { readonly kind: 'heard'; readonly participant: ParticipantName; readonly told: boolean }
+  /** It has acknowledged, or an operator has resolved its branch. `wasSent` is true if this delivery has sent the outcome to it. */
+  | { readonly kind: 'recipientDone'; readonly participant: ParticipantName; readonly wasSent: boolean }
   /** Every branch has acknowledged, or an operator has resolved it. */
   | { readonly kind: 'settled' }
 
@@ -130,37 +130,37 @@ export function advanceDelivery(
 ): DeliveryEffect[] {
   switch (event.kind) {
     case 'acknowledged':
-      return acknowledged(delivery, event, nowMs, timing)
+      return onAcknowledged(delivery, event, nowMs, timing)
     case 'unreachable': {
       const recipient = delivery.recipients.find(({ participant }) => participant === event.participant)
       if (recipient === undefined || recipient.acknowledged || recipient.instance !== event.instance) return []
       // Any other instance reaches the same resource. It has the outcome already if this report comes late.
-      return recipient.sent % 2 === 1 ? [tell(delivery, recipient, nowMs, timing)] : []
+      return recipient.sent % 2 === 1 ? [sendOutcome(delivery, recipient, nowMs, timing)] : []
     }
     case 'marked':
-      return [...marked(delivery, event.record), ...whenAllAcknowledged(delivery)]
+      return [...onHazardsChanged(delivery, event.record), ...whenAllAcknowledged(delivery)]
     case 'woke':
-      return [...woke(delivery, event.heldBack, nowMs, timing), ...whenAllAcknowledged(delivery)]
-    case 'hurried':
+      return [...onTimer(delivery, event.heldBack, nowMs, timing), ...whenAllAcknowledged(delivery)]
+    case 'resendRequested':
       return delivery.recipients
         .filter(({ acknowledged: done }) => !done)
-        .map((recipient) => tell(delivery, recipient, nowMs, timing))
+        .map((recipient) => sendOutcome(delivery, recipient, nowMs, timing))
   }
 }
 
-function marked(delivery: Delivery, record: DecisionRecord): DeliveryEffect[] {
+function onHazardsChanged(delivery: Delivery, record: DecisionRecord): DeliveryEffect[] {
   delivery.record = record
   const effects: DeliveryEffect[] = []
   for (const recipient of delivery.recipients) {
     recipient.hazardous = isHazardous(record, recipient.participant)
     if (recipient.acknowledged || !isResolved(record, recipient.participant)) continue
     recipient.acknowledged = true
-    effects.push(heardOf(recipient))
+    effects.push(recipientDone(recipient))
   }
   return effects
 }
 
-function woke(
+function onTimer(
   delivery: Delivery,
   heldBack: readonly ParticipantName[],
   nowMs: number,
@@ -172,31 +172,31 @@ function woke(
     const waits = recipient.last === 'yes' && changesAreAwaited(delivery)
     if (waits) recipient.last = 'waits'
     if (waits || heldBack.includes(recipient.participant)) recipient.resendAtMs = nowMs + timing.maxResendMs
-    else effects.push(tell(delivery, recipient, nowMs, timing))
+    else effects.push(sendOutcome(delivery, recipient, nowMs, timing))
   }
   return effects
 }
 
 /**
- * Whether a participant has still to make its changes visible. Until then the locks that may protect these are kept, but not for longer than one
+ * Whether a participant has still to make its changes visible. Until then the locks that may protect these are held, but not for longer than one
  * pause between retries: each branch must end, whatever else is down.
  */
 function changesAreAwaited({ recipients }: Delivery): boolean {
   return recipients.some(({ acknowledged: done, hazardous, last }) => last === 'no' && !done && !hazardous)
 }
 
-/** The participants that have not acknowledged; with `told` only those that the outcome was sent to. */
+/** The participants that have not acknowledged; with `wasSent` only those that the outcome was sent to. */
 export function awaitedBy(
   { recipients }: Delivery,
-  { told = false }: { readonly told?: boolean } = {},
+  { wasSent = false }: { readonly wasSent?: boolean } = {},
 ): readonly ParticipantName[] {
   return recipients
-    .filter(({ acknowledged: done, sent }) => !done && (!told || sent > 0))
+    .filter(({ acknowledged: done, sent }) => !done && (!wasSent || sent > 0))
     .map(({ participant }) => participant)
 }
 
 /**
- * Whether an abort waits only for participants that are not known to have opened a branch. These may not even exist, so the record need not be kept
+ * Whether an abort waits only for participants that are not known to have opened a branch. These may not even exist, so the record need not be retained
  * for them. All others have acknowledged.
  */
 export function awaitsOnlyUnopened({ record, recipients }: Delivery): boolean {
@@ -215,7 +215,7 @@ export function deliveryWakeAtMs({ recipients }: Delivery): number | undefined {
   )
 }
 
-function acknowledged(
+function onAcknowledged(
   delivery: Delivery,
   event: Extract<DeliveryEvent, { kind: 'acknowledged' }>,
   nowMs: number,
@@ -232,14 +232,14 @@ function acknowledged(
     ? []
     : recipients.filter(({ last, sent }) => last === 'waits' && sent === 0)
   return [
-    heardOf(recipient),
-    ...waiting.map((each) => tell(delivery, each, nowMs, timing)),
+    recipientDone(recipient),
+    ...waiting.map((each) => sendOutcome(delivery, each, nowMs, timing)),
     ...whenAllAcknowledged(delivery),
   ]
 }
 
-function heardOf({ participant, sent }: Recipient): DeliveryEffect {
-  return { kind: 'heard', participant, told: sent > 0 }
+function recipientDone({ participant, sent }: Recipient): DeliveryEffect {
+  return { kind: 'recipientDone', participant, wasSent: sent > 0 }
 }
 
 function whenAllAcknowledged(delivery: Delivery): DeliveryEffect[] {
@@ -248,7 +248,7 @@ function whenAllAcknowledged(delivery: Delivery): DeliveryEffect[] {
   return [{ kind: 'settled' }]
 }
 
-function tell(
+function sendOutcome(
   { patient }: Delivery,
   recipient: Recipient,
   nowMs: number,

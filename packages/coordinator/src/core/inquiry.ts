@@ -24,23 +24,23 @@ type KnownRecord = DecisionRecord & Pick<StoredRecord, 'restored' | 'retold'>
 
 /**
  * The answer to a participant that holds a prepared branch (rule R8). `unknown` means that the commit must be resumed (rule R6); every other answer
- * is final. `expired` needs a leadership check before it is sent. `isRollbackForced` says whether an operator has forced the rollback of a branch
+ * is final. `expired` needs a leadership check before it is sent. `isRollbackForced` returns whether an operator has forced the rollback of a branch
  * without an outcome (rule R13).
  */
 export function answerHolder(
   record: KnownRecord | undefined,
   horizon: Epoch,
-  asker: ParticipantName,
+  requester: ParticipantName,
   held: { readonly id: TransactionId; readonly digest: Digest; readonly token?: Token },
-  isWaived: () => boolean = () => false,
+  isRollbackForced: () => boolean = () => false,
 ): HolderAnswer | 'unknown' {
   const { id, digest } = held
   const withoutOutcome = (answer: 'discard' | 'expired'): HolderAnswer => {
-    return { id, digest, answer: isWaived() ? 'released' : answer }
+    return { id, digest, answer: isRollbackForced() ? 'released' : answer }
   }
   if (record === undefined) return parseId(id).epoch <= horizon ? withoutOutcome('expired') : 'unknown'
   if (!isRecordOf(record, digest)) return withoutOutcome('discard')
-  const branch = record.branches.find(({ participant }) => participant === asker)
+  const branch = record.branches.find(({ participant }) => participant === requester)
   const named = {
     ...(branch?.token === undefined ? {} : { token: branch.token }),
     ...(record.trace === undefined ? {} : { trace: record.trace }),
@@ -52,7 +52,7 @@ export function answerHolder(
   // An operator has done by hand what the branch was to do, so a late copy of it must not do it again. The answer covers only this copy: the counted
   // branch may return with its database.
   const copy = held.token === branch?.token ? undefined : held.token
-  if (copy !== undefined && isResolved(record, asker)) return { ...withoutOutcome('discard'), token: copy }
+  if (copy !== undefined && isResolved(record, requester)) return { ...withoutOutcome('discard'), token: copy }
   return branch?.vote === 'prepared' ? { id, digest, answer: 'committed', ...named } : withoutOutcome('discard')
 }
 
@@ -63,16 +63,16 @@ export function restsOnRecord({ answer }: HolderAnswer): boolean {
 
 /**
  * The answer about a committed row that a participant wants to delete (rule R12). `forgotten` needs a leadership check before it is sent. It is also
- * the answer for rows that the group never had a record of. `isOfBefore` says whether the transaction is older than the last restore of the group.
- * Participants then ask about all such rows at once, and may delete most of them though there is a record.
+ * the answer for rows that the group never had a record of. `predatesRestore` is true if the transaction is older than the last restore of the group.
+ * Participants then sweep all such rows at once, and may delete most of them though there is a record.
  */
 export function answerSweep(
   record: KnownRecord | undefined,
   horizon: Epoch,
   id: TransactionId,
-  isOfBefore = false,
+  predatesRestore = false,
 ): SweepAnswer['answers'][number] {
-  const isDone = record === undefined || (isOfBefore && needsNoRow(record))
+  const isDone = record === undefined || (predatesRestore && needsNoRow(record))
   return { id, answer: isDone && parseId(id).epoch <= horizon ? 'forgotten' : 'kept' }
 }
 
@@ -85,15 +85,15 @@ function needsNoRow({ outcome, settled, restored, retold }: KnownRecord): boolea
 }
 
 /** Whether this opening is the one whose vote was counted: only its row acknowledges the outcome (rule R8). */
-export function isCounted(record: DecisionRecord, asker: ParticipantName, token: Token): boolean {
-  return record.branches.some((branch) => branch.participant === asker && branch.token === token)
+export function isCounted(record: DecisionRecord, requester: ParticipantName, token: Token): boolean {
+  return record.branches.some((branch) => branch.participant === requester && branch.token === token)
 }
 
 /** The list in an inquiry, if its digest matches and it names the participant's branch. */
-export function trustedList(asker: ParticipantName, held: HeldBranch): BranchList | undefined {
+export function trustedList(requester: ParticipantName, held: HeldBranch): BranchList | undefined {
   if (held.list === undefined || digestOf(held.id, held.list) !== held.digest) return undefined
   if (isOnePhase(held.id, held.list)) return undefined
-  const branch = branchOf(held.list, asker)
+  const branch = branchOf(held.list, requester)
   if (branch === undefined) return undefined
   return branch.kind === 'called' && branch.token !== held.token ? undefined : held.list
 }

@@ -29,11 +29,11 @@ export type CoordinatorEvent =
   /** The group's format was raised. */
   | { readonly kind: 'upgraded'; readonly format: number }
   | { readonly kind: 'hazard'; readonly id: TransactionId; readonly hazard: RecordedHazard }
-  /** An operator has mended a participant's branch by hand. */
+  /** An operator has repaired a participant's branch by hand. */
   | ({ readonly kind: 'resolved'; readonly id: TransactionId; readonly participant: ParticipantName } & Operator)
   /** An operator has declared that a participant has left this store. */
   | ({ readonly kind: 'moved'; readonly participant: ParticipantName; readonly from: string } & Operator)
-  /** An operator has stopped or ended a deferred call that this participant keeps. */
+  /** An operator has stopped or ended a deferred call that this participant stores. */
   | ({
       readonly kind: 'callEnded'
       readonly participant: ParticipantName

@@ -7,14 +7,12 @@ export interface CoordinatorSettings {
   /** The longest delay between attempts for a participant that could not apply an outcome. An operator has to repair that first. */
   readonly hazardResendMs: number
   /**
-   * How long an instance may be disconnected before it is considered dead and its unprepared branches lost. An instance that switches to another NATS
-   * server is back within a fraction of a second. Keep this shorter than any lock wait (rule R7), because the other branches hold their locks in the
-   * meantime.
+   * How long an instance may be disconnected before it is considered dead and its unprepared branches lost. An instance that switches to another NATS server is
+   * back within a fraction of a second. Keep this shorter than any lock wait (rule R7), because the other branches hold their locks in the meantime.
    */
   readonly goneAfterMs: number
   /**
-   * The budget of a transaction that was resumed by a participant's inquiry (rule R6). It allows one or two retries, after which the transaction is
-   * aborted.
+   * The budget of a transaction that was resumed by a participant's inquiry (rule R6). It allows one or two retries, after which the transaction is aborted.
    */
   readonly takeUpBudgetMs: number
   /** How long settled transactions are collected before one log entry records them all, so that the entry can share a flush with other entries. */
@@ -34,15 +32,11 @@ export interface CoordinatorSettings {
   /** How many transactions may wait for the vote of one participant. This leaves capacity for other transactions if that participant stops replying. */
   readonly maxAwaitedVotes: number
   /**
-   * How many outcomes one participant may leave unacknowledged. Their records are retained until the participant returns, so above this limit new
-   * transactions with it are refused. The default covers half an hour at the highest rate at which transactions may wait for an unresponsive
-   * participant.
+   * How many outcomes one participant may leave unacknowledged. Their records are retained until the participant returns, so above this limit new transactions
+   * with it are refused. The default covers half an hour at the highest rate at which transactions may wait for an unresponsive participant.
    */
   readonly maxUnacknowledged: number
-  /**
-   * The memory, in bytes, for requests and results of pending transactions. Above this limit, new requests are refused and results are reported as
-   * pending.
-   */
+  /** The memory, in bytes, for requests and results of pending transactions. Above this limit, new requests are refused and results are reported as pending. */
   readonly maxUnderwayBytes: number
   /**
    * How many outcomes may be in flight to one participant. More are sent as it acknowledges them. A participant that is down is sent at most this many

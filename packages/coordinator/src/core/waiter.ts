@@ -12,7 +12,7 @@ import { isRecordOf, type StoredRecord } from './machine/records.ts'
 
 /** A client that waits for the outcome of a transaction, with the list of its request. */
 export interface Waiter {
-  readonly asker: ReplyAddress
+  readonly replyTo: ReplyAddress
   readonly digest: Digest
   readonly wait: 'decided' | 'applied'
   /** The client will request `applied` after this reply. */
@@ -32,16 +32,16 @@ type Answer = Decided['answer']
  * its client retries.
  */
 export function joinWaiters(waiters: Waiter[], waiter: Waiter, limit: number): Waiter | undefined {
-  const { inbox, request } = waiter.asker
-  const place = waiters.findIndex(({ asker }) => inbox === asker.inbox && request === asker.request)
-  const leaving = place === -1 && waiters.length >= limit ? 0 : place
-  const [gone] = leaving === -1 ? [] : waiters.splice(leaving, 1)
+  const { inbox, request } = waiter.replyTo
+  const position = waiters.findIndex(({ replyTo }) => inbox === replyTo.inbox && request === replyTo.request)
+  const leaving = position === -1 && waiters.length >= limit ? 0 : position
+  const [removed] = leaving === -1 ? [] : waiters.splice(leaving, 1)
   waiters.push(waiter)
-  return gone
+  return removed
 }
 
 /**
- * The reply to a waiter from a record (rules R1, R4): the outcome for its own list, `conflict` for another one. `applied` says whether every branch
+ * The reply to a waiter from a record (rules R1, R4): the outcome for its own list, `conflict` for another one. `applied` is true if every branch
  * has acknowledged.
  */
 export function replyFrom(
@@ -53,12 +53,12 @@ export function replyFrom(
   const { outcome, hazards } = record
   if (!isRecordOf(record, digest)) return { kind: 'conflict', recorded: record.digest, outcome }
   if (outcome === 'aborted') return { kind: 'aborted', reason: record.reason ?? unexplained }
-  const asked = {
+  const details = {
     ...(oneShot ? { results: wholeResults(results) } : {}),
     ...(cost === undefined ? {} : { took: cost }),
     ...(record.revision === undefined ? {} : { revision: record.revision }),
   }
-  return { kind: 'committed', applied, hazards, ...asked }
+  return { kind: 'committed', applied, hazards, ...details }
 }
 
 const unexplained = { code: reasonCodes.clientAborted, message: 'The transaction was aborted.', retryable: true }

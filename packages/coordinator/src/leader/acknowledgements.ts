@@ -7,7 +7,7 @@ import {
   type Sweep,
 } from '@verdict/protocol'
 import { isCounted } from '../core/inquiry.ts'
-import { isHazardNews } from '../core/machine/decisions.ts'
+import { isNewHazard } from '../core/machine/decisions.ts'
 import { formatOf } from '../core/machine/format.ts'
 import { isEndAwaited, isRecordOf, recordOf, type StoredRecord } from '../core/machine/records.ts'
 import { mayLackRow } from '../core/machine/restore-commands.ts'
@@ -19,7 +19,7 @@ import type { LeaderContext } from './leader-context.ts'
 const opposites = { committed: 'committed-met-aborted', aborted: 'aborted-met-committed' } as const
 
 /**
- * What participants report about an outcome (rules R8, R16). Acknowledgements are kept in memory, and logged once all have arrived. A participant
+ * What participants report about an outcome (rules R8, R16). Acknowledgements are held in memory, and logged once all have arrived. A participant
  * that could not apply the outcome, or did the opposite, has a hazard, whichever message shows it.
  */
 export class Acknowledgements {
@@ -32,14 +32,14 @@ export class Acknowledgements {
   }
 
   acknowledged(participant: ParticipantName, ack: Ack): void {
-    const { space, propose, unfit } = this.#context
+    const { space, propose, reportMismatch } = this.#context
     const { id, digest, applied } = ack
     this.#deliveries.acknowledged(participant, ack)
     // The usual case: the outcome is being delivered, and has no hazards.
     if (this.#deliveries.isUsual(id, applied)) return
     const record = recordOf(space, id)
     if (record !== undefined && !isRecordOf(record, digest))
-      unfit(participant, `it acknowledges another list of transaction ${id} than the one that is recorded`)
+      reportMismatch(participant, `it acknowledges another list of transaction ${id} than the one that is recorded`)
     if (record === undefined || !isRecordOf(record, digest) || formatOf(space) < 2) return
     if (applied !== record.outcome) this.#contradicted(record, participant, `Acknowledged ${applied}.`)
     else if (isEndAwaited(record, participant)) {
@@ -62,9 +62,9 @@ export class Acknowledgements {
   hazard(participant: ParticipantName, report: HazardReport): void {
     const { id, digest, kind, note } = report
     const record = recordOf(this.#context.space, id)
-    const noted = (): void => this.#noted(participant, report)
-    if (record !== undefined && isRecordOf(record, digest)) this.#record(record, participant, kind, note, noted)
-    else noted()
+    const confirm = (): void => this.#confirmHazard(participant, report)
+    if (record !== undefined && isRecordOf(record, digest)) this.#record(record, participant, kind, note, confirm)
+    else confirm()
   }
 
   #contradicted(record: StoredRecord, participant: ParticipantName, note: string): void {
@@ -76,17 +76,17 @@ export class Acknowledgements {
     participant: ParticipantName,
     kind: ReportedHazard,
     note: string,
-    noted: () => void,
+    confirm: () => void,
   ): void {
     const { space, propose, observe } = this.#context
     const { id } = record
-    if (!isHazardNews(space, record, participant, kind)) {
-      noted()
+    if (!isNewHazard(space, record, participant, kind)) {
+      confirm()
       return
     }
     propose({ kind: 'hazard', id, participant, hazard: kind, note }).then(
       (applied) => {
-        noted()
+        confirm()
         // The transaction may have been settled, or the hazard recorded, before this report was applied.
         if (applied.kind !== 'recorded' || applied.record.hazards.length === 0) return
         observe({ kind: 'hazard', id, hazard: { participant, kind, note } })
@@ -98,14 +98,14 @@ export class Acknowledgements {
   }
 
   /** Confirms a hazard that is recorded, or whose transaction is deleted, so that the participant stops reporting it. */
-  #noted(participant: ParticipantName, { id, kind, instance }: HazardReport): void {
+  #confirmHazard(participant: ParticipantName, { id, kind, instance }: HazardReport): void {
     if (instance === undefined) return
     const { space, publisher } = this.#context
     const horizon = horizonOf(space)
     const record = recordOf(space, id)
     const isNoted =
       record &&
-      (record.hazards.some((known) => known.participant === participant && known.kind === kind) ||
+      (record.hazards.some((recorded) => recorded.participant === participant && recorded.kind === kind) ||
         (kind === 'effects-lost' && mayLackRow(space, record, participant)))
     // A restored group may still get a record of the transaction, and record the hazard then.
     if (isNoted ?? (parseId(id).epoch <= horizon && !isUnaccounted(space, id))) {

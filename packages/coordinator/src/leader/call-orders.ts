@@ -20,12 +20,12 @@ const repeatMs = 1_000
 interface Passed {
   readonly order: EndCall
   readonly as: OwnerName
-  readonly asker: ReplyAddress
+  readonly replyTo: ReplyAddress
   readonly atMs: number
 }
 
 /**
- * Passes operators' requests for deferred calls on to the participants that keep these (rule R34). So they need the same permission as all operator
+ * Passes operators' requests for deferred calls on to the participants that store the calls (rule R34). So they need the same permission as all operator
  * commands, and a replica logs them.
  */
 export class CallOrders {
@@ -36,20 +36,23 @@ export class CallOrders {
 
   constructor(context: LeaderContext) {
     this.#context = context
-    this.#last = context.term * perTerm // no other leader has these numbers, so a late reply to one is told apart
+    this.#last = context.term * perTerm // no other leader has these numbers, so a late reply to an earlier leader is recognized
   }
 
   /** @param as the owner's name that the request was sent under */
-  take(order: EndCall, as: OwnerName, asker: ReplyAddress): void {
+  take(order: EndCall, as: OwnerName, replyTo: ReplyAddress): void {
     const { clock, publisher } = this.#context
     const atMs = clock.nowMs()
     const isAtWork = [...this.#passed.values()].some(
-      (one) => one.asker.inbox === asker.inbox && one.asker.request === asker.request && atMs < one.atMs + repeatMs,
+      (passed) =>
+        passed.replyTo.inbox === replyTo.inbox &&
+        passed.replyTo.request === replyTo.request &&
+        atMs < passed.atMs + repeatMs,
     )
     if (isAtWork) return
     this.#last += 1
     const n = this.#last
-    this.#passed.set(n, { order, as, asker, atMs })
+    this.#passed.set(n, { order, as, replyTo, atMs })
     const [oldest] = this.#passed.keys()
     if (oldest !== undefined && this.#passed.size > maxPassed) this.#passed.delete(oldest)
     const { participant } = order
@@ -67,7 +70,7 @@ export class CallOrders {
     const passed = this.#passed.get(answer.n)
     if (passed?.order.participant !== participant) return
     this.#passed.delete(answer.n)
-    const { order, as, asker } = passed
+    const { order, as, replyTo } = passed
     const { ended, count } = answer
     if (order.end !== undefined && ended)
       observe({
@@ -78,6 +81,6 @@ export class CallOrders {
         as,
         ...(count !== undefined && { count }),
       })
-    publisher.reply(asker, answer)
+    publisher.reply(replyTo, answer)
   }
 }

@@ -10,12 +10,12 @@ const maxWaiting = 20_000
 const timeoutMs = 20_000
 
 interface Waiting {
-  readonly asker: ReplyAddress
+  readonly replyTo: ReplyAddress
   readonly isEarly: boolean
   readonly sinceMs: number
 }
 
-/** Tells clients when their claims hold their keys. The queues themselves are in the log. */
+/** Notifies clients when their claims hold their keys. The queues themselves are in the log. */
 export class ClaimWaiters {
   readonly #context: LeaderContext
   readonly #waitingFor: (record: StoredRecord) => readonly string[]
@@ -40,107 +40,116 @@ export class ClaimWaiters {
     return this.#heldUp.size > 0
   }
 
-  take({ place, token, now, early }: Await, asker: ReplyAddress): void {
+  take({ place: key, token, now, early }: Await, replyTo: ReplyAddress): void {
     const { clock, afterLeadershipCheck } = this.#context
-    const waiting = { asker, isEarly: early === true, sinceMs: clock.nowMs() }
-    if (now || this.#stateOf(place, token, waiting.isEarly).is !== 'waiting') {
-      afterLeadershipCheck(() => this.#reply(place, token, waiting))
+    const waiting = { replyTo, isEarly: early === true, sinceMs: clock.nowMs() }
+    if (now || this.#stateOf(key, token, waiting.isEarly).is !== 'waiting') {
+      afterLeadershipCheck(() => this.#reply(key, token, waiting))
       return
     }
-    const here = this.#waiting.get(place) ?? new Map<Revision, Waiting>()
-    if (!here.has(token)) {
+    const waiters = this.#waiting.get(key) ?? new Map<Revision, Waiting>()
+    if (!waiters.has(token)) {
       if (this.#count >= maxWaiting) return
       this.#count += 1
     }
-    this.#waiting.set(place, here.set(token, waiting))
-    this.#noteHolders(place)
+    this.#waiting.set(key, waiters.set(token, waiting))
+    this.#noteHolders(key)
   }
 
   /** The queue of a key has changed: the clients whose claims hold it now get a reply. */
-  queueChanged(place: Key): void {
-    const here = this.#waiting.get(place)
-    if (here === undefined) return
-    for (const { token } of holdersOf(this.#context.space, place)) {
-      const one = here.get(token)
-      if (one !== undefined && this.#stateOf(place, token, one.isEarly).is !== 'waiting') this.#reply(place, token, one)
+  queueChanged(key: Key): void {
+    const waiters = this.#waiting.get(key)
+    if (waiters === undefined) return
+    for (const { token } of holdersOf(this.#context.space, key)) {
+      const waiter = waiters.get(token)
+      if (waiter !== undefined && this.#stateOf(key, token, waiter.isEarly).is !== 'waiting')
+        this.#reply(key, token, waiter)
     }
-    this.#noteHolders(place)
+    this.#noteHolders(key)
   }
 
   /** Claims have ended without a release: clients that wait for one get a reply. */
-  claimsLost(place: Key): void {
+  claimsLost(key: Key): void {
     const { space } = this.#context
-    for (const [token, one] of this.#waiting.get(place) ?? []) {
-      if (claimOf(space, place, token) === undefined) this.#reply(place, token, one)
+    for (const [token, waiter] of this.#waiting.get(key) ?? []) {
+      if (claimOf(space, key, token) === undefined) this.#reply(key, token, waiter)
     }
   }
 
   /** A client has released a claim, so it no longer waits for it. */
-  claimReleased(place: Key, token: Revision): void {
-    this.#drop(place, token)
+  claimReleased(key: Key, token: Revision): void {
+    this.#drop(key, token)
   }
 
   /** Removes clients that have stopped to repeat their requests. */
   prune(): void {
     const goneMs = this.#context.clock.nowMs() - timeoutMs
-    for (const [place, here] of this.#waiting) {
-      for (const [token, { sinceMs }] of here) if (sinceMs < goneMs) this.#drop(place, token)
+    for (const [key, waiters] of this.#waiting) {
+      for (const [token, { sinceMs }] of waiters) if (sinceMs < goneMs) this.#drop(key, token)
     }
   }
 
   /** Claims that hold a key which other clients wait for, and that may be ended early (rule R19). */
   get quickHolders(): readonly (readonly [Key, Claim])[] {
-    return [...this.#quick].flatMap(([place, claims]) =>
-      claims.filter(({ token }) => !this.#waiting.get(place)?.has(token)).map((claim) => [place, claim] as const),
+    return [...this.#quick].flatMap(([key, claims]) =>
+      claims.filter(({ token }) => !this.#waiting.get(key)?.has(token)).map((claim) => [key, claim] as const),
     )
   }
 
   /** Updates which claims and commits hold up the waiting clients of a key. */
-  #noteHolders(place: Key): void {
+  #noteHolders(key: Key): void {
     const { space } = this.#context
-    const here = this.#waiting.get(place)
-    const holders = here === undefined ? [] : holdersOf(space, place)
+    const waiters = this.#waiting.get(key)
+    const holders = waiters === undefined ? [] : holdersOf(space, key)
     const quick = holders.filter((holder) => holder.quick)
-    if (quick.length > 0) this.#quick.set(place, quick)
-    else this.#quick.delete(place)
+    if (quick.length > 0) this.#quick.set(key, quick)
+    else this.#quick.delete(key)
     const [first] = holders
-    const isHeldUp = first !== undefined && here?.has(first.token) && unsettledUnder(space, place) !== undefined
-    if (isHeldUp) this.#heldUp.add(place)
-    else this.#heldUp.delete(place)
+    const isHeldUp = first !== undefined && waiters?.has(first.token) && unsettledUnder(space, key) !== undefined
+    if (isHeldUp) this.#heldUp.add(key)
+    else this.#heldUp.delete(key)
   }
 
-  #reply(place: Key, token: Revision, { asker, isEarly }: Pick<Waiting, 'asker' | 'isEarly'>): void {
-    this.#drop(place, token)
-    this.#context.publisher.reply(asker, { type: 'awaited', place, token, ...this.#stateOf(place, token, isEarly) })
+  #reply(key: Key, token: Revision, { replyTo, isEarly }: Pick<Waiting, 'replyTo' | 'isEarly'>): void {
+    this.#drop(key, token)
+    this.#context.publisher.reply(replyTo, {
+      type: 'awaited',
+      place: key,
+      token,
+      ...this.#stateOf(key, token, isEarly),
+    })
   }
 
-  #drop(place: Key, token: Revision): void {
-    const here = this.#waiting.get(place)
-    if (here?.delete(token)) this.#count -= 1
-    if (here?.size !== 0) return
-    this.#waiting.delete(place)
-    this.#heldUp.delete(place)
-    this.#quick.delete(place)
+  #drop(key: Key, token: Revision): void {
+    const waiters = this.#waiting.get(key)
+    if (waiters?.delete(token)) this.#count -= 1
+    if (waiters?.size !== 0) return
+    this.#waiting.delete(key)
+    this.#heldUp.delete(key)
+    this.#quick.delete(key)
   }
 
   /**
    * Whether a claim holds its key. With one permit the next claim does so only when every database has applied what was committed under the key
    * before (rule R21).
    */
-  #stateOf(place: Key, token: Revision, isEarly: boolean): Pick<Awaited, 'is' | 'behind'> {
+  #stateOf(key: Key, token: Revision, isEarly: boolean): Pick<Awaited, 'is' | 'behind'> {
     const { space } = this.#context
-    const claim = claimOf(space, place, token)
+    const claim = claimOf(space, key, token)
     if (claim === undefined) return { is: 'gone' }
-    const holders = holdersOf(space, place)
+    const holders = holdersOf(space, key)
     if (!holders.some((holder) => holder.token === token)) {
       const [first] = holders
       if (first === undefined) return { is: 'waiting' }
-      const whom = first.process === undefined ? first.owner : `${first.owner} (${first.process})`
-      return { is: 'waiting', behind: `${first.session === claim.session ? 'this client itself' : whom} holds it` }
+      const description = first.process === undefined ? first.owner : `${first.owner} (${first.process})`
+      return {
+        is: 'waiting',
+        behind: `${first.session === claim.session ? 'this client itself' : description} holds it`,
+      }
     }
-    const unsettled = claim.permits === 1 && !isEarly ? unsettledUnder(space, place) : undefined
+    const unsettled = claim.permits === 1 && !isEarly ? unsettledUnder(space, key) : undefined
     if (unsettled === undefined) return { is: 'held' }
-    const whom = this.#waitingFor(unsettled).join(', ')
-    return { is: 'waiting', behind: `${whom} has not applied ${unsettled.id} yet, which was committed under it` }
+    const description = this.#waitingFor(unsettled).join(', ')
+    return { is: 'waiting', behind: `${description} has not applied ${unsettled.id} yet, which was committed under it` }
   }
 }

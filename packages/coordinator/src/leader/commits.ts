@@ -42,7 +42,7 @@ import { trustedList } from '../core/inquiry.ts'
 import type { Command } from '../core/machine/command.ts'
 import type { Applied } from '../core/machine/decisions.ts'
 import { recordOf } from '../core/machine/records.ts'
-import { epochOf, horizonOf, keptSince } from '../core/machine/retention.ts'
+import { epochOf, horizonOf, retainedSinceField } from '../core/machine/retention.ts'
 import { RecentResults } from '../core/recent-results.ts'
 import type { CoordinatorSettings } from '../core/settings.ts'
 import { joinWaiters, type Results, type Waiter, wholeResults } from '../core/waiter.ts'
@@ -52,7 +52,7 @@ import { earlierTries, type InstanceRouter } from './instance-router.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { WakeTimer } from './wake-timer.ts'
 
-type Asked = Extract<CommitEvent, { kind: 'asked' | 'abortAsked' }>
+type RequestEvent = Extract<CommitEvent, { kind: 'asked' | 'abortAsked' }>
 
 /** The transactions that this leader collects votes for. Each exists once, and all requests for it wait together (rule R2). */
 export class Commits {
@@ -109,7 +109,7 @@ export class Commits {
     }))
   }
 
-  /** Drops all pending commits, since none is a promise (rule R2). The waiting clients are asked to retry, and find the next leader. */
+  /** Drops all pending commits, since none is a promise (rule R2). The waiting clients get a reply that makes them retry, and find the next leader. */
   stop(): void {
     this.#timer.stop()
     try {
@@ -121,22 +121,22 @@ export class Commits {
   }
 
   /** Handles the owner's request to commit. `bytes` is the size of its message. */
-  ask(message: CommitRequest, asker: ReplyAddress, bytes: number): void {
+  commit(message: CommitRequest, replyTo: ReplyAddress, bytes: number): void {
     const { id, list, digest, operations, leftMs, ageMs = 0, ordered, isolation, wait, thenApplied } = message
     const { trace, about } = message
-    const waiter: Waiter = { asker, digest, wait, thenApplied, oneShot: list[0]?.kind === 'oneShot' }
+    const waiter: Waiter = { replyTo, digest, wait, thenApplied, oneShot: list[0]?.kind === 'oneShot' }
     const nowMs = this.#context.clock.nowMs()
     const endsAtMs = nowMs + Math.min(leftMs, this.#maxBudgetMs)
-    const steps = message.steps ?? logOperationsOf(list, operations)
+    const logOperations = message.steps ?? logOperationsOf(list, operations)
     const how = { ordered: ordered === true, serializable: isolation === 'serializable' }
-    const sealed = { list, digest, operations, steps, ...how }
+    const sealed = { list, digest, operations, steps: logOperations, ...how }
     this.#take(id, waiter, { kind: 'asked', sealed, endsAtMs, begunAtMs: nowMs - ageMs, trace, about }, bytes)
   }
 
   /** Handles the owner's request to abort a transaction whose commit it requested before. `bytes` is the size of its message. */
-  abort(message: Abort, asker: ReplyAddress, bytes: number): void {
+  abort(message: Abort, replyTo: ReplyAddress, bytes: number): void {
     const { id, list, digest, reason, trace } = message
-    const waiter: Waiter = { asker, digest, wait: 'decided', oneShot: list[0]?.kind === 'oneShot' }
+    const waiter: Waiter = { replyTo, digest, wait: 'decided', oneShot: list[0]?.kind === 'oneShot' }
     const sealed = { list, digest, operations: undefined }
     this.#take(id, waiter, { kind: 'abortAsked', sealed, reason, trace }, bytes)
   }
@@ -163,10 +163,10 @@ export class Commits {
    * Aborts a pending commit for an operator; false when there is none. Only the last operator's request gets the result. An earlier one is repeated,
    * and finds the record.
    */
-  force(id: TransactionId, actor: Actor, reason: Reason, told: (applied: Applied) => void): boolean {
+  force(id: TransactionId, actor: Actor, reason: Reason, onApplied: (applied: Applied) => void): boolean {
     const pending = this.#pending.get(id)
     if (pending === undefined) return false
-    pending.operator = told
+    pending.operator = onApplied
     this.#advance(id, { kind: 'forced', actor, reason })
     return true
   }
@@ -191,7 +191,7 @@ export class Commits {
     if (pending === undefined) return
     pending.messages += 1
     const why = voteMismatch(pending.commit, { participant, digest, vote })
-    if (why !== undefined) this.#context.unfit(participant, why)
+    if (why !== undefined) this.#context.reportMismatch(participant, why)
     if ((vote.kind !== 'prepared' && vote.kind !== 'read-only') || vote.results === undefined) {
       this.#advance(id, { kind: 'voted', participant, digest, vote })
       return
@@ -208,7 +208,7 @@ export class Commits {
     this.#decodeErrors.note(participant, participant, error, this.#context.clock.nowMs())
   }
 
-  #take(id: TransactionId, waiter: Waiter, event: Asked, bytes: number): void {
+  #take(id: TransactionId, waiter: Waiter, event: RequestEvent, bytes: number): void {
     const { space, settings, instrumentation } = this.#context
     const { list } = event.sealed
     const record = recordOf(space, id)
@@ -231,14 +231,14 @@ export class Commits {
       this.#expire(id, waiter)
       return
     }
-    const toBe = event.kind === 'asked' ? 'begun' : 'ended'
-    const refusal = this.#pending.has(id) ? undefined : this.#refusal(owner, list, toBe)
+    const purpose = event.kind === 'asked' ? 'begun' : 'ended'
+    const refusal = this.#pending.has(id) ? undefined : this.#refusal(owner, list, purpose)
     if (refusal !== undefined) {
       this.#refuse(id, waiter, reasonCodes.overloaded, refusal, true)
       return
     }
     const pending = this.#getOrAdd(id, owner)
-    if (event.kind === 'asked') pending.askedAtMs ??= this.#context.clock.nowMs()
+    if (event.kind === 'asked') pending.requestedAtMs ??= this.#context.clock.nowMs()
     const { sealed } = pending.commit
     if (sealed === undefined || (waiter.oneShot && sealed.operations === undefined)) this.#addBytes(pending, bytes)
     instrumentation.displaced(joinWaiters(pending.waiters, waiter, settings.maxWaiters), pending.waiters)
@@ -252,31 +252,31 @@ export class Commits {
       const record = recordOf(space, id)
       if (record === undefined) this.#reply(id, waiter, { kind: 'expired' })
       else this.#deliveries.reply(record, waiter)
-    }, waiter.asker)
+    }, waiter.replyTo)
   }
 
   /**
-   * Why one more transaction of this sender is refused, which is counted then; undefined if it is not. Limits apply to each sender and participant,
-   * so that others are not affected. Transactions may always be ended, even if the participant has many outcomes to acknowledge, because they hold
-   * locks until then.
+   * Why one more transaction of this sender is refused, which is counted then; undefined if it is not. Limits apply to each sender and participant, so that
+   * others are not affected. Transactions may always be ended, even if the participant has many outcomes to acknowledge, because they hold locks until then.
    */
   #refusal(
     sender: string,
     list: Iterable<{ readonly participant: ParticipantName }>,
-    toBe: 'begun' | 'ended',
+    purpose: 'begun' | 'ended',
   ): string | undefined {
     const { settings, instrumentation } = this.#context
     const spent = (['maxUnderway', 'maxUnderwayBytes'] as const).find((name) => this.#shares[name].isSpent(sender))
     if (spent !== undefined) {
       instrumentation.refused(spent)
-      const what = `${this.#shares[spent].of(sender)} ${spent === 'maxUnderway' ? 'transactions' : 'bytes'}`
-      return `${sender} has ${what} in progress, and the group accepts no more from it for now (${spent}: ${settings[spent]}, not configurable). Try again.`
+      const usage = `${this.#shares[spent].of(sender)} ${spent === 'maxUnderway' ? 'transactions' : 'bytes'}`
+      return `${sender} has ${usage} in progress, and the group accepts no more from it for now (${spent}: ${settings[spent]}, not configurable). Try again.`
     }
     for (const { participant } of list) {
-      const owed = toBe === 'begun' ? this.#deliveries.tooManyOwedBy(participant, sender) : undefined
-      if (owed !== undefined) {
+      const unacknowledged =
+        purpose === 'begun' ? this.#deliveries.excessUnacknowledged(participant, sender) : undefined
+      if (unacknowledged !== undefined) {
         instrumentation.refused('maxUnacknowledged')
-        return `${participant} has not acknowledged ${owed} outcomes of ${sender} yet (maxUnacknowledged: ${settings.maxUnacknowledged}, not configurable). Until it does, new transactions of ${sender} that use it are refused.`
+        return `${participant} has not acknowledged ${unacknowledged} outcomes of ${sender} yet (maxUnacknowledged: ${settings.maxUnacknowledged}, not configurable). Until it does, new transactions of ${sender} that use it are refused.`
       }
       const refusal = this.#voteQuota.refusal(participant, sender)
       if (refusal === undefined) continue
@@ -287,8 +287,8 @@ export class Commits {
   }
 
   #getOrAdd(id: TransactionId, sender: string): PendingCommit {
-    const known = this.#pending.get(id)
-    if (known !== undefined) return known
+    const existing = this.#pending.get(id)
+    if (existing !== undefined) return existing
     const commit = newCommit(id, parseId(id).mark === 'kept')
     const fresh = { commit, sender, waiters: [], sinceMs: this.#context.clock.nowMs(), messages: 0, bytes: 0 }
     this.#pending.set(id, fresh)
@@ -318,17 +318,17 @@ export class Commits {
     const pending = this.#pending.get(id)
     if (pending === undefined || this.#context.isStopped) return
     const { commit } = pending
-    const speaker = event.kind === 'voted' && isAwaited(commit, event.participant) ? event.participant : undefined
+    const voter = event.kind === 'voted' && isAwaited(commit, event.participant) ? event.participant : undefined
     const effects = advanceCommit(commit, event, this.#context.clock.nowMs(), this.#context.settings)
     this.#context.instrumentation.commitStepped(commit, event, effects)
-    this.#count(pending, speaker)
+    this.#count(pending, voter)
     this.#timers.set(id, wakeAtMs(commit))
     this.#timer.setAt(this.#timers.nextMs())
     for (const effect of effects) this.#perform(id, pending, effect)
   }
 
   /** Updates the quotas of participants whose votes are awaited, or no longer awaited. */
-  #count(pending: PendingCommit, speaker: ParticipantName | undefined): void {
+  #count(pending: PendingCommit, voter: ParticipantName | undefined): void {
     const { commit, sender, bytes } = pending
     if (pending.awaitedBytes === undefined && commit.sealed !== undefined) {
       pending.awaitedBytes = bytes
@@ -336,8 +336,8 @@ export class Commits {
         if (vote === 'awaited') this.#voteQuota.add(listed.participant, sender, bytes)
       }
     }
-    if (speaker === undefined || isAwaited(commit, speaker)) return
-    this.#voteQuota.remove(speaker, sender, pending.awaitedBytes ?? 0)
+    if (voter === undefined || isAwaited(commit, voter)) return
+    this.#voteQuota.remove(voter, sender, pending.awaitedBytes ?? 0)
   }
 
   #wake(): void {
@@ -353,8 +353,8 @@ export class Commits {
     const pending = this.#pending.get(id)
     if (pending === undefined) return
     const { commit, sinceMs } = pending
-    const garbled = this.#decodeErrors.since(sinceMs, (participant) => lacksVoteOf(commit, participant))
-    this.#advance(id, { kind: 'woke', garbled })
+    const undecodable = this.#decodeErrors.since(sinceMs, (participant) => lacksVoteOf(commit, participant))
+    this.#advance(id, { kind: 'woke', undecodable })
   }
 
   #perform(id: TransactionId, pending: PendingCommit, effect: CommitEffect): void {
@@ -373,8 +373,7 @@ export class Commits {
   }
 
   /**
-   * Replies to the waiting clients that the transaction only read. That is true for this list alone: clients with another list are asked to retry,
-   * and start anew.
+   * Replies to the waiting clients that the transaction only read. That is true for this list alone: clients with another list have to retry, and start anew.
    */
   #replyReadOnly(id: TransactionId, pending: PendingCommit): void {
     const { commit, waiters } = pending
@@ -385,11 +384,11 @@ export class Commits {
     const took = costOf(pending, this.#context.clock.nowMs())
     for (const waiter of waiters) {
       const isOwn = waiter.digest === commit.sealed?.digest
-      const known = {
+      const details = {
         ...(waiter.oneShot ? { results: wholeResults(resultsOf(commit)) } : {}),
         ...(took === undefined ? {} : { took }),
       }
-      this.#reply(id, waiter, isOwn ? { kind: 'read-only', ...known } : { kind: 'pending' })
+      this.#reply(id, waiter, isOwn ? { kind: 'read-only', ...details } : { kind: 'pending' })
     }
   }
 
@@ -402,15 +401,16 @@ export class Commits {
   }
 
   /** Proposes a decision, and resolves with the result of applying it. Rejects when it was not recorded, or that is unknown. */
-  async decide(decision: Decision, steps?: readonly Operation[]): Promise<Applied> {
+  async decide(decision: Decision, logOperations?: readonly Operation[]): Promise<Applied> {
     const { clock, propose, instrumentation, observe } = this.#context
-    const under = steps !== undefined && decision.outcome === 'committed' ? decodeLogOperations(steps) : undefined
+    const under =
+      logOperations !== undefined && decision.outcome === 'committed' ? decodeLogOperations(logOperations) : undefined
     const clockUs = Math.round(clock.wallMs() * 1_000)
     const command: Command =
       under === undefined ? { kind: 'decide', decision } : { kind: 'decideUnder', decision, steps: under, clockUs }
     if (under !== undefined) this.#coordination.recordReleases()
     const applied = await propose(command)
-    if (under !== undefined) this.#coordination.changed(under.map(({ place }) => place))
+    if (under !== undefined) this.#coordination.changed(under.map(({ place: key }) => key))
     instrumentation.decided(decision, applied)
     this.#context.isEpochUsed = true
     if (applied.kind === 'recorded') observe({ kind: 'decided', id: decision.id, outcome: applied.record.outcome })
@@ -448,7 +448,7 @@ export class Commits {
     }
   }
 
-  /** The log is overloaded, or leadership is lost. The commit is dropped, and the waiting clients are asked to retry (rules R2, R6). */
+  /** The log is overloaded, or leadership is lost. The commit is dropped, and the waiting clients have to retry (rules R2, R6). */
   #undecided(id: TransactionId, pending: PendingCommit, error: Error): void {
     if (this.#context.isStopped) return
     this.#context.instrumentation.undecided(id, error)
@@ -488,9 +488,9 @@ export class Commits {
     const onNoResponders = this.#onNoResponders(id, participant, instance)
     // Without operations an instance only looks into the store, as any can. The first copy of a one-shot goes to the instance that NATS chooses.
     if (instance === undefined && operations === undefined) {
-      const asked = commit.branches.find(({ listed }) => listed.participant === participant)
-      const named = asked?.listed.kind === 'called' ? asked.listed.instance : undefined
-      this.#instances.sendToAnother(participant, named, earlierTries(asked?.sent), message, onNoResponders)
+      const branch = commit.branches.find(({ listed }) => listed.participant === participant)
+      const named = branch?.listed.kind === 'called' ? branch.listed.instance : undefined
+      this.#instances.sendToAnother(participant, named, earlierTries(branch?.sent), message, onNoResponders)
     } else publisher.send(participant, instance, message(), onNoResponders)
   }
 
@@ -501,13 +501,13 @@ export class Commits {
 
   #reply(id: TransactionId, waiter: Waiter, answer: Decided['answer']): void {
     const { publisher, space } = this.#context
-    const known = answer.kind === 'expired' ? keptSince(space) : {}
-    publisher.reply(waiter.asker, {
+    const details = answer.kind === 'expired' ? retainedSinceField(space) : {}
+    publisher.reply(waiter.replyTo, {
       type: 'decided',
       id,
       digest: waiter.digest,
       epoch: epochOf(space),
-      ...known,
+      ...details,
       answer,
     })
   }
@@ -528,7 +528,7 @@ interface PendingCommit {
   /** When this leader learned of it. */
   readonly sinceMs: number
   /** When its owner first requested the commit. */
-  askedAtMs?: number
+  requestedAtMs?: number
   /** When the last necessary vote arrived. */
   collectedAtMs?: number
   /** Prepares that were sent, and votes that arrived. */
@@ -540,10 +540,10 @@ interface PendingCommit {
 }
 
 /** What the commit has cost so far; undefined when its owner did not request it from this leader. */
-function costOf({ askedAtMs, collectedAtMs, messages }: PendingCommit, nowMs: number): CommitCost | undefined {
-  if (askedAtMs === undefined) return undefined
+function costOf({ requestedAtMs, collectedAtMs, messages }: PendingCommit, nowMs: number): CommitCost | undefined {
+  if (requestedAtMs === undefined) return undefined
   const collectedMs = collectedAtMs ?? nowMs
-  return { messages, votesMs: rounded(collectedMs - askedAtMs), logMs: rounded(nowMs - collectedMs) }
+  return { messages, votesMs: rounded(collectedMs - requestedAtMs), logMs: rounded(nowMs - collectedMs) }
 }
 
 /** The age of an attempt, as messages carry it. */

@@ -19,9 +19,9 @@ import {
 import type { Subscription, Timer } from '@verdict/runtime'
 import type { CommandOf } from '../core/machine/command.ts'
 import {
+  claimsOfSession,
   maxSessions,
   maxSessionsOfOwner,
-  ownClaims,
   sessionOf,
   sessionsIn,
 } from '../core/machine/coordination/claims.ts'
@@ -41,15 +41,10 @@ const tickMs = 150
 /** Ticks between two calls of `prune`. */
 const ticksPerPruning = 60
 
-/**
- * A session expires when its client was silent for its time to live times this factor: later than the client itself considers it expired (rule R22).
- */
+/** A session expires when its client was silent for its time to live times this factor: later than the client itself considers it expired (rule R22). */
 const ttlFactor = 9 / 8
 
-/**
- * Probes in a row without a receiver, after which a client's quick claims end. A client that changes to another NATS server is connected again by
- * then.
- */
+/** Probes in a row without a receiver, after which a client's quick claims end. A client that changes to another NATS server is connected again by then. */
 const goneAfterTicks = 5
 
 interface SessionTimeout {
@@ -59,9 +54,9 @@ interface SessionTimeout {
 
 /** Whether a client receives probes. */
 interface Reachability {
-  isUnheard: boolean
+  hasNoResponders: boolean
   /** Probes in a row that had no receiver. */
-  unheard: number
+  missedProbes: number
 }
 
 /**
@@ -80,7 +75,7 @@ export class Coordination {
   readonly #watchers: Watchers
   readonly #releases: ReleaseBatcher
   readonly #timeouts = new Map<Revision, SessionTimeout>()
-  /** Sessions whose end is proposed. Until the result is known no client is told that its session still exists. */
+  /** Sessions whose end is proposed. Until the result is known no client gets the reply that its session still exists. */
   readonly #ending = new Set<Revision>()
   readonly #reachability = new Map<Revision, Reachability>()
   #regained: Subscription | undefined
@@ -124,49 +119,49 @@ export class Coordination {
   }
 
   /** Handles a request of a client. Replies about keys follow once the state contains all releases. */
-  take(message: CoordinationRequest, owner: OwnerName, asker: ReplyAddress): void {
-    if (this.#isTooOld(asker)) return
+  take(message: CoordinationRequest, owner: OwnerName, replyTo: ReplyAddress): void {
+    if (this.#isTooOld(replyTo)) return
     switch (message.type) {
       case 'enter':
-        this.#enter(message, owner, asker)
+        this.#enter(message, owner, replyTo)
         break
       case 'stay':
-        this.#stay(message, owner, asker)
+        this.#stay(message, owner, replyTo)
         break
       case 'act':
-        this.#act(message, owner, asker)
+        this.#act(message, owner, replyTo)
         break
       case 'await':
-        this.#releases.afterRecording(() => this.#waiters.take(message, asker))
+        this.#releases.afterRecording(() => this.#waiters.take(message, replyTo))
         break
       case 'view':
-        this.#releases.afterRecording(() => this.#watchers.take(message, asker))
+        this.#releases.afterRecording(() => this.#watchers.take(message, replyTo))
         this.#startTimer()
         break
       case 'survey':
-        this.#releases.afterRecording(() => this.#watchers.survey(message, asker))
+        this.#releases.afterRecording(() => this.#watchers.survey(message, replyTo))
         break
     }
   }
 
   /** An operator revokes a claim. */
-  dismiss({ place, token, by, because }: Dismiss, as: OwnerName, asker: ReplyAddress): void {
-    if (this.#isTooOld(asker)) return
+  dismiss({ place: key, token, by, because }: Dismiss, as: OwnerName, replyTo: ReplyAddress): void {
+    if (this.#isTooOld(replyTo)) return
     const { clock, publisher, propose, observe } = this.#context
     const resolution = { by, as, because, atMs: Math.round(clock.wallMs()) }
-    propose({ kind: 'dismiss', place, token, resolution, clockUs: this.#clockUs }).then((applied) => {
-      const places = applied.kind === 'changed' ? applied.places : []
-      if (places.length > 0) observe({ kind: 'dismissed', place, by, as, because })
-      publisher.reply(asker, { type: 'dismissed', wasThere: places.length > 0 })
-      this.#claimsLost(places)
+    propose({ kind: 'dismiss', place: key, token, resolution, clockUs: this.#clockUs }).then((applied) => {
+      const keys = applied.kind === 'changed' ? applied.places : []
+      if (keys.length > 0) observe({ kind: 'dismissed', place: key, by, as, because })
+      publisher.reply(replyTo, { type: 'dismissed', wasThere: keys.length > 0 })
+      this.#claimsLost(keys)
     }, unanswered)
   }
 
   /** These keys have changed: their new holders and their watchers get replies. */
-  changed(places: readonly Key[]): void {
-    for (const place of places) {
-      this.#waiters.queueChanged(place)
-      this.#watchers.keyChanged(place)
+  changed(keys: readonly Key[]): void {
+    for (const key of keys) {
+      this.#waiters.queueChanged(key)
+      this.#watchers.keyChanged(key)
     }
   }
 
@@ -174,58 +169,58 @@ export class Coordination {
   settled(ids: readonly TransactionId[]): void {
     if (!this.#waiters.isHeldUp) return
     const { space } = this.#context
-    for (const place of new Set(ids.flatMap((id) => recordOf(space, id)?.under ?? [])))
-      this.#waiters.queueChanged(place)
+    for (const key of new Set(ids.flatMap((id) => recordOf(space, id)?.under ?? []))) this.#waiters.queueChanged(key)
   }
 
-  #enter({ ttlMs, process }: Enter, owner: OwnerName, asker: ReplyAddress): void {
+  #enter({ ttlMs, process }: Enter, owner: OwnerName, replyTo: ReplyAddress): void {
     const { publisher, propose } = this.#context
-    const who = { owner, inbox: asker.inbox, ttlMs, ...(process && { process }) }
-    propose({ kind: 'enter', ...who, clockUs: this.#clockUs }).then((applied) => {
+    const client = { owner, inbox: replyTo.inbox, ttlMs, ...(process && { process }) }
+    propose({ kind: 'enter', ...client, clockUs: this.#clockUs }).then((applied) => {
       const session = applied.kind === 'entered' ? applied.session : undefined
       if (session === undefined) {
         const message = `The group has ${maxSessions} clients with leases, or ${maxSessionsOfOwner} of ${owner}, which is the limit (not configurable). Connect once per process, and close the client when the process ends.`
-        publisher.reply(asker, { type: 'failure', code: 'overloaded', message })
+        publisher.reply(replyTo, { type: 'failure', code: 'overloaded', message })
         return
       }
       if (this.#context.isStopped) return
       this.#timeouts.set(session, { ttlMs, silentMs: 0 })
       this.#startTimer()
-      publisher.reply(asker, { type: 'entered', session })
+      publisher.reply(replyTo, { type: 'entered', session })
     }, unanswered)
   }
 
-  #stay({ session, leaves, releases }: Stay, owner: OwnerName, asker: ReplyAddress): void {
+  #stay({ session, leaves, releases }: Stay, owner: OwnerName, replyTo: ReplyAddress): void {
     const { space, publisher, afterLeadershipCheck } = this.#context
     const isOwn = sessionOf(space, session)?.owner === owner
     const answer = (): void => {
       if (this.#ending.has(session)) return
       const isOver = sessionOf(space, session)?.owner !== owner
-      const tokens = isOver ? undefined : ownClaims(space, session).map(({ token }) => token)
-      publisher.reply(asker, { type: 'stayed', session, isOver, ...(tokens && { tokens }) })
+      const tokens = isOver ? undefined : claimsOfSession(space, session).map(({ token }) => token)
+      publisher.reply(replyTo, { type: 'stayed', session, isOver, ...(tokens && { tokens }) })
     }
-    if (isOwn) this.#heard(session)
-    if (isOwn && releases !== undefined) this.#releases.take(session, releases, asker)
+    if (isOwn) this.#resetSilence(session)
+    if (isOwn && releases !== undefined) this.#releases.take(session, releases, replyTo)
     else if (isOwn && leaves) this.#end([session]).then(answer, unanswered)
     else afterLeadershipCheck(answer)
   }
 
-  #act({ session, n, deeds }: Act, owner: OwnerName, asker: ReplyAddress): void {
+  #act({ session, n, deeds: operations }: Act, owner: OwnerName, replyTo: ReplyAddress): void {
     const { space, publisher, propose, afterLeadershipCheck } = this.#context
-    const over = (): void => publisher.reply(asker, { type: 'stayed', session, isOver: true })
+    const replyOver = (): void => publisher.reply(replyTo, { type: 'stayed', session, isOver: true })
     if (sessionOf(space, session)?.owner !== owner) {
-      afterLeadershipCheck(() => sessionOf(space, session)?.owner !== owner && over())
+      afterLeadershipCheck(() => sessionOf(space, session)?.owner !== owner && replyOver())
       return
     }
-    this.#heard(session)
+    this.#resetSilence(session)
     this.#releases.record()
-    propose({ kind: 'act', session, n, deeds, clockUs: this.#clockUs }).then((applied) => {
+    propose({ kind: 'act', session, n, deeds: operations, clockUs: this.#clockUs }).then((applied) => {
       if (applied.kind !== 'acted') return
       const { acted } = applied
-      if (acted.kind === 'over') over()
+      if (acted.kind === 'over') replyOver()
       if (acted.kind !== 'done') return
-      publisher.reply(asker, { type: 'acted', session, n, done: acted.done })
-      for (const deed of deeds) if (deed.kind === 'release') this.#waiters.claimReleased(deed.place, deed.token)
+      publisher.reply(replyTo, { type: 'acted', session, n, done: acted.done })
+      for (const operation of operations)
+        if (operation.kind === 'release') this.#waiters.claimReleased(operation.place, operation.token)
       this.changed(acted.changed)
     }, unanswered)
   }
@@ -247,7 +242,7 @@ export class Coordination {
     return Math.round(this.#context.clock.wallMs() * 1_000)
   }
 
-  #heard(session: Revision): void {
+  #resetSilence(session: Revision): void {
     const timeout = this.#timeouts.get(session)
     if (timeout !== undefined) timeout.silentMs = 0
   }
@@ -259,17 +254,17 @@ export class Coordination {
   #tick(): void {
     const { clock, observe } = this.#context
     const elapsedMs = Math.min(clock.nowMs() - this.#tickedAtMs, 2 * tickMs)
-    const over: Revision[] = []
+    const expired: Revision[] = []
     let claims = 0
     for (const [session, timeout] of this.#timeouts) {
       timeout.silentMs += elapsedMs
       if (timeout.silentMs <= ttlFactor * timeout.ttlMs || this.#ending.has(session)) continue
       claims += 1 + (sessionOf(this.#context.space, session)?.claims ?? 0)
-      if (over.length === 0 || claims <= maxEndedAtOnce) over.push(session)
+      if (expired.length === 0 || claims <= maxEndedAtOnce) expired.push(session)
     }
-    if (over.length > 0) {
-      this.#end(over).then((places) => {
-        if (places.length > 0) observe({ kind: 'silenced', places })
+    if (expired.length > 0) {
+      this.#end(expired).then((keys) => {
+        if (keys.length > 0) observe({ kind: 'silenced', places: keys })
       }, unanswered)
     }
     this.#probe()
@@ -283,9 +278,9 @@ export class Coordination {
   async #end(sessions: readonly Revision[]): Promise<readonly Key[]> {
     for (const session of sessions) this.#ending.add(session)
     try {
-      const places = await this.#endInLog({ kind: 'end', sessions, clockUs: this.#clockUs })
+      const keys = await this.#endInLog({ kind: 'end', sessions, clockUs: this.#clockUs })
       for (const session of sessions) this.#timeouts.delete(session)
-      return places
+      return keys
     } finally {
       for (const session of sessions) this.#ending.delete(session)
     }
@@ -294,40 +289,42 @@ export class Coordination {
   /** Ends released claims. Their clients know that, so only the next holders are notified. */
   async #endReleased(claims: readonly Released[]): Promise<void> {
     const applied = await this.#context.propose({ kind: 'end', sessions: [], claims, clockUs: this.#clockUs })
-    for (const { place, token } of claims) this.#waiters.claimReleased(place, token)
+    for (const { place: key, token } of claims) this.#waiters.claimReleased(key, token)
     this.changed(applied.kind === 'changed' ? applied.places : [])
   }
 
   async #endInLog(command: CommandOf<'end'>): Promise<readonly Key[]> {
     const applied = await this.#context.propose(command)
-    const places = applied.kind === 'changed' ? applied.places : []
-    this.#claimsLost(places)
-    return places
+    const keys = applied.kind === 'changed' ? applied.places : []
+    this.#claimsLost(keys)
+    return keys
   }
 
   /** Claims of these keys have ended, but were not released by their clients. */
-  #claimsLost(places: readonly Key[]): void {
-    for (const place of places) this.#waiters.claimsLost(place)
-    this.changed(places)
+  #claimsLost(keys: readonly Key[]): void {
+    for (const key of keys) this.#waiters.claimsLost(key)
+    this.changed(keys)
   }
 
   /** Sends probes to clients that hold quick claims which others wait for, and ends these claims when the client is not connected (rule R19). */
   #probe(): void {
     const quick = this.#waiters.quickHolders
-    const asked = new Set(quick.map(([, { session }]) => session))
-    for (const session of this.#reachability.keys()) if (!asked.has(session)) this.#reachability.delete(session)
+    const probed = new Set(quick.map(([, { session }]) => session))
+    for (const session of this.#reachability.keys()) if (!probed.has(session)) this.#reachability.delete(session)
     const gone = new Set<Revision>()
-    for (const session of asked) {
-      const reachability = this.#reachability.get(session) ?? { isUnheard: false, unheard: 0 }
-      reachability.unheard = reachability.isUnheard ? reachability.unheard + 1 : 0
+    for (const session of probed) {
+      const reachability = this.#reachability.get(session) ?? { hasNoResponders: false, missedProbes: 0 }
+      reachability.missedProbes = reachability.hasNoResponders ? reachability.missedProbes + 1 : 0
       this.#reachability.set(session, reachability)
-      if (reachability.unheard < goneAfterTicks) this.#sendProbe(session, reachability)
+      if (reachability.missedProbes < goneAfterTicks) this.#sendProbe(session, reachability)
       else {
         gone.add(session)
         this.#reachability.delete(session)
       }
     }
-    const claims = quick.filter(([, { session }]) => gone.has(session)).map(([place, { token }]) => ({ place, token }))
+    const claims = quick
+      .filter(([, { session }]) => gone.has(session))
+      .map(([key, { token }]) => ({ place: key, token }))
     if (claims.length > 0)
       this.#endInLog({ kind: 'end', sessions: [], claims, clockUs: this.#clockUs }).catch(unanswered)
   }
@@ -336,27 +333,25 @@ export class Coordination {
     const { space, world, subjects, group, self } = this.#context
     const inbox = sessionOf(space, session)?.inbox
     if (inbox === undefined) return
-    reachability.isUnheard = false
+    reachability.hasNoResponders = false
     const packet = encodePacket({ request: 0, message: { type: 'stayed', session, isOver: false } })
     world.bus.publish(answerSubject(inbox, { kind: 'replica', group, replica: self }), packet, {
       // Not for a reply: the NATS server reports there that the probe had no receiver.
       replyTo: subjects.vote(group, logParticipant),
       onNoResponders: () => {
-        reachability.isUnheard = true
+        reachability.hasNoResponders = true
       },
     })
   }
 
-  /**
-   * Refuses a request that the group's format does not support. The reply needs a leadership check, since another leader may have raised the format.
-   */
-  #isTooOld(asker: ReplyAddress): boolean {
+  /** Refuses a request that the group's format does not support. The reply needs a leadership check, since another leader may have raised the format. */
+  #isTooOld(replyTo: ReplyAddress): boolean {
     const { space, publisher, afterLeadershipCheck } = this.#context
     const isTooOld = (): boolean => formatOf(space) < coordinatingFormat
     if (!isTooOld()) return false
     const message = `Locks, elections, settings and services need a group of format ${coordinatingFormat}: once all its replicas run this release, run verdict group upgrade.`
     afterLeadershipCheck(() => {
-      if (isTooOld()) publisher.reply(asker, { type: 'failure', code: 'needs-upgrade', message })
+      if (isTooOld()) publisher.reply(replyTo, { type: 'failure', code: 'needs-upgrade', message })
     })
     return true
   }

@@ -10,7 +10,7 @@ import {
 } from '@verdict/protocol'
 import type { LogIndex } from '@verdict/raft'
 import { TimerQueue } from '@verdict/runtime'
-import { Backlog, type Owed } from '../core/backlog.ts'
+import { Backlog, type UnacknowledgedOutcome } from '../core/backlog.ts'
 import {
   advanceDelivery,
   awaitedBy,
@@ -56,7 +56,7 @@ export class Deliveries {
   readonly #backlog: Backlog
   readonly #settling: TransactionId[] = []
   /** Aborts of this wave that every participant which is known to have held a branch has acknowledged. */
-  readonly #heardAborts: TransactionId[] = []
+  readonly #acknowledgedAborts: TransactionId[] = []
   readonly #recent: RecentResults
   readonly #waveTimer: WakeTimer
   readonly #settleTimer: WakeTimer
@@ -92,21 +92,23 @@ export class Deliveries {
   }
 
   /** How many outcomes of an owner a participant has not acknowledged, if they are too many to begin more transactions; undefined otherwise. */
-  tooManyOwedBy(participant: ParticipantName, owner: string): number | undefined {
-    return this.#backlog.owesTooMany(participant, owner) ? this.#backlog.owedBy(participant, owner) : undefined
+  excessUnacknowledged(participant: ParticipantName, owner: string): number | undefined {
+    return this.#backlog.hasTooManyUnacknowledged(participant, owner)
+      ? this.#backlog.unacknowledgedBy(participant, owner)
+      : undefined
   }
 
   /** The participants that have not acknowledged some outcomes, the one with the oldest first. */
   awaited(limit: number): readonly AwaitedParticipant[] {
     const { clock } = this.#context
     const [nowMs, wallMs] = [clock.nowMs(), clock.wallMs()]
-    return this.#backlog.debtors(limit).map(({ participant, count, sinceMs, nextTryAtMs }) => {
-      const heardAtMs = this.#instances.heardAtMs(participant)
+    return this.#backlog.laggingParticipants(limit).map(({ participant, count, sinceMs, nextTryAtMs }) => {
+      const lastContactAtMs = this.#instances.lastContactAtMs(participant)
       return {
         participant,
         count,
         oldestMs: wholeMs(wallMs - sinceMs),
-        ...(heardAtMs === undefined ? {} : { heardMs: wholeMs(nowMs - heardAtMs) }),
+        ...(lastContactAtMs === undefined ? {} : { heardMs: wholeMs(nowMs - lastContactAtMs) }),
         nextTryMs: wholeMs(nextTryAtMs - nowMs),
       }
     })
@@ -130,10 +132,10 @@ export class Deliveries {
   /** Begins to send an outcome. `results` came with the votes. `isUnhurried` means that no client waits until it is applied. */
   begin(record: StoredRecord, results?: Results, isUnhurried = false): void {
     if (record.settled || record.restored || this.#context.isStopped) return
-    const known = this.#pending.get(record.id)
-    if (known !== undefined) {
+    const existing = this.#pending.get(record.id)
+    if (existing !== undefined) {
       // The record was read from the store before the votes' results arrived.
-      if (results !== undefined) this.#keep(known, results)
+      if (results !== undefined) this.#retainResults(existing, results)
       return
     }
     const delivery = newDelivery(record, { isUnhurried })
@@ -143,11 +145,11 @@ export class Deliveries {
         if (effect.kind === 'tell') this.#send(delivery, effect)
       }
       this.#context.instrumentation.delivered(record.id)
-      this.#backlog.add(owedOf(record, record.index), recipientsOf(record))
+      this.#backlog.add(unacknowledgedOf(record, record.index), recipientsOf(record))
       return
     }
     const fresh = this.#add(record, delivery)
-    if (results !== undefined) this.#keep(fresh, results)
+    if (results !== undefined) this.#retainResults(fresh, results)
     this.#advance(record.id, { kind: 'woke', heldBack: [] })
   }
 
@@ -190,7 +192,7 @@ export class Deliveries {
   /** Sends an outcome now to all that have not acknowledged it, without waiting for the next retry. */
   resendNow(record: StoredRecord): void {
     this.begin(record)
-    this.#advance(record.id, { kind: 'hurried' })
+    this.#advance(record.id, { kind: 'resendRequested' })
   }
 
   /** The records of these transactions were deleted. */
@@ -198,7 +200,7 @@ export class Deliveries {
     for (const id of ids) this.#recent.drop(id)
   }
 
-  #keep(pending: PendingDelivery, results: Results): void {
+  #retainResults(pending: PendingDelivery, results: Results): void {
     const bytes = bytesOf(results)
     if (this.#bytes + bytes > this.#context.settings.maxResultsHeldBytes) return
     this.#bytes += bytes
@@ -226,13 +228,13 @@ export class Deliveries {
     const effects = this.#step(delivery, event)
     this.#timers.set(id, deliveryWakeAtMs(delivery))
     for (const effect of effects) this.#perform(pending, effect)
-    const heard = effects.some(({ kind }) => kind === 'heard')
+    const hasRecipientDone = effects.some(({ kind }) => kind === 'recipientDone')
     // Nothing is on its way any more: the outcome waits for participants that were held back.
-    if (heard && awaitedBy(delivery, { told: true }).length === 0) this.#returnToStore(id)
+    if (hasRecipientDone && awaitedBy(delivery, { wasSent: true }).length === 0) this.#returnToStore(id)
     this.#armWave()
   }
 
-  /** Returns an outcome to the store if it waits only for participants that do not keep up; says whether it did. */
+  /** Returns an outcome to the store if it waits only for participants that do not keep up. Returns whether it did. */
   #returnToStore(id: TransactionId): boolean {
     const pending = this.#pending.get(id)
     if (pending === undefined) return false
@@ -244,7 +246,7 @@ export class Deliveries {
     for (const waiter of waiters.splice(0)) this.#reply(delivery.record, waiter)
     this.#drop(id)
     this.#timers.set(id, undefined)
-    this.#backlog.add(owedOf(delivery.record, index), waitingFor)
+    this.#backlog.add(unacknowledgedOf(delivery.record, index), waitingFor)
     return true
   }
 
@@ -252,12 +254,12 @@ export class Deliveries {
     const { clock } = this.#context
     switch (effect.kind) {
       case 'tell':
-        if (effect.first) this.#backlog.told(effect.participant, owedOf(delivery.record, index))
+        if (effect.first) this.#backlog.addInFlight(effect.participant, unacknowledgedOf(delivery.record, index))
         this.#backlog.sent(effect.participant, clock.nowMs(), deliveryWakeAtMs(delivery) ?? Infinity)
         this.#send(delivery, effect)
         break
-      case 'heard':
-        if (effect.told) this.#backlog.untold(effect.participant, owedOf(delivery.record, index))
+      case 'recipientDone':
+        if (effect.wasSent) this.#backlog.removeInFlight(effect.participant, unacknowledgedOf(delivery.record, index))
         break
       case 'settled':
         this.#queueSettled(delivery.record.id)
@@ -283,7 +285,7 @@ export class Deliveries {
         ...(trace === undefined ? {} : { trace }),
       }) as const
     if (instance === undefined) {
-      const recipient = recipients.find((one) => one.participant === participant)
+      const recipient = recipients.find((candidate) => candidate.participant === participant)
       this.#instances.sendToAnother(participant, recipient?.instance, earlierTries(recipient?.sent), message)
     } else {
       publisher.send(participant, instance, message(), () => {
@@ -311,7 +313,7 @@ export class Deliveries {
     const ids = this.#settling.splice(0, maxSettledIds)
     if (ids.length === 0) return
     if (this.#settling.length > 0) this.#armSettle()
-    this.#settle(ids).then(
+    this.#proposeSettled(ids).then(
       () => {
         for (const id of ids) this.#drop(id)
         this.#armWave()
@@ -323,7 +325,7 @@ export class Deliveries {
     )
   }
 
-  async #settle(ids: readonly TransactionId[]): Promise<void> {
+  async #proposeSettled(ids: readonly TransactionId[]): Promise<void> {
     const { propose, observe } = this.#context
     await propose({ kind: 'settled', ids })
     this.#coordination.settled(ids)
@@ -344,8 +346,8 @@ export class Deliveries {
     this.#bytes -= pending.bytes
     this.#pending.delete(id)
     const { delivery, index } = pending
-    for (const participant of awaitedBy(delivery, { told: true }))
-      this.#backlog.untold(participant, owedOf(delivery.record, index))
+    for (const participant of awaitedBy(delivery, { wasSent: true }))
+      this.#backlog.removeInFlight(participant, unacknowledgedOf(delivery.record, index))
   }
 
   #armWave(): void {
@@ -360,9 +362,9 @@ export class Deliveries {
       const pausedUntilMs = stuck.isolate(id, () => this.#resend(id))
       if (pausedUntilMs !== undefined) this.#timers.set(id, pausedUntilMs)
     }
-    // If the log has no room for this, the records are kept until they are settled.
-    if (this.#heardAborts.length > 0)
-      this.#context.propose({ kind: 'heard', ids: this.#heardAborts.splice(0) }).catch(() => undefined)
+    // If the log has no room for this, the records are retained until they are settled.
+    if (this.#acknowledgedAborts.length > 0)
+      this.#context.propose({ kind: 'heard', ids: this.#acknowledgedAborts.splice(0) }).catch(() => undefined)
     this.#loadFromStore()
     this.#armWave()
   }
@@ -377,8 +379,8 @@ export class Deliveries {
     const record = recordOf(space, id)
     const delivery = this.#pending.get(id)?.delivery
     // Format 1 keeps no abort for its participants, and has no command for this.
-    const isKept = record !== undefined && !record.heard && formatOf(space) >= 2
-    if (isKept && delivery !== undefined && awaitsOnlyUnopened(delivery)) this.#heardAborts.push(id)
+    const awaitsHolders = record !== undefined && !record.heard && formatOf(space) >= 2
+    if (awaitsHolders && delivery !== undefined && awaitsOnlyUnopened(delivery)) this.#acknowledgedAborts.push(id)
     if (record === undefined) this.#remove(id, 'the group has forgotten the transaction')
     else if (!this.#returnToStore(id)) this.#advance(id, { kind: 'woke', heldBack: [] })
   }
@@ -415,7 +417,7 @@ export class Deliveries {
     if (this.#pending.has(record.id)) return
     const heldBack = how.waitingFor.filter((participant) => !this.#backlog.hasRoom(participant))
     if (heldBack.length > 0 && heldBack.length === how.waitingFor.length) {
-      this.#backlog.add(owedOf(record, record.index), how.waitingFor)
+      this.#backlog.add(unacknowledgedOf(record, record.index), how.waitingFor)
       return
     }
     this.#add(record, newDelivery(record, how))
@@ -430,7 +432,7 @@ export class Deliveries {
   #reply(record: DecisionRecord, waiter: Waiter, results?: Results): void {
     const { id } = record
     const { publisher, space } = this.#context
-    const known = results ?? this.#pending.get(id)?.delivery.results ?? this.#recent.get(id)
+    const knownResults = results ?? this.#pending.get(id)?.delivery.results ?? this.#recent.get(id)
     const decided = (found: Results | undefined) =>
       ({
         type: 'decided',
@@ -439,11 +441,11 @@ export class Deliveries {
         epoch: epochOf(space),
         answer: replyFrom(record, waiter, this.#isApplied(record), found),
       }) as const
-    publisher.reply(waiter.asker, decided(known), decided(undefined))
+    publisher.reply(waiter.replyTo, decided(knownResults), decided(undefined))
   }
 }
 
-function owedOf({ id, decidedAtMs }: DecisionRecord, index: LogIndex): Owed {
+function unacknowledgedOf({ id, decidedAtMs }: DecisionRecord, index: LogIndex): UnacknowledgedOutcome {
   return { index, owner: ownerOf(id), decidedAtMs }
 }
 

@@ -16,15 +16,15 @@ import { answerHolder, answerSweep, lookUp, restsOnRecord } from '../core/inquir
 import { isRollbackForced } from '../core/machine/forced-rollbacks.ts'
 import { mayHaveCommitted } from '../core/machine/forgotten-commits.ts'
 import { recordOf } from '../core/machine/records.ts'
-import { isRowNews } from '../core/machine/restore-commands.ts'
-import { epochOf, horizonOf, isUnaccounted, keptSince } from '../core/machine/retention.ts'
+import { isNewRow } from '../core/machine/restore-commands.ts'
+import { epochOf, horizonOf, isUnaccounted, retainedSinceField } from '../core/machine/retention.ts'
 import type { Acknowledgements } from './acknowledgements.ts'
 import type { Commits } from './commits.ts'
 import { JournalSearches } from './journal-searches.ts'
 import type { LeaderContext } from './leader-context.ts'
 import type { Unaccounted } from './unaccounted.ts'
 
-/** Answers looks, inquiries and sweeps from the applied state. That there is no record is only said after a leadership check. */
+/** Answers looks, inquiries and sweeps from the applied state. A missing record is reported only after a leadership check. */
 export class Inquiries {
   readonly searches: JournalSearches
   readonly #context: LeaderContext
@@ -41,31 +41,31 @@ export class Inquiries {
   }
 
   /** Returns applied records at once. That there is none needs a leadership check first (rules R1, R3). */
-  look(subject: string, { ids, notes, searchMs }: Look, asker: ReplyAddress): void {
+  look(subject: string, { ids, notes, searchMs }: Look, replyTo: ReplyAddress): void {
     const { space, group, refuse, afterLeadershipCheck, instrumentation } = this.#context
     const foreign = ids.find((id) => groupOf(id) !== group)
     if (foreign !== undefined) {
-      refuse(subject, asker, `transaction ${foreign} belongs to another group: ask that one`)
+      refuse(subject, replyTo, `transaction ${foreign} belongs to another group: ask that one`)
       return
     }
     const find = (): Found[] => ids.map((id) => lookUp(recordOf(space, id), horizonOf(space), id))
     const found = find()
-    const tell = (results: readonly Found[]): void => {
-      if (results.every(({ kind }) => kind === 'recorded')) this.#tellFound(asker, results, notes)
-      else afterLeadershipCheck(() => this.#tellFound(asker, find(), notes), asker)
+    const reply = (results: readonly Found[]): void => {
+      if (results.every(({ kind }) => kind === 'recorded')) this.#replyFound(replyTo, results, notes)
+      else afterLeadershipCheck(() => this.#replyFound(replyTo, find(), notes), replyTo)
     }
     const [only, ...others] = found
     if (searchMs === undefined || only === undefined || others.length > 0 || !this.#mayBeOnePhase(only)) {
-      tell(found)
+      reply(found)
       return
     }
     const isStarted = this.searches.start(only.id, readOwner(subject) ?? '', searchMs, (committed) => {
-      if (this.#context.isStopped) instrumentation.unanswered(asker)
+      if (this.#context.isStopped) instrumentation.unanswered(replyTo)
       // What a participant reports counts only if the group has no part in the transaction.
-      else tell(find().map((each) => (committed !== undefined && this.#mayBeOnePhase(each) ? committed : each)))
+      else reply(find().map((each) => (committed !== undefined && this.#mayBeOnePhase(each) ? committed : each)))
     })
     // The client repeats its request.
-    if (!isStarted) instrumentation.unanswered(asker, 'its owner runs too many searches')
+    if (!isStarted) instrumentation.unanswered(replyTo, 'its owner runs too many searches')
   }
 
   #mayBeOnePhase({ kind, id }: Found): boolean {
@@ -73,43 +73,48 @@ export class Inquiries {
   }
 
   /** Replies with the records. If they do not fit into one message, it has only the first ones, and the client requests the others again. */
-  #tellFound(asker: ReplyAddress, found: readonly Found[], wantsNotes = false): void {
+  #replyFound(replyTo: ReplyAddress, found: readonly Found[], wantsNotes = false): void {
     const halvings = Array.from({ length: Math.ceil(Math.log2(found.length)) + 1 }, (_, times) =>
       found.slice(0, Math.ceil(found.length / 2 ** times)),
     )
     const { space, publisher, instrumentation } = this.#context
     const notes = wantsNotes && found[0] ? instrumentation.notesOf(found[0].id) : undefined
-    const told = { type: 'looked', epoch: epochOf(space), ...keptSince(space), ...(notes && { notes }) } as const
-    publisher.reply(asker, ...halvings.map((part) => ({ ...told, found: part })))
+    const common = {
+      type: 'looked',
+      epoch: epochOf(space),
+      ...retainedSinceField(space),
+      ...(notes && { notes }),
+    } as const
+    publisher.reply(replyTo, ...halvings.map((part) => ({ ...common, found: part })))
   }
 
   inquired(participant: ParticipantName, { instance, branches }: Inquiry): void {
     const { space, group, publisher, stuck, afterLeadershipCheck } = this.#context
-    const mine = branches.filter(({ id }) => groupOf(id) === group)
-    if (mine.length === 0) return
-    const answers = mine.flatMap((held) => {
+    const ofGroup = branches.filter(({ id }) => groupOf(id) === group)
+    if (ofGroup.length === 0) return
+    const answers = ofGroup.flatMap((held) => {
       const answered: InquiryAnswer['answers'][number][] = []
       stuck.isolate(held.id, () => answered.push(this.#answerHolder(participant, held)))
       return answered
     })
     if (answers.length === 0) return
-    const tell = (): void => {
+    const reply = (): void => {
       const horizon = horizonOf(space)
       publisher.send(participant, instance, { type: 'inquiryAnswer', answers, horizon } satisfies InquiryAnswer)
     }
-    if (answers.every(restsOnRecord)) tell()
-    else afterLeadershipCheck(tell)
+    if (answers.every(restsOnRecord)) reply()
+    else afterLeadershipCheck(reply)
   }
 
   #answerHolder(participant: ParticipantName, held: HeldBranch): InquiryAnswer['answers'][number] {
     const { space } = this.#context
     const record = recordOf(space, held.id)
-    const letGo = (): boolean => isRollbackForced(space, held.id, participant)
-    if (record === undefined && isUnaccounted(space, held.id) && !letGo()) {
+    const isForced = (): boolean => isRollbackForced(space, held.id, participant)
+    if (record === undefined && isUnaccounted(space, held.id) && !isForced()) {
       this.#unaccounted.held(participant, held)
       return { id: held.id, digest: held.digest, answer: 'pending' }
     }
-    const answer = answerHolder(record, horizonOf(space), participant, held, letGo)
+    const answer = answerHolder(record, horizonOf(space), participant, held, isForced)
     if (answer !== 'unknown') {
       const isOpen = answer.answer === 'expired' && mayHaveCommitted(space, participant, held.id)
       return { ...answer, ...(isOpen && { mayHaveCommitted: true }) }
@@ -118,28 +123,26 @@ export class Inquiries {
     return { id: held.id, digest: held.digest, answer: 'pending' }
   }
 
-  /**
-   * Answers a sweep, which also acknowledges the commits that are still recorded. That a record is deleted needs a leadership check first (rule R12).
-   */
+  /** Answers a sweep, which also acknowledges the commits that are still recorded. That a record is deleted needs a leadership check first (rule R12). */
   swept(participant: ParticipantName, { instance, rows }: Sweep): void {
     const { space, group, publisher, stuck, afterLeadershipCheck } = this.#context
-    const mine = rows.filter(({ id }) => groupOf(id) === group)
-    if (mine.length === 0) return
-    for (const row of mine) {
+    const ofGroup = rows.filter(({ id }) => groupOf(id) === group)
+    if (ofGroup.length === 0) return
+    for (const row of ofGroup) {
       stuck.ended(row.id, participant)
       stuck.isolate(row.id, () => this.#acknowledgements.swept(participant, instance, row))
     }
     const answer = (): void => {
       const horizon = horizonOf(space)
-      const answers = mine.map(({ id }) => answerSweep(recordOf(space, id), horizon, id, isUnaccounted(space, id)))
+      const answers = ofGroup.map(({ id }) => answerSweep(recordOf(space, id), horizon, id, isUnaccounted(space, id)))
       publisher.send(participant, instance, { type: 'sweepAnswer', answers, horizon } satisfies SweepAnswer)
     }
-    const news = mine.filter(({ id }) => isUnaccounted(space, id) && isRowNews(recordOf(space, id), participant))
-    if (news.length === 0) afterLeadershipCheck(answer)
+    const newRows = ofGroup.filter(({ id }) => isUnaccounted(space, id) && isNewRow(recordOf(space, id), participant))
+    if (newRows.length === 0) afterLeadershipCheck(answer)
     // Until the group has recorded such a commit, the row is its only trace. If the proposal fails no reply is sent, and the participant repeats the
     // sweep.
     else
-      this.#unaccounted.swept(participant, news).then(
+      this.#unaccounted.swept(participant, newRows).then(
         () => afterLeadershipCheck(answer),
         () => undefined,
       )

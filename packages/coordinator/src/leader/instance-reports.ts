@@ -7,7 +7,7 @@ const pauseMs = 5_000
 /** How long a report is shown. Two requests or reports may be lost. */
 const shownMs = 3 * pauseMs
 
-/** What the running instances report of themselves. They are asked only while an operator looks. */
+/** What the running instances report of themselves. Reports are requested only while an operator looks at them. */
 export class InstanceReports {
   readonly #context: Pick<LeaderContext, 'clock' | 'announce'>
   readonly #received = new Map<string, { readonly instance: Omit<RunningInstance, 'ageMs'>; readonly atMs: number }>()

@@ -12,29 +12,29 @@ type RouterContext = Pick<LeaderContext, 'publisher' | 'clock' | 'isStopped'>
  */
 export class InstanceRouter {
   readonly #context: RouterContext
-  readonly #heard = new Map<ParticipantName, Set<InstanceId>>()
-  readonly #heardAtMs = new Map<ParticipantName, number>()
+  readonly #instances = new Map<ParticipantName, Set<InstanceId>>()
+  readonly #lastContactAtMs = new Map<ParticipantName, number>()
 
   constructor(context: RouterContext) {
     this.#context = context
   }
 
   /** When this leader has received the last message of a participant; undefined if none. */
-  heardAtMs(participant: ParticipantName): number | undefined {
-    return this.#heardAtMs.get(participant)
+  lastContactAtMs(participant: ParticipantName): number | undefined {
+    return this.#lastContactAtMs.get(participant)
   }
 
   /** @param instance undefined if the message does not name the sender */
-  heard(participant: ParticipantName, instance: InstanceId | undefined): void {
-    this.#heardAtMs.set(participant, this.#context.clock.nowMs())
+  noteContact(participant: ParticipantName, instance: InstanceId | undefined): void {
+    this.#lastContactAtMs.set(participant, this.#context.clock.nowMs())
     if (instance === undefined) return
-    const known = this.#heard.get(participant) ?? new Set()
-    this.#heard.set(participant, known)
-    known.delete(instance)
-    known.add(instance)
-    if (known.size <= maxInstances) return
-    for (const oldest of known) {
-      known.delete(oldest)
+    const instances = this.#instances.get(participant) ?? new Set()
+    this.#instances.set(participant, instances)
+    instances.delete(instance)
+    instances.add(instance)
+    if (instances.size <= maxInstances) return
+    for (const oldest of instances) {
+      instances.delete(oldest)
       return
     }
   }
@@ -55,15 +55,15 @@ export class InstanceRouter {
     // The bus may still report that an earlier message had no receiver.
     if (this.#context.isStopped) return
     const { publisher } = this.#context
-    const known = this.#heard.get(participant)
-    const others = [...(known ?? [])].filter((instance) => instance !== silent).toReversed()
+    const instances = this.#instances.get(participant)
+    const others = [...(instances ?? [])].filter((instance) => instance !== silent).toReversed()
     const other = others[nth % (others.length + 1)]
     if (other === undefined) {
       publisher.send(participant, undefined, message(), onNoResponders)
       return
     }
     publisher.send(participant, other, message(), () => {
-      known?.delete(other)
+      instances?.delete(other)
       this.sendToAnother(participant, silent, nth, message, onNoResponders)
     })
   }

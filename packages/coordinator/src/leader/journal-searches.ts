@@ -7,40 +7,40 @@ import type { LeaderContext } from './leader-context.ts'
 const maxSearches = 256
 
 /** Ends a search, with the commit if a participant has reported it. */
-type Finish = (found: Found | undefined) => void
+type OnSearchEnd = (found: Found | undefined) => void
 
 /**
- * Finds one-phase commits, of which the group has no record, in the journals of the participants (rule R9). The leader does not know who took part in
- * a transaction, so it asks all instances. Only a committed row is a result: silence proves nothing.
+ * Finds one-phase commits, of which the group has no record, in the journals of the participants (rule R9). The leader does not know the participants of
+ * a transaction, so it queries all instances. Only a committed row is a result: silence proves nothing.
  */
 export class JournalSearches {
   readonly #context: Pick<LeaderContext, 'clock' | 'announce'>
-  readonly #running = new Map<TransactionId, Set<Finish>>()
+  readonly #running = new Map<TransactionId, Set<OnSearchEnd>>()
   readonly #quota = new FairQuota(maxSearches)
 
   constructor(context: Pick<LeaderContext, 'clock' | 'announce'>) {
     this.#context = context
   }
 
-  /** Starts a search, which calls `finish` once. Returns false, and does nothing, if the owner runs too many searches. */
-  start(id: TransactionId, owner: string, searchMs: number, finish: Finish): boolean {
+  /** Starts a search, which calls `onEnd` once. Returns false, and does nothing, if the owner runs too many searches. */
+  start(id: TransactionId, owner: string, searchMs: number, onEnd: OnSearchEnd): boolean {
     if (this.#quota.isSpent(owner)) return false
     this.#quota.take(owner)
     const { clock, announce } = this.#context
     const waitMs = Math.min(searchMs, maxSearchMs)
     const searches = this.#running.get(id) ?? new Set()
-    const ask = (): void => announce({ search: id })
-    const end: Finish = (found) => {
+    const query = (): void => announce({ search: id })
+    const end: OnSearchEnd = (found) => {
       for (const timer of timers) timer.cancel()
       searches.delete(end)
       if (searches.size === 0) this.#running.delete(id)
       this.#quota.giveBack(owner)
-      finish(found)
+      onEnd(found)
     }
-    // The question is sent twice, because it or its reply may be lost.
-    const timers = [clock.after(waitMs / 2, ask), clock.after(waitMs, () => end(undefined))]
+    // The query is sent twice, because it or its reply may be lost.
+    const timers = [clock.after(waitMs / 2, query), clock.after(waitMs, () => end(undefined))]
     this.#running.set(id, searches.add(end))
-    ask()
+    query()
     return true
   }
 

@@ -39,7 +39,7 @@ export interface LeaderContext extends LeaderPorts {
   readonly clock: Clock
   /** The applied state. */
   readonly space: ReadableSpace
-  /** How long settled transactions are kept, at the pace of the epochs. */
+  /** How long settled transactions are retained, at the pace of the epochs. */
   readonly retentionMs: number
   readonly stuck: StuckTransactions
   /** Whether leadership has ended. Each part looks here before it acts on a timer, a message or a result. */
@@ -49,16 +49,16 @@ export interface LeaderContext extends LeaderPorts {
   /** Proposes a command and resolves with the result of applying it. Rejects when it was not applied, or that is unknown. */
   readonly propose: (command: Command) => Promise<Applied>
   /**
-   * Calls `say` once a leadership check has succeeded, as is necessary before a reply that nothing is recorded (rules R1, R3). The reply goes to
-   * `asker`. When leadership is lost no reply is sent: the client retries at the next leader.
+   * Calls `reply` once a leadership check has succeeded, as is necessary before a reply that nothing is recorded (rules R1, R3). The reply goes to
+   * `replyTo`. When leadership is lost no reply is sent: the client retries at the next leader.
    */
-  readonly afterLeadershipCheck: (say: () => void, asker?: ReplyAddress) => void
+  readonly afterLeadershipCheck: (reply: () => void, replyTo?: ReplyAddress) => void
   /** Announces this leader, so that holders of prepared branches inquire now. `report` requests a report of each instance, and `search` a one-phase commit. */
   readonly announce: (more?: Pick<Announce, 'report' | 'search'>) => void
   /** Replies that a request cannot be used. */
-  readonly refuse: (subject: string, asker: ReplyAddress, why: string) => void
+  readonly refuse: (subject: string, replyTo: ReplyAddress, why: string) => void
   /** Reports a message that can be read, but contradicts what is known of its transaction. */
-  readonly unfit: (participant: ParticipantName, why: string) => void
+  readonly reportMismatch: (participant: ParticipantName, why: string) => void
 }
 
 export function leaderContext(ports: LeaderPorts): LeaderContext {
@@ -77,22 +77,22 @@ export function leaderContext(ports: LeaderPorts): LeaderContext {
     isEpochUsed: true,
     propose: (command) =>
       instrumentation.proposing(command, () => replica.propose(machineVersion.encode(command, formatOf(space)))),
-    afterLeadershipCheck: (say, asker) => {
+    afterLeadershipCheck: (reply, replyTo) => {
       replica.confirmLeadership().then(
-        () => (context.isStopped ? instrumentation.unanswered(asker) : say()),
-        (error: Error) => instrumentation.unanswered(asker, error.message),
+        () => (context.isStopped ? instrumentation.unanswered(replyTo) : reply()),
+        (error: Error) => instrumentation.unanswered(replyTo, error.message),
       )
     },
     announce: (more) => {
       if (context.isStopped) return
       publisher.announce({ type: 'announce', term, epoch: epochOf(space), horizon: horizonOf(space), ...more })
     },
-    refuse: (subject, asker, why) => {
+    refuse: (subject, replyTo, why) => {
       observe(unusableMessage(subject, why))
-      instrumentation.unanswered(asker, why)
-      publisher.reply(asker, { type: 'failure', code: 'malformed-message', message: `Refused: ${why}.` })
+      instrumentation.unanswered(replyTo, why)
+      publisher.reply(replyTo, { type: 'failure', code: 'malformed-message', message: `Refused: ${why}.` })
     },
-    unfit: (participant, why) => observe(unusableMessage(subjects.vote(group, participant), why)),
+    reportMismatch: (participant, why) => observe(unusableMessage(subjects.vote(group, participant), why)),
   }
   return context
 }

@@ -90,9 +90,9 @@ export class Leader {
   start(): void {
     upgradeNewGroup(this.#context)
     const { world, subjects, group, announce } = this.#context
-    const turns = new FairQueue(world, (subject, why) => this.#unusable(subject, why))
+    const queue = new FairQueue(world, (subject, why) => this.#unusable(subject, why))
     const listen = (subject: string, handle: (message: BusMessage) => void): Subscription =>
-      turns.subscribe(subject, handle, { onForeign: (from) => this.#unreadable(from, foreignMessage()) })
+      queue.subscribe(subject, handle, { onForeign: (from) => this.#unreadable(from, foreignMessage()) })
     this.#subscriptions = [
       listen(subjects.hello(parseGroupId(group).name, '*'), (message) => this.#onClientRequest(message, ['hello'])),
       listen(subjects.group(group, '*'), (message) => this.#onClientRequest(message)),
@@ -112,7 +112,7 @@ export class Leader {
     for (const subscription of this.#subscriptions) subscription.unsubscribe()
     this.#epochs.stop()
     this.#coordination.stop()
-    // First, since it records why open spans end. The replies of the others only ask clients to retry.
+    // First, since it records why open spans end. The replies of the others only make clients retry.
     this.#context.instrumentation.deposed()
     this.#inquiries.searches.stop()
     this.commits.stop()
@@ -123,91 +123,90 @@ export class Leader {
   #readRequest({
     subject,
     payload,
-    replyTo,
-  }: BusMessage): { readonly owner: OwnerName; readonly asker: ReplyAddress; readonly message: Message } | undefined {
+    replyTo: inbox,
+  }: BusMessage): { readonly owner: OwnerName; readonly replyTo: ReplyAddress; readonly message: Message } | undefined {
     const owner = readOwner(subject)
-    if (owner === undefined || replyTo === undefined || !isInboxOf(replyTo, this.#context.namespace, owner)) {
+    if (owner === undefined || inbox === undefined || !isInboxOf(inbox, this.#context.namespace, owner)) {
       this.#unusable(subject, 'its reply subject is not an inbox of the sender')
       return undefined
     }
-    const packet = this.#read(subject, payload, replyTo)
+    const packet = this.#read(subject, payload, inbox)
     if (packet === undefined) return undefined
     if (!isIdle(packet.message)) this.#context.isEpochUsed = true
-    return { owner, asker: { inbox: replyTo, request: packet.request }, message: packet.message }
+    return { owner, replyTo: { inbox, request: packet.request }, message: packet.message }
   }
 
   /** Handles a request of an operator. NATS permissions give the subject to operators only, so the subject is the proof (rule R15). */
   #onOperatorRequest(arrived: BusMessage): void {
     const request = this.#readRequest(arrived)
     if (request === undefined) return
-    const { owner, asker, message } = request
+    const { owner, replyTo, message } = request
     const { group, refuse } = this.#context
     switch (message.type) {
       case 'upgrade':
-        upgrade(this.#context, message.to, asker)
+        upgrade(this.#context, message.to, replyTo)
         break
       case 'move':
-        moveStore(this.#context, message, owner, asker)
+        moveStore(this.#context, message, owner, replyTo)
         break
       case 'reconfigure':
-        reconfigure(this.#context, message, owner, asker)
+        reconfigure(this.#context, message, owner, replyTo)
         break
       case 'endCall':
-        this.#callOrders.take(message, owner, asker)
+        this.#callOrders.take(message, owner, replyTo)
         break
       case 'dismiss':
-        this.#coordination.dismiss(message, owner, asker)
+        this.#coordination.dismiss(message, owner, replyTo)
         break
       case 'enter':
       case 'act':
       case 'stay':
-        this.#coordination.take(message, owner, asker)
+        this.#coordination.take(message, owner, replyTo)
         break
       case 'operate':
-        if (groupOf(message.id) === group) this.#operatorCommands.take(message, owner, asker)
-        else refuse(arrived.subject, asker, `transaction ${message.id} belongs to another group: order it there`)
+        if (groupOf(message.id) === group) this.#operatorCommands.take(message, owner, replyTo)
+        else refuse(arrived.subject, replyTo, `transaction ${message.id} belongs to another group: order it there`)
         break
       default:
-        refuse(arrived.subject, asker, `a ${message.type} is no command of an operator`)
+        refuse(arrived.subject, replyTo, `a ${message.type} is no command of an operator`)
     }
   }
 
   /**
-   * Handles a request of a client. `allowed` lists the messages of subjects that only read: users with permission for these may not begin anything
-   * (rule R15).
+   * Handles a request of a client. `allowed` lists the messages of subjects that only read: users with permission for these may not begin anything (rule R15).
    */
   #onClientRequest(arrived: BusMessage, allowed?: readonly Message['type'][]): void {
     const request = this.#readRequest(arrived)
     if (request === undefined) return
-    const { owner, asker, message } = request
+    const { owner, replyTo, message } = request
     const { subject, payload } = arrived
     const { group, replica, space, retentionMs, instrumentation, publisher, refuse } = this.#context
     if (allowed?.includes(message.type) === false) {
-      refuse(subject, asker, `this subject takes no ${message.type}`)
+      refuse(subject, replyTo, `this subject takes no ${message.type}`)
       return
     }
     switch (message.type) {
       case 'hello':
-        publisher.reply(asker, welcomeOf(group, replica, retentionMs))
+        publisher.reply(replyTo, welcomeOf(group, replica, retentionMs))
         break
       case 'look':
-        instrumentation.arrived(asker, message)
-        this.#inquiries.look(subject, message, asker)
+        instrumentation.arrived(replyTo, message)
+        this.#inquiries.look(subject, message, replyTo)
         break
       case 'commit':
       case 'abort':
         if (parseId(message.id).owner !== owner || groupOf(message.id) !== group) {
-          refuse(subject, asker, `transaction ${message.id} is not ${owner}'s to decide in this group`)
+          refuse(subject, replyTo, `transaction ${message.id} is not ${owner}'s to decide in this group`)
           break
         }
         if (message.list.some(isLogBranch) && formatOf(space) < coordinatingFormat) {
-          refuse(subject, asker, `transaction ${message.id} needs a group of format ${coordinatingFormat}`)
+          refuse(subject, replyTo, `transaction ${message.id} needs a group of format ${coordinatingFormat}`)
           break
         }
         this.stuck.isolate(message.id, () => {
-          instrumentation.arrived(asker, message)
-          if (message.type === 'commit') this.commits.ask(message, asker, payload.length)
-          else this.commits.abort(message, asker, payload.length)
+          instrumentation.arrived(replyTo, message)
+          if (message.type === 'commit') this.commits.commit(message, replyTo, payload.length)
+          else this.commits.abort(message, replyTo, payload.length)
         })
         break
       case 'enter':
@@ -216,10 +215,10 @@ export class Leader {
       case 'await':
       case 'view':
       case 'survey':
-        this.#coordination.take(message, owner, asker)
+        this.#coordination.take(message, owner, replyTo)
         break
       default:
-        refuse(subject, asker, `a leader handles no ${message.type}`)
+        refuse(subject, replyTo, `a leader handles no ${message.type}`)
     }
   }
 
@@ -232,7 +231,7 @@ export class Leader {
     const message = this.#read(subject, payload, undefined)?.message
     if (message === undefined) return
     const instance = message.type === 'vote' ? message.vote.instance : 'instance' in message && message.instance
-    this.#instances.heard(participant, instance || undefined)
+    this.#instances.noteContact(participant, instance || undefined)
     this.#context.instrumentation.received(participant, message)
     switch (message.type) {
       case 'vote':
@@ -275,7 +274,7 @@ export class Leader {
     const message = this.#read(subject, payload, undefined)?.message
     if (message === undefined) return
     if (participant !== undefined && message.type === 'recall') {
-      this.#instances.heard(participant, message.instance)
+      this.#instances.noteContact(participant, message.instance)
       recallStore(this.#context, participant, message, this.refusedStores)
     } else this.#unusable(subject, `a ${message.type} reports no store of a participant`)
   }

@@ -12,10 +12,10 @@ import type { LeaderContext } from './leader-context.ts'
 
 type Refusal = Required<Reconfigured>['refused']
 
-const steps = { add: 'addLearner', promote: 'promote', remove: 'remove' } as const
+const changeKinds = { add: 'addLearner', promote: 'promote', remove: 'remove' } as const
 
 /** Refusals of the log that mean: the change was made before. */
-const done: readonly MembershipError['why'][] = ['alreadyMember', 'alreadyVoter', 'notMember']
+const alreadyApplied: readonly MembershipError['why'][] = ['alreadyMember', 'alreadyVoter', 'notMember']
 
 /**
  * Carries out an operator's change of the group's members or leader (rule R15). A change that was made before is reported as done, since operators
@@ -26,14 +26,14 @@ export function reconfigure(
   context: LeaderContext,
   { change, replica: id }: Reconfigure,
   as: OwnerName,
-  asker: ReplyAddress,
+  replyTo: ReplyAddress,
 ): void {
   const { replica, self, manifest, publisher, afterLeadershipCheck, observe } = context
   const target = id as ReplicaId
   const answer = ({ voters, learners }: Membership, refused?: Refusal): void => {
     const { replicas, keptEpochs, format } = manifest
     const started = { replicas, keptEpochs, ...(format !== undefined && { format }) }
-    publisher.reply(asker, {
+    publisher.reply(replyTo, {
       type: 'reconfigured',
       voters,
       learners,
@@ -56,7 +56,7 @@ export function reconfigure(
       answer(membership)
     },
     (error: unknown) => {
-      if (error instanceof MembershipError && done.includes(error.why)) answerAfterLeadershipCheck()
+      if (error instanceof MembershipError && alreadyApplied.includes(error.why)) answerAfterLeadershipCheck()
       else if (!isUnderWay(error, replica.membership(), change, target)) {
         // If leadership is lost, no reply is sent: the command line retries at the next leader.
         const why = refusalIn(error)
@@ -67,7 +67,7 @@ export function reconfigure(
 }
 
 async function carryOut(replica: LeaderContext['replica'], change: MemberChange, id: ReplicaId): Promise<Membership> {
-  if (change !== 'lead') return await replica.changeMembership({ kind: steps[change], replica: id })
+  if (change !== 'lead') return await replica.changeMembership({ kind: changeKinds[change], replica: id })
   await replica.transferLeadership(id)
   return replica.membership()
 }

@@ -49,32 +49,32 @@ export class OperatorCommands {
   }
 
   /** `as` is the owner's name that the command was sent under. */
-  take({ id, order }: Operate, as: OwnerName, asker: ReplyAddress): void {
+  take({ id, order }: Operate, as: OwnerName, replyTo: ReplyAddress): void {
     switch (order.kind) {
       case 'abort':
       case 'commit':
-        this.#decide(id, order, as, asker)
+        this.#decide(id, order, as, replyTo)
         break
       case 'resolve':
-        this.#resolve(id, order, as, asker)
+        this.#resolve(id, order, as, replyTo)
         break
       case 'retry':
-        this.#retry(id, asker)
+        this.#retry(id, replyTo)
         break
     }
   }
 
   /** Aborts a transaction, or commits one that a restored group has no record of. For any other one that would be a commit without votes. */
-  #decide(id: TransactionId, order: OrderOf<'abort' | 'commit'>, as: OwnerName, asker: ReplyAddress): void {
+  #decide(id: TransactionId, order: OrderOf<'abort' | 'commit'>, as: OwnerName, replyTo: ReplyAddress): void {
     const { clock, space, observe } = this.#context
     const { kind, by, because } = order
     if (recordOf(space, id) !== undefined) {
-      this.#answer(asker, 'recorded', id)
+      this.#answer(replyTo, 'recorded', id)
       return
     }
     const isWhole = !this.#unaccounted.mayDecide(id, 'committed') || this.#unaccounted.isWhole(id)
     if (kind === 'commit' && !isWhole && order.partly !== true) {
-      this.#answer(asker, 'partial', id)
+      this.#answer(replyTo, 'partial', id)
       return
     }
     const actor = { kind: 'operator', by, as } as const
@@ -83,17 +83,17 @@ export class OperatorCommands {
     const decided = (applied: Applied): void => {
       if (applied.kind === 'recorded') {
         observe({ kind: 'forced', id, outcome: applied.record.outcome, by, as })
-        this.#answer(asker, 'recorded', id)
-      } else this.#nothing(asker, id)
+        this.#answer(replyTo, 'recorded', id)
+      } else this.#nothing(replyTo, id)
     }
     const recovering = this.#unaccounted.decide(id, kind === 'abort' ? 'aborted' : 'committed', actor, reason)
     if (recovering !== undefined) recovering.then(decided, unanswered)
-    else if (kind === 'commit') this.#nothing(asker, id)
+    else if (kind === 'commit') this.#nothing(replyTo, id)
     else if (!this.#commits.force(id, actor, reason, decided)) {
       // Any other id may be decided by its participant alone. So the group records nothing of it unless its commit was requested here.
       const { epoch, mark } = parseId(id)
       if (mark !== 'kept' || epoch > epochOf(space)) {
-        this.#nothing(asker, id)
+        this.#nothing(replyTo, id)
         return
       }
       // Without branches the abort covers every list.
@@ -106,13 +106,13 @@ export class OperatorCommands {
     id: TransactionId,
     { participant, by, because, hazards, isGone }: OrderOf<'resolve'>,
     as: OwnerName,
-    asker: ReplyAddress,
+    replyTo: ReplyAddress,
   ): void {
     const { clock, space, stuck } = this.#context
     const record = recordOf(space, id)
     const resolution: Resolution = { by, as, because, atMs: Math.round(clock.wallMs()) }
     const order = { id, participant, resolution }
-    const told = (applied: Applied): void => this.#resolved(order, applied, asker)
+    const onApplied = (applied: Applied): void => this.#resolved(order, applied, replyTo)
     const kinds = hazards?.length === 0 ? silent : hazards
     const isDone =
       record !== undefined &&
@@ -123,16 +123,17 @@ export class OperatorCommands {
       (isForgotten || resolvedHazards(record, participant, resolution, kinds) !== undefined)
     ) {
       this.#record({ kind: 'resolve', ...order, ...this.#meaning(record, participant, kinds, isGone) }).then(
-        told,
+        onApplied,
         unanswered,
       )
-    } else if (isRollbackForced(space, id, participant)) this.#answer(asker, 'released', id)
-    else if (stuck.isQuarantined(id, participant)) this.#record({ kind: 'release', ...order }).then(told, unanswered)
-    else if (isDone) this.#answer(asker, 'recorded', id)
-    else this.#nothing(asker, id)
+    } else if (isRollbackForced(space, id, participant)) this.#answer(replyTo, 'released', id)
+    else if (stuck.isQuarantined(id, participant))
+      this.#record({ kind: 'release', ...order }).then(onApplied, unanswered)
+    else if (isDone) this.#answer(replyTo, 'recorded', id)
+    else this.#nothing(replyTo, id)
   }
 
-  /** Proposes an operator's command. Its record is kept as long as records of this epoch. */
+  /** Proposes an operator's command. Its record is retained as long as records of this epoch. */
   async #record(command: Command): Promise<Applied> {
     const applied = await this.#context.propose(command)
     this.#context.isEpochUsed = true
@@ -156,36 +157,36 @@ export class OperatorCommands {
   #resolved(
     { id, participant, resolution: { by, as } }: Omit<CommandOf<'resolve'>, 'kind'>,
     applied: Applied,
-    asker: ReplyAddress,
+    replyTo: ReplyAddress,
   ): void {
     if (applied.kind !== 'recorded' && applied.kind !== 'released') {
-      this.#nothing(asker, id)
+      this.#nothing(replyTo, id)
       return
     }
     this.#context.observe({ kind: 'resolved', id, participant, by, as })
     if (applied.kind === 'recorded') this.#deliveries.hazardsChanged(applied.record)
-    this.#answer(asker, applied.kind, id)
+    this.#answer(replyTo, applied.kind, id)
   }
 
-  #retry(id: TransactionId, asker: ReplyAddress): void {
+  #retry(id: TransactionId, replyTo: ReplyAddress): void {
     const { space, stuck, announce, afterLeadershipCheck } = this.#context
     stuck.endPause(id)
     const record = recordOf(space, id)
     if (record?.settled) {
-      this.#answer(asker, 'nothing', id)
+      this.#answer(replyTo, 'nothing', id)
       return
     }
     if (record === undefined) announce()
     else this.#deliveries.resendNow(record)
-    afterLeadershipCheck(() => this.#answer(asker, 'tried', id))
+    afterLeadershipCheck(() => this.#answer(replyTo, 'tried', id))
   }
 
-  #nothing(asker: ReplyAddress, id: TransactionId): void {
-    this.#context.afterLeadershipCheck(() => this.#answer(asker, 'nothing', id))
+  #nothing(replyTo: ReplyAddress, id: TransactionId): void {
+    this.#context.afterLeadershipCheck(() => this.#answer(replyTo, 'nothing', id))
   }
 
-  #answer(asker: ReplyAddress, done: Operated['done'], id: TransactionId): void {
+  #answer(replyTo: ReplyAddress, done: Operated['done'], id: TransactionId): void {
     const { publisher, space } = this.#context
-    publisher.reply(asker, { type: 'operated', done, found: lookUp(recordOf(space, id), horizonOf(space), id) })
+    publisher.reply(replyTo, { type: 'operated', done, found: lookUp(recordOf(space, id), horizonOf(space), id) })
   }
 }

@@ -26,7 +26,7 @@ export interface PublisherPorts {
   readonly tooLarge: (subject: string, why: string) => void
 }
 
-/** Publishes the messages of one replica. None expects a reply: participants answer with messages of their own. Never throws. */
+/** Publishes the messages of one replica. None expects a reply: participants answer with separate messages. Never throws. */
 export class Publisher {
   readonly #ports: PublisherPorts
 
@@ -35,10 +35,10 @@ export class Publisher {
   }
 
   /** Replies with the first of these messages that fits the bus: pass the most complete one first. */
-  reply(asker: ReplyAddress, ...messages: readonly Answer[]): void {
-    const { inbox, request } = asker
+  reply(replyTo: ReplyAddress, ...messages: readonly Answer[]): void {
+    const { inbox, request } = replyTo
     const subject = answerSubject(inbox, { kind: 'replica', group: this.#ports.group, replica: this.#ports.replica })
-    this.#ports.instrumentation.answered(asker, messages[0])
+    this.#ports.instrumentation.answered(replyTo, messages[0])
     if (messages.some((message) => this.#publish(subject, request, message))) return
     const message =
       'The reply is larger than the maximum message size. Request less data, or raise max_payload of NATS.'

@@ -11,7 +11,7 @@ const timeoutMs = 5
 
 interface Waiting {
   readonly session: Revision
-  readonly asker: ReplyAddress
+  readonly replyTo: ReplyAddress
 }
 
 /**
@@ -38,16 +38,16 @@ export class ReleaseBatcher {
     this.#timer?.cancel()
   }
 
-  take(session: Revision, releases: readonly Released[], asker: ReplyAddress): void {
+  take(session: Revision, releases: readonly Released[], replyTo: ReplyAddress): void {
     const { clock, space, afterLeadershipCheck } = this.#context
-    const own = releases.filter(({ place, token }) => claimOf(space, place, token)?.session === session)
-    if (own.length === 0) {
-      afterLeadershipCheck(() => this.#replyDone({ session, asker }))
+    const ofSession = releases.filter(({ place: key, token }) => claimOf(space, key, token)?.session === session)
+    if (ofSession.length === 0) {
+      afterLeadershipCheck(() => this.#replyDone({ session, replyTo }))
       return
     }
-    this.#due.push(...own)
-    this.#waiting.push({ session, asker })
-    const isAwaited = own.some(({ place }) => claimsOf(space, place, 2).length > 1)
+    this.#due.push(...ofSession)
+    this.#waiting.push({ session, replyTo })
+    const isAwaited = ofSession.some(({ place: key }) => claimsOf(space, key, 2).length > 1)
     if (isAwaited || this.#due.length >= maxEndedAtOnce) this.record()
     else this.#timer ??= clock.after(timeoutMs, () => this.record())
   }
@@ -62,7 +62,7 @@ export class ReleaseBatcher {
     this.#waiting = []
     const recorded = this.#endInLog(claims).then((isRecorded) => {
       // Without a reply the client repeats the release at the next leader.
-      if (isRecorded) for (const one of waiting) this.#replyDone(one)
+      if (isRecorded) for (const waiter of waiting) this.#replyDone(waiter)
     })
     const before = this.#recorded
     const all = Promise.all([before, recorded]).then(() => {
@@ -71,9 +71,7 @@ export class ReleaseBatcher {
     this.#recorded = all
   }
 
-  /**
-   * Calls `work` once the state contains all releases: a client that has released a claim, or knows of the release, must not find the claim again.
-   */
+  /** Calls `work` once the state contains all releases: a client that has released a claim, or knows of the release, must not find the claim again. */
   afterRecording(work: () => void): void {
     this.record()
     if (this.#recorded === undefined) work()
@@ -93,7 +91,7 @@ export class ReleaseBatcher {
     return false
   }
 
-  #replyDone({ session, asker }: Waiting): void {
-    this.#context.publisher.reply(asker, { type: 'stayed', session, isOver: false, released: true })
+  #replyDone({ session, replyTo }: Waiting): void {
+    this.#context.publisher.reply(replyTo, { type: 'stayed', session, isOver: false, released: true })
   }
 }

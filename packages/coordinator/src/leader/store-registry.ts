@@ -11,10 +11,10 @@ import type { RefusedStores } from './refused-stores.ts'
 export function recallStore(
   { group, publisher, space, settings, propose, afterLeadershipCheck }: LeaderContext,
   participant: ParticipantName,
-  { instance, store, onlyAsks }: Recall,
+  { instance, store, onlyAsks: isQueryOnly }: Recall,
   refusedStores: RefusedStores,
 ): void {
-  if (onlyAsks) {
+  if (isQueryOnly) {
     afterLeadershipCheck(() => {
       const isRemembered = storeOf(space, participant)?.mark === store.mark
       publisher.recalled(participant, instance, { type: 'recalled', group, ...(isRemembered && { isRemembered }) })
@@ -24,13 +24,13 @@ export function recallStore(
   const other = (): KnownStore | undefined => otherStoreOf(space, participant, store.mark)
   const answer = (): void => {
     const found = other()
-    const told = found && { other: { mark: found.mark, text: found.text } }
+    const conflict = found && { other: { mark: found.mark, text: found.text } }
     if (found === undefined) refusedStores.accepted(participant, store.text)
     else refusedStores.refused(participant, { known: found.text, found: store.text })
-    publisher.recalled(participant, instance, { type: 'recalled', group, ...told })
+    publisher.recalled(participant, instance, { type: 'recalled', group, ...conflict })
   }
-  const isNews = storeOf(space, participant)?.mark !== store.mark && other() === undefined
-  if (isNews && settings.rememberStores && formatOf(space) >= 2) {
+  const isNewStore = storeOf(space, participant)?.mark !== store.mark && other() === undefined
+  if (isNewStore && settings.rememberStores && formatOf(space) >= 2) {
     propose({ kind: 'stand', participant, store }).then(answer, unanswered)
   } else afterLeadershipCheck(answer)
 }
@@ -40,21 +40,21 @@ export function moveStore(
   { publisher, clock, space, propose, afterLeadershipCheck, observe }: LeaderContext,
   { participant, order }: Move,
   as: OwnerName,
-  asker: ReplyAddress,
+  replyTo: ReplyAddress,
 ): void {
   const answer = (): void => {
     const store = storeOf(space, participant)
-    publisher.reply(asker, { type: 'moved', ...(store && { store }) })
+    publisher.reply(replyTo, { type: 'moved', ...(store && { store }) })
   }
-  const known = storeOf(space, participant)
-  if (order === undefined || known?.mark !== order.from || known.left !== undefined) {
+  const remembered = storeOf(space, participant)
+  if (order === undefined || remembered?.mark !== order.from || remembered.left !== undefined) {
     afterLeadershipCheck(answer)
     return
   }
   const { from, by, because } = order
   const resolution = { by, as, because, atMs: Math.round(clock.wallMs()) }
   propose({ kind: 'leave', participant, from, resolution }).then(() => {
-    observe({ kind: 'moved', participant, from: known.text, by, as })
+    observe({ kind: 'moved', participant, from: remembered.text, by, as })
     answer()
   }, unanswered)
 }

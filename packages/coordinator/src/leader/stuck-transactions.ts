@@ -19,7 +19,7 @@ interface StuckTransactionsPorts {
   readonly observe: (event: CoordinatorEvent) => void
 }
 
-interface Known {
+interface StuckEntry {
   trouble: Omit<Trouble, 'ageMs'>
   readonly sinceMs: number
   untilMs: number
@@ -31,7 +31,7 @@ interface Known {
  */
 export class StuckTransactions {
   readonly #ports: StuckTransactionsPorts
-  readonly #known = new Map<string, Known>()
+  readonly #entries = new Map<string, StuckEntry>()
   /** How many each participant has reported. */
   readonly #shares: FairQuota
   /** Until when each poisoned transaction is not processed. */
@@ -64,31 +64,31 @@ export class StuckTransactions {
 
   /** A branch is no longer stuck. */
   ended(id: TransactionId, participant: ParticipantName): void {
-    if (this.#known.size === 0) return
+    if (this.#entries.size === 0) return
     for (const kind of ['quarantined', 'failing', 'overdue'] as const) this.#forget(keyOf({ id, participant, kind }))
   }
 
   /** Whether a participant has reported recently that it holds a branch which only an operator can end. */
   isQuarantined(id: TransactionId, participant: ParticipantName): boolean {
-    const known = this.#known.get(keyOf({ id, participant, kind: 'quarantined' }))
-    return known !== undefined && known.untilMs > this.#ports.clock.nowMs()
+    const entry = this.#entries.get(keyOf({ id, participant, kind: 'quarantined' }))
+    return entry !== undefined && entry.untilMs > this.#ports.clock.nowMs()
   }
 
   /** The oldest first. Beyond the limit the first ones of each participant are listed, so that one with many does not hide the others. */
   list(limit: number): Trouble[] {
     const nowMs = this.#ports.clock.nowMs()
-    for (const [key, { untilMs }] of this.#known) if (untilMs <= nowMs) this.#forget(key)
-    const places = new Map<string, number>()
-    const placed = [...this.#known.values()].toSorted(byAge).map((known) => {
-      const who = reporterOf(known.trouble)
-      const place = places.get(who) ?? 0
-      places.set(who, place + 1)
-      return { place, known }
+    for (const [key, { untilMs }] of this.#entries) if (untilMs <= nowMs) this.#forget(key)
+    const ranks = new Map<string, number>()
+    const ranked = [...this.#entries.values()].toSorted(byAge).map((entry) => {
+      const reporter = reporterOf(entry.trouble)
+      const rank = ranks.get(reporter) ?? 0
+      ranks.set(reporter, rank + 1)
+      return { rank, entry }
     })
-    return placed
-      .toSorted((one, other) => one.place - other.place)
+    return ranked
+      .toSorted((one, other) => one.rank - other.rank)
       .slice(0, limit)
-      .map(({ known }) => known)
+      .map(({ entry }) => entry)
       .toSorted(byAge)
       .map(({ trouble, sinceMs }) => ({ ...trouble, ageMs: Math.max(0, Math.round(nowMs - sinceMs)) }))
   }
@@ -96,7 +96,7 @@ export class StuckTransactions {
   count(kind: TroubleKind): number {
     const nowMs = this.#ports.clock.nowMs()
     let count = 0
-    for (const { trouble, untilMs } of this.#known.values()) if (trouble.kind === kind && untilMs > nowMs) count += 1
+    for (const { trouble, untilMs } of this.#entries.values()) if (trouble.kind === kind && untilMs > nowMs) count += 1
     return count
   }
 
@@ -142,34 +142,34 @@ export class StuckTransactions {
     const { clock, observe } = this.#ports
     const nowMs = clock.nowMs()
     const key = keyOf(trouble)
-    const before = this.#known.get(key)
+    const before = this.#entries.get(key)
     if (before !== undefined && before.untilMs > nowMs) {
       before.untilMs = nowMs + forMs
       before.trouble = trouble // its cause may be another one by now
       return
     }
     this.#forget(key)
-    const who = reporterOf(trouble)
-    if (this.#shares.isSpent(who)) this.#forgetOldestOf(who)
-    this.#known.set(key, { trouble, sinceMs: nowMs - ageMs, untilMs: nowMs + forMs })
-    this.#shares.take(who)
+    const reporter = reporterOf(trouble)
+    if (this.#shares.isSpent(reporter)) this.#forgetOldestOf(reporter)
+    this.#entries.set(key, { trouble, sinceMs: nowMs - ageMs, untilMs: nowMs + forMs })
+    this.#shares.take(reporter)
     observe({ kind: 'trouble', trouble: { ...trouble, ageMs } })
   }
 
   /** Deletes the oldest entry of a participant that has reported too many. Entries of others stay. */
-  #forgetOldestOf(who: string): void {
-    for (const [key, { trouble }] of this.#known) {
-      if (reporterOf(trouble) !== who) continue
+  #forgetOldestOf(reporter: string): void {
+    for (const [key, { trouble }] of this.#entries) {
+      if (reporterOf(trouble) !== reporter) continue
       this.#forget(key)
       return
     }
   }
 
   #forget(key: string): void {
-    const known = this.#known.get(key)
-    if (known === undefined) return
-    this.#known.delete(key)
-    this.#shares.giveBack(reporterOf(known.trouble))
+    const entry = this.#entries.get(key)
+    if (entry === undefined) return
+    this.#entries.delete(key)
+    this.#shares.giveBack(reporterOf(entry.trouble))
   }
 }
 
@@ -177,7 +177,7 @@ function keyOf({ id, participant, kind }: Pick<Trouble, 'id' | 'participant' | '
   return `${kind} ${id} ${participant ?? ''}`
 }
 
-function byAge(one: Known, other: Known): number {
+function byAge(one: StuckEntry, other: StuckEntry): number {
   return one.sinceMs - other.sinceMs
 }
 

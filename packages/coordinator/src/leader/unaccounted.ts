@@ -35,7 +35,7 @@ export class Unaccounted {
   readonly #context: LeaderContext
   readonly #held = new Map<TransactionId, Map<Digest, Held>>()
   /** When each participant last reported a commit that the group did not know. */
-  readonly #newsMs = new Map<ParticipantName, number>()
+  readonly #lastUnknownCommitMs = new Map<ParticipantName, number>()
 
   constructor(context: LeaderContext) {
     this.#context = context
@@ -45,9 +45,9 @@ export class Unaccounted {
   held(participant: ParticipantName, branch: HeldBranch): void {
     const { clock, settings, space } = this.#context
     const { id, digest, token } = branch
-    const known = this.#held.get(id)
-    if (known === undefined && this.#held.size >= settings.maxUnderway) return
-    const lists = known ?? new Map<Digest, Held>()
+    const existing = this.#held.get(id)
+    if (existing === undefined && this.#held.size >= settings.maxUnderway) return
+    const lists = existing ?? new Map<Digest, Held>()
     const fresh = { holders: new Map(), sinceMs: clock.nowMs(), listed: undefined, mayBeForgotten: false }
     const held: Held = lists.get(digest) ?? fresh
     this.#held.set(id, lists.set(digest, held))
@@ -61,7 +61,7 @@ export class Unaccounted {
    * not all of it could be recorded.
    */
   async swept(participant: ParticipantName, rows: readonly SweptRow[]): Promise<void> {
-    this.#newsMs.set(participant, this.#context.clock.nowMs())
+    this.#lastUnknownCommitMs.set(participant, this.#context.clock.nowMs())
     const actor = { kind: 'holder', participant } as const
     await Promise.all(
       rows.map(({ id, digest, token }) => {
@@ -116,8 +116,10 @@ export class Unaccounted {
    * next report. A participant that holds a prepared branch has not committed it.
    */
   #quietMs({ sinceMs, holders }: Held): number {
-    const news = [...this.#newsMs].flatMap(([participant, atMs]) => (holders.has(participant) ? [] : [atMs]))
-    return this.#context.clock.nowMs() - Math.max(sinceMs, ...news)
+    const reportTimes = [...this.#lastUnknownCommitMs].flatMap(([participant, atMs]) =>
+      holders.has(participant) ? [] : [atMs],
+    )
+    return this.#context.clock.nowMs() - Math.max(sinceMs, ...reportTimes)
   }
 
   async #recover(
@@ -135,13 +137,17 @@ export class Unaccounted {
     const applied = await propose({ kind: 'recover', decision })
     if (this.#held.delete(id) && applied.kind === 'recorded') {
       observe({ kind: 'recovered', id, outcome: applied.record.outcome })
-      if (applied.record.digest === digest) this.#tell(applied.record, holders, actor)
+      if (applied.record.digest === digest) this.#sendOutcome(applied.record, holders, actor)
     }
     return applied
   }
 
   /** Sends the outcome once, so that the holders need not wait for their next inquiry. A holder that misses it inquires. */
-  #tell({ id, digest, outcome }: StoredRecord, holders: ReadonlyMap<ParticipantName, Token>, actor: Actor): void {
+  #sendOutcome(
+    { id, digest, outcome }: StoredRecord,
+    holders: ReadonlyMap<ParticipantName, Token>,
+    actor: Actor,
+  ): void {
     const { publisher, space } = this.#context
     for (const [participant, token] of holders) {
       if (actor.kind === 'holder' && actor.participant === participant) continue

@@ -16,21 +16,21 @@ export function upgradeNewGroup(context: LeaderContext): void {
 }
 
 /**
- * Raises the group's format for an operator, who has seen that every replica reads it. Replies with the format after that. Without a reply it may
+ * Raises the group's format for an operator that has checked that every replica reads it. Replies with the format after that. Without a reply it may
  * have been raised, and the command can be repeated.
  */
 export function upgrade(
   { machineVersion, space, publisher, propose, observe }: LeaderContext,
   to: number,
-  asker: ReplyAddress,
+  replyTo: ReplyAddress,
 ): void {
   const { newestFormat } = machineVersion
   if (to > newestFormat) {
     const message = `The leader reads formats up to ${newestFormat}, not ${to}. Start the newer release on every replica first.`
-    publisher.reply(asker, { type: 'failure', code: 'unreadable-format', message })
+    publisher.reply(replyTo, { type: 'failure', code: 'unreadable-format', message })
     return
   }
-  const answer = (): void => publisher.reply(asker, { type: 'upgraded', format: formatOf(space) })
+  const answer = (): void => publisher.reply(replyTo, { type: 'upgraded', format: formatOf(space) })
   if (to <= formatOf(space)) {
     answer()
     return

@@ -18,8 +18,7 @@ import type { LeaderContext } from './leader-context.ts'
 const maxWatchers = 20_000
 
 /**
- * Watchers that get a reply in one turn of the event loop. A key may have as many as a service has instances, and each reply carries all entries of
- * the key.
+ * Watchers that get a reply in one turn of the event loop. A key may have as many as a service has instances, and each reply carries all entries of the key.
  */
 const maxRepliesAtOnce = 128
 
@@ -30,8 +29,8 @@ const pauseMs = 20
 const timeoutMs = 20_000
 
 interface Watcher {
-  readonly asker: ReplyAddress
-  readonly known: Revision
+  readonly replyTo: ReplyAddress
+  readonly knownVersion: Revision
   readonly sinceMs: number
 }
 
@@ -49,72 +48,72 @@ export class Watchers {
     return this.#count === 0
   }
 
-  take({ place, known }: View, asker: ReplyAddress): void {
+  take({ place: key, known: knownVersion }: View, replyTo: ReplyAddress): void {
     const { space, publisher, clock, afterLeadershipCheck } = this.#context
-    if (known === undefined || versionAt(space, place) !== known) {
-      afterLeadershipCheck(() => publisher.reply(asker, this.#read(place)))
+    if (knownVersion === undefined || versionAt(space, key) !== knownVersion) {
+      afterLeadershipCheck(() => publisher.reply(replyTo, this.#read(key)))
       return
     }
-    const here = this.#watchers.get(place) ?? new Map<string, Watcher>()
-    const key = `${asker.inbox} ${asker.request}`
-    if (!here.has(key)) {
+    const watchers = this.#watchers.get(key) ?? new Map<string, Watcher>()
+    const watcherId = `${replyTo.inbox} ${replyTo.request}`
+    if (!watchers.has(watcherId)) {
       if (this.#count >= maxWatchers) return
       this.#count += 1
     }
-    this.#watchers.set(place, here.set(key, { asker, known, sinceMs: clock.nowMs() }))
+    this.#watchers.set(key, watchers.set(watcherId, { replyTo, knownVersion, sinceMs: clock.nowMs() }))
   }
 
   /** A key has changed: its watchers get a reply. */
-  keyChanged(place: Key): void {
-    const here = this.#watchers.get(place)
-    if (here === undefined || this.#context.isStopped) return
-    const seen = this.#read(place)
-    let told = 0
-    for (const [key, { asker, known }] of here) {
-      if (known === seen.version) continue
-      if (told === maxRepliesAtOnce) {
-        this.#context.clock.after(pauseMs, () => this.keyChanged(place))
+  keyChanged(key: Key): void {
+    const watchers = this.#watchers.get(key)
+    if (watchers === undefined || this.#context.isStopped) return
+    const seen = this.#read(key)
+    let replied = 0
+    for (const [watcherId, { replyTo, knownVersion }] of watchers) {
+      if (knownVersion === seen.version) continue
+      if (replied === maxRepliesAtOnce) {
+        this.#context.clock.after(pauseMs, () => this.keyChanged(key))
         return
       }
-      this.#drop(place, here, key)
-      this.#context.publisher.reply(asker, seen)
-      told += 1
+      this.#drop(key, watchers, watcherId)
+      this.#context.publisher.reply(replyTo, seen)
+      replied += 1
     }
   }
 
-  survey({ kind, after }: Survey, asker: ReplyAddress): void {
+  survey({ kind, after }: Survey, replyTo: ReplyAddress): void {
     const { space, publisher, afterLeadershipCheck } = this.#context
     afterLeadershipCheck(() => {
-      const places =
+      const keys =
         kind === 'setting'
           ? settingKeys(space, maxPlacesPerAnswer, after)
           : claimedKeys(space, kind, maxPlacesPerAnswer, after)
-      publisher.reply(asker, { type: 'surveyed', places })
+      publisher.reply(replyTo, { type: 'surveyed', places: keys })
     })
   }
 
   /** Removes watchers that have stopped to repeat their requests. */
   prune(): void {
     const goneMs = this.#context.clock.nowMs() - timeoutMs
-    for (const [place, here] of this.#watchers) {
-      for (const [key, { sinceMs }] of here) if (sinceMs < goneMs) this.#drop(place, here, key)
+    for (const [key, watchers] of this.#watchers) {
+      for (const [watcherId, { sinceMs }] of watchers) if (sinceMs < goneMs) this.#drop(key, watchers, watcherId)
     }
   }
 
-  #drop(place: Key, here: Map<string, Watcher>, key: string): void {
-    if (here.delete(key)) this.#count -= 1
-    if (here.size === 0) this.#watchers.delete(place)
+  #drop(key: Key, watchers: Map<string, Watcher>, watcherId: string): void {
+    if (watchers.delete(watcherId)) this.#count -= 1
+    if (watchers.size === 0) this.#watchers.delete(key)
   }
 
-  #read(place: Key): Viewed {
+  #read(key: Key): Viewed {
     const { space, clock } = this.#context
-    if (parseKey(place).kind === 'setting') {
-      const set = settingAt(space, place)
+    if (parseKey(key).kind === 'setting') {
+      const set = settingAt(space, key)
       const occupants = set === undefined ? [] : [occupantOf(set)]
-      return { type: 'viewed', place, version: set?.revision ?? (0 as Revision), occupants }
+      return { type: 'viewed', place: key, version: set?.revision ?? (0 as Revision), occupants }
     }
     const wallMs = clock.wallMs()
-    const claims = claimsOf(space, place)
+    const claims = claimsOf(space, key)
     const permits = claims[0]?.permits ?? 1
     const occupants = claims.map(({ token, owner, process, value, atMs }, nth) => ({
       ...{ mark: token, owner, ageMs: Math.max(0, Math.round(wallMs - atMs)) },
@@ -122,7 +121,7 @@ export class Watchers {
       ...(value && { value: new Uint8Array(value) as typeof value }),
       ...(nth >= permits && { waits: true as const }),
     }))
-    return { type: 'viewed', place, version: versionOf(space, place), occupants }
+    return { type: 'viewed', place: key, version: versionOf(space, key), occupants }
   }
 }
 
@@ -130,7 +129,7 @@ function occupantOf({ revision: mark, ...set }: Setting): KeyEntry {
   return { mark, ...set }
 }
 
-function versionAt(space: ReadableSpace, place: Key): Revision {
-  if (parseKey(place).kind !== 'setting') return versionOf(space, place)
-  return settingAt(space, place)?.revision ?? (0 as Revision)
+function versionAt(space: ReadableSpace, key: Key): Revision {
+  if (parseKey(key).kind !== 'setting') return versionOf(space, key)
+  return settingAt(space, key)?.revision ?? (0 as Revision)
 }

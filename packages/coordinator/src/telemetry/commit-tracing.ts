@@ -38,7 +38,7 @@ export class CommitTracing {
   /** The state of the commit in the core. */
   readonly commit: Commit
   /** When its owner first requested the commit. */
-  askedAtMs: number | undefined
+  requestedAtMs: number | undefined
   /** The proposed decision. */
   decision: Decision | undefined
   readonly #tracer: SpanStarter
@@ -47,7 +47,7 @@ export class CommitTracing {
   readonly #prepares = new Map<ParticipantName, Prepare>()
   #decide: Span | undefined
   /** Spans of requests that are linked with this commit. */
-  #askers: Set<Span> | undefined
+  #linkedRequests: Set<Span> | undefined
 
   constructor(tracer: SpanStarter, commit: Commit, within: Context, takeUp?: Span) {
     this.#tracer = tracer
@@ -57,7 +57,7 @@ export class CommitTracing {
   }
 
   /** The spans of a transaction that an inquiry resumed, without a request of its owner. */
-  static takenUp(tracer: SpanStarter, commit: Commit, { holder, trace: of }: Held): CommitTracing {
+  static resumed(tracer: SpanStarter, commit: Commit, { holder, trace: of }: Held): CommitTracing {
     const attributes = { [spanAttributes.transaction]: commit.id, [labels.participant]: holder.participant }
     const options = { links: linksTo([of]), attributes }
     const span = tracer.startSpan(spanNames.takeUp, options, ROOT_CONTEXT)
@@ -65,12 +65,12 @@ export class CommitTracing {
   }
 
   /** A prepare is sent, the first time or again. Returns the trace field of the message. */
-  asking(participant: ParticipantName, transaction: TraceContext | undefined): TraceField {
-    const known = this.#prepares.get(participant)
-    if (known !== undefined) {
-      known.sent += 1
-      known.span.addEvent(spanEvents.resent, { [spanAttributes.attempt]: known.sent })
-      return known.trace
+  sendingPrepare(participant: ParticipantName, transaction: TraceContext | undefined): TraceField {
+    const existing = this.#prepares.get(participant)
+    if (existing !== undefined) {
+      existing.sent += 1
+      existing.span.addEvent(spanEvents.resent, { [spanAttributes.attempt]: existing.sent })
+      return existing.trace
     }
     this.#votes ??= startChildSpan(this.#tracer, spanNames.votes, this.context)
     const method = methodName(participant, methods.prepare)
@@ -82,11 +82,11 @@ export class CommitTracing {
   }
 
   /** Links the span of a request with the commit, if that began under another span. */
-  joined({ span, context: own }: RequestSpan): void {
+  joined({ span, context: parent }: RequestSpan): void {
     const under = trace.getSpanContext(this.context)
-    if (own === this.context || under === undefined || !span.isRecording() || this.#askers?.has(span)) return
-    this.#askers ??= new Set()
-    this.#askers.add(span)
+    if (parent === this.context || under === undefined || !span.isRecording() || this.#linkedRequests?.has(span)) return
+    this.#linkedRequests ??= new Set()
+    this.#linkedRequests.add(span)
     span.addLink({ context: under })
   }
 

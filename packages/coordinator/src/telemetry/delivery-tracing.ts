@@ -12,19 +12,19 @@ import {
 import { abandon, fail, type TraceField, toParticipant, traceOf } from './span.ts'
 
 /** An outcome on its way to one participant. */
-interface Telling {
+interface SentOutcome {
   readonly span: Span
   readonly attempt: number
 }
 
 /**
  * The spans of one outcome: one for each message to a participant, until that has acknowledged or gets the next one. The first ones belong to the
- * commit. All others, and those of records from the store, are traces of their own.
+ * commit. All others, and those of records from the store, are separate traces.
  */
 export class DeliveryTracing {
   readonly #within: Context | undefined
   readonly #tracer: SpanStarter
-  readonly #tellings = new Map<ParticipantName, Telling>()
+  readonly #sent = new Map<ParticipantName, SentOutcome>()
 
   /** @param within the context of the decision; undefined when the record was read from the store. */
   constructor(tracer: SpanStarter, within?: Context) {
@@ -33,34 +33,34 @@ export class DeliveryTracing {
   }
 
   /** An outcome is sent to a participant. Returns the trace field of the message. */
-  telling(participant: ParticipantName, { id, outcome, trace: transaction }: OutcomeMessage): TraceField {
-    const before = this.#tellings.get(participant)
+  sendingOutcome(participant: ParticipantName, { id, outcome, trace: transaction }: OutcomeMessage): TraceField {
+    const before = this.#sent.get(participant)
     const attempt = (before?.attempt ?? 0) + 1
     this.#fail(participant, 'timeout', 'not acknowledged in time, sent again')
     const method = methodName(participant, methods.outcome)
     const options = () => {
-      const made = toParticipant(method, id, participant)
-      made.attributes[labels.outcome] = outcome
-      if (attempt > 1) made.attributes[spanAttributes.attempt] = attempt
-      return made
+      const spanOptions = toParticipant(method, id, participant)
+      spanOptions.attributes[labels.outcome] = outcome
+      if (attempt > 1) spanOptions.attributes[spanAttributes.attempt] = attempt
+      return spanOptions
     }
     const span =
       this.#within !== undefined && attempt === 1
         ? startChildSpan(this.#tracer, method, this.#within, options)
         : this.#tracer.startSpan(method, { ...options(), links: linksTo([transaction]) }, ROOT_CONTEXT)
-    this.#tellings.set(participant, { span, attempt })
+    this.#sent.set(participant, { span, attempt })
     return traceOf(span, transaction)
   }
 
   /** The message had no receiver. The outcome is sent to any other instance at once. */
-  unheard(participant: ParticipantName): void {
+  noResponders(participant: ParticipantName): void {
     this.#fail(participant, 'unreachable', 'no receiver, sent again to any instance')
   }
 
   /** A participant has acknowledged the outcome. */
   acknowledged(participant: ParticipantName): void {
     this.#open(participant)?.end()
-    this.#tellings.delete(participant)
+    this.#sent.delete(participant)
   }
 
   /** A participant could not apply the outcome. This ends the span of its message, since an acknowledgement may never arrive. */
@@ -71,7 +71,7 @@ export class DeliveryTracing {
 
   /** The delivery has ended. Without a failure, participants that missed the outcome inquire. */
   ended(failure?: string): void {
-    for (const { span } of this.#tellings.values()) {
+    for (const { span } of this.#sent.values()) {
       if (!span.isRecording()) continue
       if (failure === undefined) span.end()
       else abandon(span, failure)
@@ -87,7 +87,7 @@ export class DeliveryTracing {
 
   /** The span of the last message to a participant, unless a hazard or a missing receiver has ended it. */
   #open(participant: ParticipantName): Span | undefined {
-    const span = this.#tellings.get(participant)?.span
+    const span = this.#sent.get(participant)?.span
     return span?.isRecording() ? span : undefined
   }
 }

@@ -42,7 +42,7 @@ export class Instrumentation {
   #latest: RequestSpan | undefined
   /** Requests without a reply, by their content: copies of a request share one span. */
   readonly #calls = new Map<string, RequestSpan>()
-  readonly #callsByAsker = new Map<ReplyAddress, RequestSpan>()
+  readonly #callsByReplyTo = new Map<ReplyAddress, RequestSpan>()
   /** The commits without an applied decision. */
   readonly #commits = new Map<TransactionId, CommitTracing>()
   /** The outcomes that are being delivered. */
@@ -58,14 +58,14 @@ export class Instrumentation {
   }
 
   /** A request has arrived. The next event of its commit belongs to it. */
-  arrived(asker: ReplyAddress, request: Request): void {
-    const what = request.type === 'look' ? undefined : `${request.type} ${request.id} ${request.digest}`
-    const known = what === undefined ? undefined : this.#calls.get(what)
-    known?.span.addEvent(spanEvents.repeated)
-    const call = known ?? startRequestSpan(this.#tracer, what, request)
+  arrived(replyTo: ReplyAddress, request: Request): void {
+    const requestKey = request.type === 'look' ? undefined : `${request.type} ${request.id} ${request.digest}`
+    const existing = requestKey === undefined ? undefined : this.#calls.get(requestKey)
+    existing?.span.addEvent(spanEvents.repeated)
+    const call = existing ?? startRequestSpan(this.#tracer, requestKey, request)
     this.#latest = call
-    this.#callsByAsker.set(asker, call)
-    if (what !== undefined) this.#calls.set(what, call)
+    this.#callsByReplyTo.set(replyTo, call)
+    if (requestKey !== undefined) this.#calls.set(requestKey, call)
   }
 
   /** What was noted of a transaction. */
@@ -78,36 +78,36 @@ export class Instrumentation {
     this.#notes?.received(participant, message)
   }
 
-  answered(asker: ReplyAddress, answer: Answer | undefined): void {
+  answered(replyTo: ReplyAddress, answer: Answer | undefined): void {
     if (answer?.type === 'decided') this.#notes?.add(answer.id, { what: 'decided', detail: answer.answer.kind })
-    const span = this.#endedCall(asker)
+    const span = this.#endedCall(replyTo)
     if (answer?.type === 'decided' && span !== undefined) describeReply(span, answer.answer)
     span?.end()
   }
 
   /** A request will get no reply here. */
-  unanswered(asker: ReplyAddress | undefined, why: string = leadershipLost): void {
-    const span = asker && this.#endedCall(asker)
+  unanswered(replyTo: ReplyAddress | undefined, why: string = leadershipLost): void {
+    const span = replyTo && this.#endedCall(replyTo)
     if (span !== undefined) abandon(span, why)
   }
 
   /** A waiting client was removed for another one. Its request will get no reply, unless a copy of it still waits. */
-  displaced(gone: Waiter | undefined, staying: readonly Waiter[]): void {
-    if (gone === undefined) return
-    const call = this.#callsByAsker.get(gone.asker)
-    const isShared = staying.some(({ asker }) => this.#callsByAsker.get(asker) === call)
-    if (isShared) this.#callsByAsker.delete(gone.asker)
-    else this.unanswered(gone.asker, 'too many wait for the same transaction; this one has to ask again')
+  displaced(removed: Waiter | undefined, staying: readonly Waiter[]): void {
+    if (removed === undefined) return
+    const call = this.#callsByReplyTo.get(removed.replyTo)
+    const isShared = staying.some(({ replyTo }) => this.#callsByReplyTo.get(replyTo) === call)
+    if (isShared) this.#callsByReplyTo.delete(removed.replyTo)
+    else this.unanswered(removed.replyTo, 'too many wait for the same transaction; this one has to ask again')
   }
 
-  /** A message is about to be sent to a participant: its trace field changes from the transaction's to that of its own span. */
+  /** A message is about to be sent to a participant: its trace field changes from the transaction's to that of the message's span. */
   leaving(participant: ParticipantName, message: Message): void {
     if (this.#notes !== undefined) Object.assign(message, this.#notes.sent(participant, message))
     if (message.type === 'prepare') {
-      Object.assign(message, this.#commits.get(message.id)?.asking(participant, message.trace))
+      Object.assign(message, this.#commits.get(message.id)?.sendingPrepare(participant, message.trace))
     } else if (message.type === 'outcome') {
       const tracing = this.#deliveries.get(message.id) ?? this.#deliver(message.id)
-      Object.assign(message, tracing.telling(participant, message))
+      Object.assign(message, tracing.sendingOutcome(participant, message))
     }
   }
 
@@ -131,8 +131,8 @@ export class Instrumentation {
   /** The core of a delivery has processed an event. Its effects are not carried out yet. */
   deliveryStepped({ record }: Delivery, event: DeliveryEvent, effects: readonly DeliveryEffect[]): void {
     const tracing = this.#deliveries.get(record.id)
-    if (event.kind === 'unreachable' && effects.length > 0) tracing?.unheard(event.participant)
-    for (const effect of effects) if (effect.kind === 'heard') tracing?.acknowledged(effect.participant)
+    if (event.kind === 'unreachable' && effects.length > 0) tracing?.noResponders(event.participant)
+    for (const effect of effects) if (effect.kind === 'recipientDone') tracing?.acknowledged(effect.participant)
   }
 
   /** The delivery of an outcome has ended: it is settled, has returned to the store, or has failed. */
@@ -188,17 +188,18 @@ export class Instrumentation {
     for (const tracing of this.#commits.values()) tracing.abandoned(leadershipLost)
     for (const tracing of this.#deliveries.values()) tracing.ended(leadershipLost)
     for (const { span } of this.#calls.values()) abandon(span, leadershipLost)
-    for (const known of [this.#commits, this.#deliveries, this.#calls]) known.clear()
+    for (const spans of [this.#commits, this.#deliveries, this.#calls]) spans.clear()
     // The span of a look ends with its leadership check.
-    for (const [asker, { what }] of this.#callsByAsker) if (what !== undefined) this.#callsByAsker.delete(asker)
+    for (const [replyTo, { requestKey }] of this.#callsByReplyTo)
+      if (requestKey !== undefined) this.#callsByReplyTo.delete(replyTo)
   }
 
   /** The span of a request that gets its reply now; undefined when a copy of the request has had one. */
-  #endedCall(asker: ReplyAddress): Span | undefined {
-    const call = this.#callsByAsker.get(asker)
-    this.#callsByAsker.delete(asker)
-    if (call?.what === undefined) return call?.span
-    return this.#calls.get(call.what) === call && this.#calls.delete(call.what) ? call.span : undefined
+  #endedCall(replyTo: ReplyAddress): Span | undefined {
+    const call = this.#callsByReplyTo.get(replyTo)
+    this.#callsByReplyTo.delete(replyTo)
+    if (call?.requestKey === undefined) return call?.span
+    return this.#calls.get(call.requestKey) === call && this.#calls.delete(call.requestKey) ? call.span : undefined
   }
 
   /** The spans of a commit. They begin with its first request or inquiry. */
@@ -207,22 +208,22 @@ export class Instrumentation {
     let tracing = this.#commits.get(commit.id)
     if (tracing === undefined) {
       if (call !== undefined) tracing = new CommitTracing(this.#tracer, commit, call.context)
-      else if (event.kind === 'held') tracing = CommitTracing.takenUp(this.#tracer, commit, event)
+      else if (event.kind === 'held') tracing = CommitTracing.resumed(this.#tracer, commit, event)
       else return undefined
       this.#commits.set(commit.id, tracing)
     }
     if (call !== undefined) tracing.joined(call)
-    if (event.kind === 'asked') tracing.askedAtMs ??= this.#clock.nowMs()
+    if (event.kind === 'asked') tracing.requestedAtMs ??= this.#clock.nowMs()
     return tracing
   }
 
   #decided(tracing: CommitTracing, outcome: Outcome | undefined, path: DecidedCommit['path']): void {
-    const { commit, askedAtMs } = tracing
+    const { commit, requestedAtMs } = tracing
     this.#commits.delete(commit.id)
     tracing.decided(outcome)
-    if (outcome === undefined || askedAtMs === undefined) return
+    if (outcome === undefined || requestedAtMs === undefined) return
     const mode = modeOf(commit.sealed?.list)
-    this.#metrics.committed(this.#clock.nowMs() - askedAtMs, { outcome, path, mode })
+    this.#metrics.committed(this.#clock.nowMs() - requestedAtMs, { outcome, path, mode })
   }
 
   #deliver(id: TransactionId, within?: Context): DeliveryTracing {

@@ -49,7 +49,7 @@ const troubleKinds: readonly TroubleKind[] = ['quarantined', 'failing', 'overdue
 
 /** The metrics of one replica of a group. Made when the replica starts, because an instrument that is older than the SDK records nothing. */
 export class CoordinatorMetrics {
-  readonly #here: Attributes
+  readonly #replicaLabels: Attributes
   readonly #meter: Meter
   readonly #participants = new BoundedLabel()
   readonly #commits: Histogram
@@ -63,7 +63,7 @@ export class CoordinatorMetrics {
   constructor(replica: ReplicaId) {
     const meter = instruments.getMeter('@verdict/coordinator', version)
     const counter = ({ name, options }: MetricDefinition): Counter => meter.createCounter(name, options)
-    this.#here = { [labels.replica]: replica }
+    this.#replicaLabels = { [labels.replica]: replica }
     this.#meter = meter
     this.#commits = meter.createHistogram(metrics.coordinatorCommit.name, metrics.coordinatorCommit.options)
     this.#decisions = counter(metrics.coordinatorDecisions)
@@ -75,19 +75,19 @@ export class CoordinatorMetrics {
 
   /** A commit that its owner requested was decided. */
   committed(durationMs: number, { outcome, path, mode }: DecidedCommit): void {
-    const attributes = { ...this.#here, [labels.outcome]: outcome, [labels.path]: path, [labels.mode]: mode }
+    const attributes = { ...this.#replicaLabels, [labels.outcome]: outcome, [labels.path]: path, [labels.mode]: mode }
     this.#commits.record(durationMs / msPerSecond, attributes)
   }
 
   recorded({ outcome, reason }: DecisionRecord): void {
     const cause = reason === undefined ? {} : { [conventions.errorType]: codeLabel(reason.code) }
-    this.#decisions.add(1, { ...this.#here, [labels.outcome]: outcome, ...cause })
+    this.#decisions.add(1, { ...this.#replicaLabels, [labels.outcome]: outcome, ...cause })
   }
 
   voted(participant: ParticipantName, vote: Vote): void {
     const cause = vote.kind === 'refused' ? { [conventions.errorType]: codeLabel(vote.reason.code) } : {}
     this.#votes.add(1, {
-      ...this.#here,
+      ...this.#replicaLabels,
       [labels.participant]: this.#participants.label(participant),
       [labels.vote]: vote.kind,
       ...cause,
@@ -96,7 +96,7 @@ export class CoordinatorMetrics {
 
   hazard(participant: ParticipantName, hazard: HazardKind): void {
     this.#hazards.add(1, {
-      ...this.#here,
+      ...this.#replicaLabels,
       [labels.participant]: this.#participants.label(participant),
       [labels.hazard]: hazard,
     })
@@ -104,11 +104,11 @@ export class CoordinatorMetrics {
 
   /** A message could not be used. */
   unusable(sender: string = otherLabel): void {
-    this.#unusables.add(1, { ...this.#here, [labels.sender]: this.#senders.label(sender) })
+    this.#unusables.add(1, { ...this.#replicaLabels, [labels.sender]: this.#senders.label(sender) })
   }
 
   refused(limit: keyof CoordinatorSettings): void {
-    this.#refusals.add(1, { ...this.#here, [labels.limit]: limit })
+    this.#refusals.add(1, { ...this.#replicaLabels, [labels.limit]: limit })
   }
 
   /** Reads these gauges at each collection. Returns a function that stops it. */
@@ -135,17 +135,21 @@ export class CoordinatorMetrics {
         ),
         read: () => oldestInDoubtMs() / msPerSecond,
       },
-    ].map(({ gauge, read }) => ({ gauge, tell: (result: ObservableResult) => result.observe(read(), this.#here) }))
+    ].map(({ gauge, read }) => ({
+      gauge,
+      report: (result: ObservableResult) => result.observe(read(), this.#replicaLabels),
+    }))
     const troubled = {
       gauge: counter(metrics.coordinatorTroubled),
-      tell: (result: ObservableResult) => {
-        for (const kind of troubleKinds) result.observe(troubles(kind), { ...this.#here, [labels.trouble]: kind })
+      report: (result: ObservableResult) => {
+        for (const kind of troubleKinds)
+          result.observe(troubles(kind), { ...this.#replicaLabels, [labels.trouble]: kind })
       },
     }
     const all = [...gauges, troubled]
-    for (const { gauge, tell } of all) gauge.addCallback(tell)
+    for (const { gauge, report } of all) gauge.addCallback(report)
     return () => {
-      for (const { gauge, tell } of all) gauge.removeCallback(tell)
+      for (const { gauge, report } of all) gauge.removeCallback(report)
     }
   }
 }

@@ -12,7 +12,7 @@ import { BoundedMap } from '@verdict/runtime/internal'
 import type { CommitEffect, CommitEvent } from '../core/commit.ts'
 import type { StoredRecord } from '../core/machine/records.ts'
 
-/** Transactions that notes are kept of after their end. */
+/** Transactions whose notes are retained after their end. */
 const maxEnded = 1_000
 
 /** Transactions that notes are made of at a time, some megabytes. Beyond it the oldest lose theirs. */
@@ -92,8 +92,8 @@ export class NoteStore {
       case 'vote': {
         const { id, vote, times } = message
         const detail = vote.kind === 'refused' ? cutText(`refused: ${vote.reason.message}`) : vote.kind
-        const known = { participant, instance: vote.instance, ...(times !== undefined && { times }) }
-        this.add(id, { what: 'vote', detail, ...known })
+        const source = { participant, instance: vote.instance, ...(times !== undefined && { times }) }
+        this.add(id, { what: 'vote', detail, ...source })
         break
       }
       case 'ack': {

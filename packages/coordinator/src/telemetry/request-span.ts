@@ -17,20 +17,20 @@ export type Request = Commit | Abort | Look
 
 /** The span of a request that has had no reply yet. */
 export interface RequestSpan {
-  /** Identifies copies of a request; undefined for a look, since each copy has a reply of its own. */
-  readonly what: string | undefined
+  /** Identifies copies of a request; undefined for a look, since each copy has a separate reply. */
+  readonly requestKey: string | undefined
   readonly span: Span
   /** The context for all work on the request. */
   readonly context: Context
 }
 
 /** Starts the server span of a request. */
-export function startRequestSpan(tracer: SpanStarter, what: string | undefined, request: Request): RequestSpan {
+export function startRequestSpan(tracer: SpanStarter, requestKey: string | undefined, request: Request): RequestSpan {
   const name = methodName(coordinatorService, methods[request.type])
   const attributes = { [conventions.rpcSystem]: rpcSystem, [conventions.rpcMethod]: name, ...attributesOf(request) }
   const options = { kind: SpanKind.SERVER, attributes }
   const span = tracer.startSpan(name, options, contextOf(request.trace, ROOT_CONTEXT))
-  return { what, span, context: trace.setSpan(ROOT_CONTEXT, span) }
+  return { requestKey, span, context: trace.setSpan(ROOT_CONTEXT, span) }
 }
 
 function attributesOf(request: Request): Readonly<Record<string, string | number>> {

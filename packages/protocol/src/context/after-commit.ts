@@ -36,7 +36,7 @@ export function afterCommit(work: () => unknown): void {
 /**
  * Marks a point to which work can be taken back, as a savepoint of a database does. It goes by time, as that does: of code that runs side by side all is
  * taken back.
- * @returns a function that drops what `afterCommit` has kept since
+ * @returns a function that drops what `afterCommit` has registered since
  */
 export function commitCallbackSavepoint(): () => void {
   return currentCallbacks()?.savepoint() ?? (() => undefined)

@@ -10,30 +10,30 @@ export interface RollbackDoubts {
 
 /** Follows a savepoint of a database, until it is released. */
 export interface CallbackSavepoint {
-  /** Drops the callbacks that the code of the savepoint has kept. The savepoint stays open. */
+  /** Drops the callbacks that the code of the savepoint has registered. The savepoint stays open. */
   rollBack(): RollbackDoubts
   release(): void
 }
 
-interface Kept {
+interface Callback {
   readonly work: () => unknown
 }
 
-/** Tells whether some code has worked inside a savepoint. Undefined means that this is unknown. */
+/** Returns whether some code has worked inside a savepoint. Undefined means that this is unknown. */
 type IsInside = () => boolean | undefined
 
 interface OpenSavepoint {
   readonly examine: () => IsInside
-  readonly kept: (readonly [Kept, IsInside])[]
+  readonly registered: (readonly [Callback, IsInside])[]
   readonly calls: IsInside[]
 }
 
 /** Work that waits for the commit of one attempt of a transaction, or of one branch. */
 export class CommitCallbacks {
-  readonly #kept = new Set<Kept>()
+  readonly #callbacks = new Set<Callback>()
   readonly #savepoints = new Set<OpenSavepoint>()
-  readonly #without: string | undefined
-  /** Calls that participants keep until the commit. */
+  readonly #unsupportedCaller: string | undefined
+  /** Calls that participants store until the commit. */
   readonly deferred: DeferredTo[] = []
   /**
    * A call that was deferred between a savepoint and the rollback to it. It may belong to the work that was undone, or to other code that ran at the same
@@ -41,20 +41,20 @@ export class CommitCallbacks {
    */
   ambiguous: DeferredTo | undefined
 
-  /** @param without names code that is not told the outcome, if this belongs to such code */
-  constructor(without?: string) {
-    this.#without = without
+  /** @param unsupportedCaller names the code to which these callbacks belong, if that code never learns the outcome */
+  constructor(unsupportedCaller?: string) {
+    this.#unsupportedCaller = unsupportedCaller
   }
 
   get isEmpty(): boolean {
-    return this.#kept.size === 0
+    return this.#callbacks.size === 0
   }
 
   keep(work: () => unknown): void {
     this.#check('afterCommit')
-    const kept = { work }
-    this.#kept.add(kept)
-    for (const savepoint of this.#savepoints) savepoint.kept.push([kept, savepoint.examine()])
+    const callback = { work }
+    this.#callbacks.add(callback)
+    for (const savepoint of this.#savepoints) savepoint.registered.push([callback, savepoint.examine()])
   }
 
   defer(call: DeferredTo): void {
@@ -67,16 +67,16 @@ export class CommitCallbacks {
     for (const savepoint of this.#savepoints) savepoint.calls.push(savepoint.examine())
   }
 
-  /** @param examine is called by the code that keeps a callback or makes a call. Its result is consulted at a rollback. */
+  /** @param examine is called by the code that registers a callback or makes a call. Its result is called at a rollback. */
   openSavepoint(examine: () => IsInside): CallbackSavepoint {
-    const savepoint: OpenSavepoint = { examine, kept: [], calls: [] }
+    const savepoint: OpenSavepoint = { examine, registered: [], calls: [] }
     const deferred = this.deferred.length
     this.#savepoints.add(savepoint)
     return {
       rollBack: () => {
-        const dropped = savepoint.kept
+        const dropped = savepoint.registered
           .splice(0)
-          .filter(([kept, isInside]) => isInside() !== false && this.#kept.delete(kept))
+          .filter(([callback, isInside]) => isInside() !== false && this.#callbacks.delete(callback))
         const hasForeignCallback = dropped.some(([, isInside]) => isInside() === undefined)
         const hasCall = savepoint.calls.splice(0).some((isInside) => isInside() !== false)
         this.ambiguous ??= this.deferred[deferred]
@@ -86,23 +86,23 @@ export class CommitCallbacks {
     }
   }
 
-  /** Returns a function that drops what any code keeps from now on. */
+  /** Returns a function that drops the callbacks that any code registers from now on. */
   savepoint(): () => void {
     const savepoint = this.openSavepoint(() => () => true)
     return () => void savepoint.rollBack()
   }
 
-  #check(what: string): void {
-    if (this.#without !== undefined)
+  #check(method: string): void {
+    if (this.#unsupportedCaller !== undefined)
       throw new TypeError(
-        `${what} was called by ${this.#without}, but a read-only branch finishes before the commit. Remove readOnly from the operation, or do this work in the caller.`,
+        `${method} was called by ${this.#unsupportedCaller}, but a read-only branch finishes before the commit. Remove readOnly from the operation, or do this work in the caller.`,
       )
   }
 
   /** Runs all, one after another. Never rejects. */
   async run(report: (error: unknown) => void): Promise<void> {
-    const all = [...this.#kept]
-    this.#kept.clear()
+    const all = [...this.#callbacks]
+    this.#callbacks.clear()
     for (const { work } of all) await runReported(work, report)
   }
 }

@@ -3,7 +3,7 @@ import { isPromise } from 'node:util/types'
 
 type Snapshot = ReturnType<typeof AsyncLocalStorage.snapshot>
 
-type Method = (...given: readonly unknown[]) => unknown
+type Method = (...args: readonly unknown[]) => unknown
 
 /** The methods by which code waits for a query. */
 const awaitingMethods: ReadonlySet<PropertyKey> = new Set(['then', 'catch', 'finally'])
@@ -35,11 +35,11 @@ function bound(query: PromiseLike<unknown>, inContext: Snapshot): PromiseLike<un
       if (typeof member !== 'function' || name === 'constructor') return member
       if (awaitingMethods.has(name)) {
         // The callbacks are the caller's code, so a native promise runs them in the caller's context.
-        return (...given: readonly unknown[]) => Reflect.apply(Reflect.get(Promise.prototype, name), start(), given)
+        return (...args: readonly unknown[]) => Reflect.apply(Reflect.get(Promise.prototype, name), start(), args)
       }
       return new Proxy(member as Method, {
-        apply(method, self, given) {
-          const result: unknown = Reflect.apply(method, self === proxy ? query : self, given)
+        apply(method, self, args) {
+          const result: unknown = Reflect.apply(method, self === proxy ? query : self, args)
           if (result === query) return proxy
           return mayBeLazy(result) ? bound(result, inContext) : result
         },

@@ -16,12 +16,12 @@ export interface LocalBranch {
   /** Runs another operation in the branch, beside what runs there already. Never rejects. */
   run(operation: Operation): Promise<LocalResult>
   /**
-   * Keeps deferred calls to other participants until the branch is committed, and has them passed on then (rule R31). Returns why it cannot. Absent if its
-   * database keeps none.
+   * Stores deferred calls to other participants until the branch is committed, and has them passed on then (rule R31). Returns why it cannot. Absent if its
+   * database has no outbox.
    */
   readonly keep?: (calls: readonly KeptCall[]) => Promise<Reason | undefined>
   /** Ends the branch if it has only read, as the message does. */
-  finish(asked: Pick<Finish, 'token' | 'calls'>): Promise<Finished['answer']>
+  finish(request: Pick<Finish, 'token' | 'calls'>): Promise<Finished['answer']>
   /** The reason that its database knows for an error, such as a lock time-out. Undefined if it is none of its errors. */
   explain(error: unknown): Reason | undefined
   /** Reports an error that changes no outcome to the service. */

@@ -3,7 +3,7 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 /** The timers that Verdict uses, as the package `runtime` has them. */
 type Timers = Pick<typeof globalThis, 'setTimeout' | 'setImmediate'>
 
-/** Calls `observe` once, in a place to which the asynchronous context must be carried. */
+/** Calls `observe` once, in a callback to which the asynchronous context must be carried. */
 type Probe = (observe: () => void, storage: AsyncLocalStorage<string>) => unknown
 
 let isStarted = false
@@ -70,7 +70,7 @@ async function observeInThenable(observe: () => void): Promise<void> {
   await { then }
 }
 
-/** Fake timers run their callbacks in the context of the test that advances them, which says nothing about the runtime. */
+/** Fake timers run their callbacks in the context of the test that advances them, which proves nothing about the runtime. */
 function isGenuine(timer: { readonly name: string }): boolean {
   return timer.name.startsWith('set') && !('clock' in timer)
 }

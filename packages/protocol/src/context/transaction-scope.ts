@@ -28,7 +28,7 @@ announceVersion((work) =>
 )
 
 /**
- * Runs code as the function of a transaction, or outside of any. An operation around it counts no more: it has ended, and left the code behind, or `outside`
+ * Runs code as a transaction callback, or outside of any. A surrounding operation no longer counts: it has ended, and left the code behind, or `outside`
  * was called in it.
  */
 export function inFunction<T>(scope: TransactionScope | undefined, work: () => T): T {

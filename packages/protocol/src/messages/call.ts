@@ -11,7 +11,7 @@ import { type TraceContext, trace } from '../model/trace.ts'
 export interface Call {
   readonly type: 'call'
   readonly id: TransactionId
-  /** A random value that the client generates for each attempt, so that a resent first call can be told from the first call of another attempt. */
+  /** A random value that the client generates for each attempt, so that a resent first call can be distinguished from the first call of another attempt. */
   readonly nonce: Nonce
   /** 1 for the first call of a branch, then 2, 3, … */
   readonly n: number
@@ -68,7 +68,7 @@ export interface CallResult {
       }
     /** The call had no effect. The branch is gone, or will be rolled back. */
     | { readonly kind: 'refused'; readonly reason: Reason }
-    /** Another attempt with this id holds the branch, or the id is already prepared or finished here. The client then looks up the transaction. */
+    /** Another attempt with this id holds the branch, or the id is already prepared or has ended here. The client then looks up the transaction. */
     | { readonly kind: 'busy' }
     /** A reply to a request that was sent to all instances. This instance is running the call, and will send the result. */
     | { readonly kind: 'underway' }

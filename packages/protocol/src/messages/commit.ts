@@ -10,7 +10,7 @@ import {
 } from '../model/branch-list.ts'
 import { about, hazards, type RecordedHazard } from '../model/decision-record.ts'
 import { type Epoch, epoch, id, parseId, type TransactionId } from '../model/id.ts'
-import { mark, type Revision } from '../model/key.ts'
+import { type Revision, revision } from '../model/key.ts'
 import { maxBranches } from '../model/limits.ts'
 import { checkForGroup, checkLogOperations, checkOperations, logOperationsOf } from '../model/list-check.ts'
 import { type Outcome, outcome } from '../model/outcome.ts'
@@ -83,8 +83,8 @@ export const commit: MessageSchema<Commit> = objectOf<Commit>()({
   if (message.list.length === 0 && parseId(message.id).mark !== 'kept')
     refuse(context, 'list', 'expected a branch: a transaction without calls is recorded only under an idempotency key')
   if (message.operations !== undefined) checkOperations(message.list, message.operations, context)
-  const steps = message.steps ?? logOperationsOf(message.list, message.operations)
-  if (steps !== undefined) checkLogOperations(message.list, steps, context)
+  const logOperations = message.steps ?? logOperationsOf(message.list, message.operations)
+  if (logOperations !== undefined) checkLogOperations(message.list, logOperations, context)
 })
 
 /** What the votes and the decision cost at the leader. */
@@ -105,7 +105,7 @@ export interface Abort {
   readonly id: TransactionId
   readonly list: BranchList
   readonly digest: Digest
-  /** Shown to anyone who looks up the transaction. */
+  /** Shown when the transaction is looked up. */
   readonly reason: Reason
   readonly trace?: TraceContext
 }
@@ -178,7 +178,7 @@ export const decided: MessageSchema<Decided> = objectOf<Decided>()({
       applied: z.boolean(),
       hazards,
       took: z.exactOptional(cost),
-      revision: z.exactOptional(mark),
+      revision: z.exactOptional(revision),
     }),
     objectOf<Kind<Decided['answer'], 'aborted'>>()({ kind: z.literal('aborted'), reason }),
     objectOf<Kind<Decided['answer'], 'read-only'>>()({

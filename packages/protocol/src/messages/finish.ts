@@ -7,7 +7,7 @@ import { type Kind, type MessageSchema, objectOf, wholeNumber } from '../model/s
 import { type TraceContext, trace } from '../model/trace.ts'
 
 /**
- * Finishes a read-only branch before another branch of the transaction commits (rule R9). It is sent to the instance that holds the branch, and only if
+ * Ends a read-only branch before another branch of the transaction commits (rule R9). It is sent to the instance that holds the branch, and only if
  * that instance's call results included the field `written`.
  */
 export interface Finish {
@@ -20,7 +20,7 @@ export interface Finish {
   readonly trace?: TraceContext
 }
 
-export const finish: MessageSchema<Finish> = objectOf<Finish>()({
+export const endReadOnly: MessageSchema<Finish> = objectOf<Finish>()({
   type: z.literal('finish'),
   id,
   token,
@@ -35,7 +35,7 @@ export interface Finished {
   readonly token: Token
   readonly instance: InstanceId
   readonly answer: /**
-   * `read-only`: the branch wrote nothing and is now finished. `written`: the branch has changes to commit, or holds a lock that must outlast its vote
+   * `read-only`: the branch wrote nothing and has ended. `written`: the branch has changes to commit, or holds a lock that must outlast its vote
    * (rule R7), so it stays open.
    */
     | { readonly kind: 'read-only' | 'written' }
@@ -43,7 +43,7 @@ export interface Finished {
     | { readonly kind: 'refused'; readonly reason: Reason }
 }
 
-export const finished: MessageSchema<Finished> = objectOf<Finished>()({
+export const readOnlyEnded: MessageSchema<Finished> = objectOf<Finished>()({
   type: z.literal('finished'),
   id,
   token,

@@ -37,10 +37,7 @@ export interface InquiryAnswer {
     readonly token?: Token
     /** `released` is like `discard`, except that an operator forced the rollback, so it applies even if the store was restored (rule R13). */
     readonly answer: Outcome | 'expired' | 'discard' | 'released' | 'pending'
-    /**
-     * Only with `expired`: the group has deleted commit records of this participant up to that epoch, and this transaction may be one of them (rule
-     * R13).
-     */
+    /** Only with `expired`: the group has deleted commit records of this participant up to that epoch, and this transaction may be one of them (rule R13). */
     readonly mayHaveCommitted?: true
     /** The trace context from the decision record. It is sent because a resource might not store the trace context of its branches. */
     readonly trace?: TraceContext

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { type Resolution, resolution } from '../model/decision-record.ts'
-import { type Key, type KeyKind, mark, place, type Revision } from '../model/key.ts'
+import { type Key, type KeyKind, keySchema, type Revision, revision } from '../model/key.ts'
 import { maxPermits, maxPlacesPerAnswer, maxTextLength, maxWhatLength } from '../model/limits.ts'
 import { type OwnerName, owner } from '../model/names.ts'
 import { type Payload, payload } from '../model/payload.ts'
@@ -19,8 +19,8 @@ export interface View {
 
 export const view: MessageSchema<View> = objectOf<View>()({
   type: z.literal('view'),
-  place,
-  known: z.exactOptional(mark),
+  place: keySchema,
+  known: z.exactOptional(revision),
 })
 
 /** The value of a setting, or a claim of a key. */
@@ -35,12 +35,12 @@ export interface KeyEntry {
   readonly ageMs?: number
   /** The claim does not hold the key yet. */
   readonly waits?: true
-  /** Who set the value of a setting, and why, if the change included that information. */
+  /** The author of a setting's value and the reason, if the change included that information. */
   readonly changed?: Resolution
 }
 
 const occupant: z.ZodType<KeyEntry> = objectOf<KeyEntry>()({
-  mark,
+  mark: revision,
   value: z.exactOptional(payload),
   owner: z.exactOptional(owner),
   process: z.exactOptional(boundedText(1, maxWhatLength)),
@@ -61,8 +61,8 @@ export interface Viewed {
 
 export const viewed: MessageSchema<Viewed> = objectOf<Viewed>()({
   type: z.literal('viewed'),
-  place,
-  version: mark,
+  place: keySchema,
+  version: revision,
   occupants: listOf(occupant, 0, maxPermits),
 })
 
@@ -78,7 +78,7 @@ export interface Survey {
 export const survey: MessageSchema<Survey> = objectOf<Survey>()({
   type: z.literal('survey'),
   kind: z.enum(['lock', 'election', 'service', 'setting']),
-  after: z.exactOptional(place),
+  after: z.exactOptional(keySchema),
 })
 
 /** @since 0.2 */
@@ -90,7 +90,7 @@ export interface Surveyed {
 
 export const surveyed: MessageSchema<Surveyed> = objectOf<Surveyed>()({
   type: z.literal('surveyed'),
-  places: listOf(place, 0, maxPlacesPerAnswer),
+  places: listOf(keySchema, 0, maxPlacesPerAnswer),
 })
 
 /**
@@ -107,8 +107,8 @@ export interface Dismiss {
 
 export const dismiss: MessageSchema<Dismiss> = objectOf<Dismiss>()({
   type: z.literal('dismiss'),
-  place,
-  token: mark,
+  place: keySchema,
+  token: revision,
   by: label(),
   because: boundedText(1, maxTextLength),
 })

@@ -72,7 +72,7 @@ export interface Look {
   /** Also requests the leader's notes for the first id. */
   readonly notes?: true
   /**
-   * Applies if the request has a single id that has no record and may have been committed in one phase. The leader then asks the participants, and
+   * Applies if the request has a single id that has no record and may have been committed in one phase. The leader then queries the participants, and
    * waits this long for one of them to report the commit.
    */
   readonly searchMs?: number

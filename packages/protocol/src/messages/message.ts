@@ -4,7 +4,7 @@ import { boundedText, label, type Members, type MessageSchema, objectOf } from '
 import { type Call, type CallResult, call, callResult, type Release, release } from './call.ts'
 import { type Abort, abort, type Commit, commit, type Decided, decided } from './commit.ts'
 import { type CallEnded, callEnded, type EndCall, endCall } from './end-call.ts'
-import { type Finish, type Finished, finish, finished } from './finish.ts'
+import { endReadOnly, type Finish, type Finished, readOnlyEnded } from './finish.ts'
 import { type Inquiry, type InquiryAnswer, inquiry, inquiryAnswer } from './inquiry.ts'
 import { type InstanceReport, instanceReport } from './instance-report.ts'
 import {
@@ -109,8 +109,8 @@ const clientMessages: Members<Request | Answer> = [
   call,
   callResult,
   release,
-  finish,
-  finished,
+  endReadOnly,
+  readOnlyEnded,
   alone,
   loneDecided,
   commit,
@@ -181,8 +181,8 @@ const compiled = new Map<unknown, z.ZodType<Message>>()
  */
 export function schemaFor(value: unknown): z.ZodType<Message> {
   const type = typeof value === 'object' && value !== null && 'type' in value ? value.type : undefined
-  const known = compiled.get(type)
-  if (known !== undefined) return known
+  const cached = compiled.get(type)
+  if (cached !== undefined) return cached
   const member = union.options.find((option) => option._zod.propValues['type']?.has(type as string))
   if (member === undefined) return message
   const schema = z.compile(member)
@@ -190,7 +190,7 @@ export function schemaFor(value: unknown): z.ZodType<Message> {
   return schema
 }
 
-/** Every message of the protocol. `subjects.ts` says which role sends which. The subject alone identifies the sender. */
+/** Every message of the protocol. `subjects.ts` defines which role sends which. The subject alone identifies the sender. */
 export type Message = Request | Answer | GroupMessage | ParticipantMessage | Standing | Recall | Recalled
 
 /** Requests of clients and tools. Each reply goes to the sender's inbox, with the number of the request. */

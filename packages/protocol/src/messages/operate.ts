@@ -183,7 +183,7 @@ export interface Reconfigured {
   }
   /**
    * The group's manifest, for a replica that was added: the replicas and the format that the group began with, and how many epochs settled
-   * transactions are kept.
+   * transactions are retained.
    */
   readonly manifest?: {
     readonly replicas: readonly string[]

@@ -3,7 +3,7 @@ import { type KnownStore, knownStore, note } from '../model/decision-record.ts'
 import { type GroupId, group, type InstanceId, instance } from '../model/names.ts'
 import { type MessageSchema, objectOf } from '../model/schema.ts'
 
-/** An instance tells the other instances of its participant which store it uses. All of them must use the same store (rule R9). */
+/** An instance reports its store to the other instances of its participant. All of them must use the same store (rule R9). */
 export interface Standing {
   readonly type: 'standing'
   readonly instance: InstanceId
@@ -26,14 +26,14 @@ export const standing: MessageSchema<Standing> = objectOf<Standing>()({
   owner: z.exactOptional(note),
 })
 
-/** An instance tells all groups which store it uses. A group records the store, unless it has already recorded a different one (rule R9). */
+/** An instance reports its store to all groups. A group records the store, unless it has already recorded a different one (rule R9). */
 export interface Recall {
   readonly type: 'recall'
   /** The instance to reply to. */
   readonly instance: InstanceId
   readonly store: KnownStore
   /**
-   * The instance is about to create its journal, and only asks whether the group remembers the store.
+   * The instance is about to create its journal, and only checks whether the group remembers the store.
    * @since 0.4
    */
   readonly onlyAsks?: true

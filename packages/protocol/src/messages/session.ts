@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { type Key, mark, place, type Revision } from '../model/key.ts'
+import { type Key, keySchema, type Revision, revision } from '../model/key.ts'
 import {
   maxClaimsOfSession,
   maxClaimsPerRequest,
@@ -50,7 +50,7 @@ export interface Entered {
   readonly session: Revision
 }
 
-export const entered: MessageSchema<Entered> = objectOf<Entered>()({ type: z.literal('entered'), session: mark })
+export const entered: MessageSchema<Entered> = objectOf<Entered>()({ type: z.literal('entered'), session: revision })
 
 /**
  * Keeps a session alive.
@@ -72,9 +72,11 @@ export interface Released {
 
 export const stay: MessageSchema<Stay> = objectOf<Stay>()({
   type: z.literal('stay'),
-  session: mark,
+  session: revision,
   leaves: z.exactOptional(z.literal(true)),
-  releases: z.exactOptional(listOf(objectOf<Released>()({ place, token: mark }), 1, maxClaimsPerRequest)),
+  releases: z.exactOptional(
+    listOf(objectOf<Released>()({ place: keySchema, token: revision }), 1, maxClaimsPerRequest),
+  ),
 })
 
 /**
@@ -98,9 +100,9 @@ export interface Stayed {
 
 export const stayed: MessageSchema<Stayed> = objectOf<Stayed>()({
   type: z.literal('stayed'),
-  session: mark,
+  session: revision,
   isOver: z.boolean(),
-  tokens: z.exactOptional(listOf(mark, 0, maxClaimsOfSession)),
+  tokens: z.exactOptional(listOf(revision, 0, maxClaimsOfSession)),
   released: z.exactOptional(z.literal(true)),
 })
 
@@ -130,25 +132,30 @@ export type SessionOperation =
       readonly place: Key
       readonly value?: Payload
       readonly expect?: Revision
-      /** Who made the change and why, for later inspection. */
+      /** The author of the change and the reason, for later inspection. */
       readonly order?: { readonly by: string; readonly because: string }
     }
 
-const deed = z.discriminatedUnion('kind', [
+const sessionOperation = z.discriminatedUnion('kind', [
   objectOf<Kind<SessionOperation, 'claim'>>()({
     kind: z.literal('claim'),
-    place,
+    place: keySchema,
     permits: wholeNumber(1, maxPermits),
     value: z.exactOptional(payload),
     quick: z.exactOptional(z.literal(true)),
   }),
-  objectOf<Kind<SessionOperation, 'release'>>()({ kind: z.literal('release'), place, token: mark }),
-  objectOf<Kind<SessionOperation, 'tell'>>()({ kind: z.literal('tell'), place, token: mark, value: payload }),
+  objectOf<Kind<SessionOperation, 'release'>>()({ kind: z.literal('release'), place: keySchema, token: revision }),
+  objectOf<Kind<SessionOperation, 'tell'>>()({
+    kind: z.literal('tell'),
+    place: keySchema,
+    token: revision,
+    value: payload,
+  }),
   objectOf<Kind<SessionOperation, 'set'>>()({
     kind: z.literal('set'),
-    place,
+    place: keySchema,
     value: z.exactOptional(payload),
-    expect: z.exactOptional(mark),
+    expect: z.exactOptional(revision),
     order: z.exactOptional(
       objectOf<{ by: string; because: string }>()({ by: label(), because: boundedText(1, maxTextLength) }),
     ),
@@ -170,19 +177,19 @@ export interface Act {
 
 export const act: MessageSchema<Act> = objectOf<Act>()({
   type: z.literal('act'),
-  session: mark,
+  session: revision,
   n: wholeNumber(1),
-  deeds: listOf(deed, 1, maxClaimsPerRequest),
-}).superRefine(({ deeds }, context) => {
-  if (deeds.reduce((sum, one) => sum + bytesOf(one), 0) > maxStepsBytes)
+  deeds: listOf(sessionOperation, 1, maxClaimsPerRequest),
+}).superRefine(({ deeds: operations }, context) => {
+  if (operations.reduce((sum, operation) => sum + bytesOf(operation), 0) > maxStepsBytes)
     refuse(context, 'deeds', `expected at most ${maxStepsBytes} bytes in all`)
-  if (deeds.some((one) => (one.kind === 'set') !== one.place.startsWith('setting/')))
+  if (operations.some((operation) => (operation.kind === 'set') !== operation.place.startsWith('setting/')))
     refuse(context, 'deeds', 'expected settings to be set, and all else to be claimed')
 })
 
 /** Bytes that an operation adds to the log. */
-export function bytesOf(deed: SessionOperation): number {
-  return deed.kind === 'release' ? 0 : (deed.value?.length ?? 0)
+export function bytesOf(operation: SessionOperation): number {
+  return operation.kind === 'release' ? 0 : (operation.value?.length ?? 0)
 }
 
 /** The result of one operation. */
@@ -210,9 +217,9 @@ export interface Acted {
 }
 
 const done = objectOf<SessionResult>()({
-  token: z.exactOptional(mark),
+  token: z.exactOptional(revision),
   holds: z.exactOptional(z.literal(true)),
-  revision: z.exactOptional(mark),
+  revision: z.exactOptional(revision),
   refused: z.exactOptional(
     objectOf<Required<SessionResult>['refused']>()({ code: label(), message: boundedText(1, maxTextLength) }),
   ),
@@ -220,7 +227,7 @@ const done = objectOf<SessionResult>()({
 
 export const acted: MessageSchema<Acted> = objectOf<Acted>()({
   type: z.literal('acted'),
-  session: mark,
+  session: revision,
   n: wholeNumber(1),
   done: listOf(done, 1, maxClaimsPerRequest),
 })
@@ -241,8 +248,8 @@ export interface Await {
 
 export const awaitClaim: MessageSchema<Await> = objectOf<Await>()({
   type: z.literal('await'),
-  place,
-  token: mark,
+  place: keySchema,
+  token: revision,
   now: z.exactOptional(z.literal(true)),
   early: z.exactOptional(z.literal(true)),
 })
@@ -257,14 +264,14 @@ export interface Awaited {
   readonly token: Revision
   /** Whether the claim holds the key. */
   readonly is: 'held' | 'waiting' | 'gone'
-  /** A human-readable description of who holds the key, or of which database has not applied the last commit. */
+  /** A human-readable description of the holder of the key, or of the database that has not applied the last commit. */
   readonly behind?: string
 }
 
 export const awaited: MessageSchema<Awaited> = objectOf<Awaited>()({
   type: z.literal('awaited'),
-  place,
-  token: mark,
+  place: keySchema,
+  token: revision,
   is: z.enum(['held', 'waiting', 'gone']),
   behind: z.exactOptional(boundedText(1, maxTextLength)),
 })

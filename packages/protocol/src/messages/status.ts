@@ -145,20 +145,19 @@ export interface StatusReport {
   readonly troubled?: number
   /** The transactions that the leader knows to be stuck, oldest first, up to a limit. */
   readonly troubles: readonly Trouble[]
-  /** Replicas from which the leader has not heard for a long time. Absent means none. */
+  /** Replicas from which the leader has received nothing for a long time. Absent means none. */
   readonly silent?: readonly SilentReplica[]
   /** The voters of the group, according to this replica's log. */
   readonly voters?: readonly string[]
   /** The learners of the group, according to this replica's log. */
   readonly learners?: readonly string[]
   /**
-   * Participants whose instances were recently rejected because they use a different store than the group has recorded (rule R9). Only the leader knows
-   * them.
+   * Participants whose instances were recently rejected because they use a different store than the group has recorded (rule R9). Only the leader knows them.
    */
   readonly refusedStores?: readonly RefusedStore[]
   /**
    * The participant instances that have reported to the leader within the last few seconds, up to a limit. Present only if `status` requests them. That
-   * request also makes the leader ask for new reports, so the first reply may be empty.
+   * request also makes the leader request new reports, so the first reply may be empty.
    */
   readonly instances?: readonly RunningInstance[]
   /** In a restored group, the prepared branches whose outcome the group does not know, up to a limit. */
@@ -395,8 +394,7 @@ export const troubleReport: MessageSchema<TroubleReport> = objectOf<TroubleRepor
 })
 
 /**
- * A leader announces itself, and each new epoch. Participants in doubt then inquire, and all of them learn the horizon, up to which they may delete
- * old rows.
+ * A leader announces itself, and each new epoch. Participants in doubt then inquire, and all of them learn the horizon, up to which they may delete old rows.
  */
 export interface Announce {
   readonly type: 'announce'
@@ -405,7 +403,7 @@ export interface Announce {
   readonly epoch: Epoch
   readonly horizon: Epoch
   /**
-   * Requests an `instanceReport` of each instance, for people.
+   * Requests an `instanceReport` of each instance, for operators.
    * @since 0.3
    */
   readonly report?: true

@@ -67,7 +67,7 @@ export function operationsHash(operations: readonly Operation[]): OperationsHash
 }
 
 function shortHash(data: string | Uint8Array): string {
-  // As a text, since a Buffer with memory of its own costs more than the hash.
+  // As a text, since allocating a separate Buffer costs more than the hash.
   return toBase32(Buffer.from(hash('sha256', data, 'binary').slice(0, digestBits / 8), 'binary'))
 }
 

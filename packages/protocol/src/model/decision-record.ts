@@ -38,7 +38,7 @@ export interface Decision {
    * @since 0.3
    */
   readonly about?: string
-  /** Clock of the leader that proposed it, in milliseconds since the Unix epoch, for people. */
+  /** Clock of the leader that proposed it, in milliseconds since the Unix epoch. It is for display only. */
   readonly decidedAtMs: number
 }
 

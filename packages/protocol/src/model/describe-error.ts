@@ -1,24 +1,24 @@
 /** Errors in one text. The first ones matter most to a reader. */
-const maxTold = 4
+const maxErrors = 4
 
 /** The message of what was thrown. Usually that is an error. */
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown)
 }
 
-/** Appends a sentence to a text, which may be a user's and lack its full stop. */
-export function withSentence(text: string, sentence: string): string {
-  return `${text}${/[.?!]$/.test(text) ? '' : '.'} ${sentence}`
+/** Appends a further message to a text, which may come from a user and lack its full stop. */
+export function withSentence(text: string, addition: string): string {
+  return `${text}${/[.?!]$/.test(text) ? '' : '.'} ${addition}`
 }
 
 /** An error with everything inside it, from the outside in: its `cause`, and the `errors` of an AggregateError. Each appears once. */
 export function errorsWithin(error: unknown): readonly unknown[] {
   const found = new Set<unknown>([error])
   // Iterating over a Set includes what is added meanwhile.
-  for (const one of found) {
+  for (const inner of found) {
     // Checked by fields: an error of another realm, as of a test runner, is no instance of this `Error`.
-    if (typeof one !== 'object' || one === null) continue
-    const { name, errors, cause } = one as {
+    if (typeof inner !== 'object' || inner === null) continue
+    const { name, errors, cause } = inner as {
       readonly name?: unknown
       readonly errors?: unknown
       readonly cause?: unknown
@@ -29,15 +29,15 @@ export function errorsWithin(error: unknown): readonly unknown[] {
   return [...found]
 }
 
-/** An error and its causes as one text. The outermost message often says least (`fetch failed`, or nothing at all). */
+/** An error and its causes as one text. The outermost message is often the least useful (`fetch failed`, or nothing at all). */
 export function describeError(error: unknown): string {
   const texts: string[] = []
-  for (const one of errorsWithin(error)) {
-    const text = textOf(one)
-    const said = (one instanceof Error && one.message) || text
-    if (!texts.some((told) => told.includes(said))) texts.push(text)
+  for (const inner of errorsWithin(error)) {
+    const text = textOf(inner)
+    const message = (inner instanceof Error && inner.message) || text
+    if (!texts.some((earlier) => earlier.includes(message))) texts.push(text)
   }
-  return texts.slice(0, maxTold).join(', because of ')
+  return texts.slice(0, maxErrors).join(', because of ')
 }
 
 /** A thrown value as text, even if it is no Error. For an object it lists the names of the fields only, since the values may be secrets. */

@@ -75,14 +75,14 @@ export function parseId(text: string): IdParts {
 
 /** @throws ProtocolError `bad-id` or `bad-name` */
 export function transactionId(text: string): TransactionId {
-  const given: unknown = text
-  if (typeof given !== 'string') throw noId(kindOf(given), 'it is not a string')
+  const value: unknown = text
+  if (typeof value !== 'string') throw noId(kindOf(value), 'it is not a string')
   if (idPattern.test(text)) return text as TransactionId
   if (/[A-Z\s]/.test(text)) throw noId(JSON.stringify(text.slice(0, 200)), 'it contains capital letters or spaces')
   return refuseId(text)
 }
 
-/** Throws the error that says why a text is no id. */
+/** Throws the error that explains why a text is not an id. */
 function refuseId(text: string): never {
   const [group, incarnation, epoch, owner, tail, ...rest] = text.split('_')
   const bad = (found: string): ProtocolError => noId(JSON.stringify(text.slice(0, 200)), found)
@@ -96,10 +96,10 @@ function refuseId(text: string): never {
   throw bad(tail.length < tailLength ? 'its end is missing' : 'its last part is invalid')
 }
 
-function noId(shown: string, found: string): ProtocolError {
+function noId(description: string, found: string): ProtocolError {
   return new ProtocolError(
     'bad-id',
-    `${shown} is not a transaction id: ${found}. Expected an id made by newId(), kept unchanged.`,
+    `${description} is not a transaction id: ${found}. Expected an id made by newId(), kept unchanged.`,
   )
 }
 

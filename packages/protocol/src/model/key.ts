@@ -19,9 +19,9 @@ const namePattern = /^[\x21-\x7e]+$/
 
 /** @throws ProtocolError `bad-name` */
 export function makeKey(kind: KeyKind, name: string): Key {
-  const given: unknown = name
-  if (typeof given !== 'string')
-    throw new ProtocolError('bad-name', `The name of a ${kind} is ${kindOf(given)}: expected a string.`)
+  const value: unknown = name
+  if (typeof value !== 'string')
+    throw new ProtocolError('bad-name', `The name of a ${kind} is ${kindOf(value)}: expected a string.`)
   if (name.length <= maxPlaceLength && namePattern.test(name)) return `${kind}/${name}` as Key
   throw new ProtocolError(
     'bad-name',
@@ -30,9 +30,9 @@ export function makeKey(kind: KeyKind, name: string): Key {
 }
 
 /** The kind and the name of a key. */
-export function parseKey(place: Key): { readonly kind: KeyKind; readonly name: string } {
-  const end = place.indexOf('/')
-  return { kind: place.slice(0, end) as KeyKind, name: place.slice(end + 1) }
+export function parseKey(key: Key): { readonly kind: KeyKind; readonly name: string } {
+  const end = key.indexOf('/')
+  return { kind: key.slice(0, end) as KeyKind, name: key.slice(end + 1) }
 }
 
 function checkKey(text: string): Key {
@@ -42,6 +42,6 @@ function checkKey(text: string): Key {
   return makeKey(kind as KeyKind, text.slice(end + 1))
 }
 
-export const place: z.ZodType<Key> = parsed(checkKey, 'a place, as lock/stock')
+export const keySchema: z.ZodType<Key> = parsed(checkKey, 'a key, as lock/stock')
 
-export const mark: z.ZodType<Revision> = wholeNumber(0) as z.ZodType<number> as z.ZodType<Revision>
+export const revision: z.ZodType<Revision> = wholeNumber(0) as z.ZodType<number> as z.ZodType<Revision>

@@ -2,7 +2,7 @@
  * The protocol's limits. Each protects the part that enforces it, and is named in the error when it is reached.
  *
  * Before you raise one, read "Changing what is stored or sent" in CONTRIBUTING.md: earlier releases have the lower one. `maxBranches` and
- * `maxBudgetMs` keep the values that programs of 0.1.0 know (test/released): a higher limit gets a name of its own.
+ * `maxBudgetMs` keep the values that programs of 0.1.0 know (test/released): a higher limit gets a new name.
  */
 
 /** Branches of one transaction. The leader waits for a vote of each, and one log record has them all. */
@@ -14,25 +14,25 @@ export const maxPayloadBytes: number = 64 * 1024
 /** Bytes of all operations of a one-shot transaction: they travel in one commit message. */
 export const maxOperationsBytes: number = 512 * 1024
 
-/** Bytes of all results in one reply. Beyond it the reply says that results are pending. */
+/** Bytes of all results in one reply. Beyond it the reply reports that results are pending. */
 export const maxResultsBytes: number = 512 * 1024
 
 /** Operations in one branch of a one-shot transaction: one prepare runs them all. */
 export const maxOperationsPerBranch = 64
 
-/** Calls of one branch. Their results are kept until the branch ends. */
+/** Calls of one branch. Their results are retained until the branch ends. */
 export const maxCallsPerBranch = 1024
 
 /** Ids in one look, branches in one inquiry, rows in one sweep: one message stays far below 1 MiB. */
 export const maxIdsPerMessage = 256
 
-/** Characters of a reason's or a note's text. It is kept in the log. */
+/** Characters of a reason's or a note's text. It is stored in the log. */
 export const maxTextLength = 1000
 
 /** Characters of a reason's code and of an operation's name. They are labels, for programs. */
 export const maxLabelLength = 64
 
-/** Holders of a lock in one reason, which is kept in the log. The first ones matter most to a reader. */
+/** Holders of a lock in one reason, which is stored in the log. The first ones matter most to a reader. */
 export const maxLockHolders = 4
 
 /** Characters of the name of a locked object, and of a holder that is no transaction. */

@@ -16,7 +16,7 @@ export function checkForGroup(
 ): void {
   checkDigest(sealed, context)
   if (isOnePhase(sealed.id, sealed.list))
-    refuse(context, 'list', 'expected two branches or more: a group decides one branch only under an id that is kept')
+    refuse(context, 'list', 'expected two branches or more: a group decides one branch only under an idempotency key')
 }
 
 export function checkDigest(
@@ -28,11 +28,11 @@ export function checkDigest(
 }
 
 /** Checks the log operations against the branch that binds them, and that a replica can read them: one that could not would stop. */
-export function checkLogOperations(list: BranchList, steps: readonly Operation[], context: Context): void {
+export function checkLogOperations(list: BranchList, logOperations: readonly Operation[], context: Context): void {
   try {
-    decodeLogOperations(steps)
-    if (!bindsLogOperations(list, steps)) refuse(context, 'steps', 'expected those that the list binds')
-    const bytes = steps.reduce((sum, { args }) => sum + args.length, 0)
+    decodeLogOperations(logOperations)
+    if (!bindsLogOperations(list, logOperations)) refuse(context, 'steps', 'expected those that the list binds')
+    const bytes = logOperations.reduce((sum, { args }) => sum + args.length, 0)
     if (bytes > maxStepsBytes) refuse(context, 'steps', `expected at most ${maxStepsBytes} bytes in all`)
   } catch (error) {
     refuse(context, 'steps', messageOf(error))
@@ -58,9 +58,9 @@ export function checkOperations(
   }
   const bytes = operations.flat().reduce((sum, { args }) => sum + args.length, 0)
   if (bytes > maxOperationsBytes) refuse(context, 'operations', `expected at most ${maxOperationsBytes} bytes in all`)
-  const stranger = list.findIndex(
+  const mismatch = list.findIndex(
     (branch, index) => branch.kind !== 'oneShot' || branch.operations !== operationsHash(operations[index] ?? []),
   )
-  if (stranger !== -1)
-    refuse(context, 'operations', `expected those that branch ${stranger} of the list has the hash of`)
+  if (mismatch !== -1)
+    refuse(context, 'operations', `expected those that branch ${mismatch} of the list has the hash of`)
 }

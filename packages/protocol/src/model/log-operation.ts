@@ -6,7 +6,7 @@ import {
   type Operation,
   operationsHash,
 } from './branch-list.ts'
-import { type Key, place as placeSchema, type Revision } from './key.ts'
+import { type Key, keySchema, type Revision } from './key.ts'
 import { maxSettingBytes } from './limits.ts'
 import { type InstanceId, type ParticipantName, participantName, type Token } from './names.ts'
 import { decodePayload, encodePayload, type Payload } from './payload.ts'
@@ -28,18 +28,21 @@ export type LogOperation =
 export const logParticipant: ParticipantName = participantName('verdict--log')
 
 /** Log operations as they are sent: as the operations of a branch, whose hash the list binds. */
-export function encodeLogOperations(steps: readonly LogOperation[]): readonly Operation[] {
-  return steps.map((step) => ({ name: step.kind, args: encodePayload([step.place, operandOf(step)], 'A step') }))
+export function encodeLogOperations(logOperations: readonly LogOperation[]): readonly Operation[] {
+  return logOperations.map((logOperation) => ({
+    name: logOperation.kind,
+    args: encodePayload([logOperation.place, operandOf(logOperation)], 'A step'),
+  }))
 }
 
-function operandOf(step: LogOperation): number | Uint8Array | null {
-  switch (step.kind) {
+function operandOf(logOperation: LogOperation): number | Uint8Array | null {
+  switch (logOperation.kind) {
     case 'hold':
-      return step.token
+      return logOperation.token
     case 'expect':
-      return step.revision
+      return logOperation.revision
     case 'put':
-      return step.value
+      return logOperation.value
     case 'drop':
       return null
   }
@@ -49,29 +52,29 @@ function operandOf(step: LogOperation): number | Uint8Array | null {
 export function decodeLogOperations(operations: readonly Operation[]): readonly LogOperation[] {
   return operations.map(({ name, args }) => {
     const read: unknown = decodePayload(args, 'A step')
-    const [where, operand]: readonly unknown[] = Array.isArray(read) ? read : []
-    const checked = placeSchema.safeParse(where)
-    const step = checked.success ? logOperationOf(name, checked.data, operand) : undefined
-    if (step === undefined)
+    const [encodedKey, operand]: readonly unknown[] = Array.isArray(read) ? read : []
+    const checked = keySchema.safeParse(encodedKey)
+    const logOperation = checked.success ? logOperationOf(name, checked.data, operand) : undefined
+    if (logOperation === undefined)
       throw new ProtocolError('bad-list', `${JSON.stringify(name)} is no step that the log takes.`)
-    return step
+    return logOperation
   })
 }
 
-function logOperationOf(kind: string, place: Key, operand: unknown): LogOperation | undefined {
-  const isSetting = place.startsWith('setting/')
-  const isMark = typeof operand === 'number' && Number.isSafeInteger(operand) && operand >= 0
-  if (kind === 'hold' && !isSetting && isMark) return { kind, place, token: operand as Revision }
+function logOperationOf(kind: string, key: Key, operand: unknown): LogOperation | undefined {
+  const isSetting = key.startsWith('setting/')
+  const isRevision = typeof operand === 'number' && Number.isSafeInteger(operand) && operand >= 0
+  if (kind === 'hold' && !isSetting && isRevision) return { kind, place: key, token: operand as Revision }
   if (!isSetting) return undefined
-  if (kind === 'expect' && isMark) return { kind, place, revision: operand as Revision }
-  if (kind === 'drop' && operand === null) return { kind, place }
+  if (kind === 'expect' && isRevision) return { kind, place: key, revision: operand as Revision }
+  if (kind === 'drop' && operand === null) return { kind, place: key }
   const isValue = operand instanceof Uint8Array && operand.length > 0 && operand.length <= maxSettingBytes
-  return kind === 'put' && isValue ? { kind, place, value: new Uint8Array(operand) as Payload } : undefined
+  return kind === 'put' && isValue ? { kind, place: key, value: new Uint8Array(operand) as Payload } : undefined
 }
 
 /** The branch that binds log operations, of the same kind as the others of its list. */
-export function logBranch(kind: ListedBranch['kind'], steps: readonly Operation[]): ListedBranch {
-  const operations = operationsHash(steps)
+export function logBranch(kind: ListedBranch['kind'], logOperations: readonly Operation[]): ListedBranch {
+  const operations = operationsHash(logOperations)
   if (kind === 'oneShot') return { kind, participant: logParticipant, operations }
   // Instance and token together have as many characters as the hash.
   const [instance, token] = [operations.slice(0, tokenLength), operations.slice(-tokenLength)]
@@ -80,7 +83,7 @@ export function logBranch(kind: ListedBranch['kind'], steps: readonly Operation[
     participant: logParticipant,
     instance: instance as InstanceId,
     token: token as Token,
-    calls: steps.length,
+    calls: logOperations.length,
   }
 }
 
@@ -92,10 +95,10 @@ export function isLogBranch({ participant }: { readonly participant: Participant
 }
 
 /** Whether a list binds these log operations. */
-export function bindsLogOperations(list: BranchList, steps: readonly Operation[]): boolean {
+export function bindsLogOperations(list: BranchList, logOperations: readonly Operation[]): boolean {
   const listed = list.find(isLogBranch)
   if (listed === undefined) return false
-  const bound = logBranch(listed.kind, steps)
+  const bound = logBranch(listed.kind, logOperations)
   return listed.kind === 'oneShot'
     ? listed.operations === (bound as OneShotBranch).operations
     : listed.instance === (bound as CalledBranch).instance && listed.token === (bound as CalledBranch).token

@@ -14,7 +14,7 @@ export type OwnerName = string & { readonly __brand: 'OwnerName' }
 /** A coordinator group's name. `[a-z0-9-]`, at most 14 characters. */
 export type GroupName = string & { readonly __brand: 'GroupName' }
 
-/** Tells a coordinator group from earlier ones of its name. `verdict group init` makes it: 64 random bits in base32. */
+/** Distinguishes a coordinator group from earlier ones of its name. `verdict group init` makes it: 64 random bits in base32. */
 export type Incarnation = string & { readonly __brand: 'Incarnation' }
 
 /** A group's name and incarnation: `<name>_<incarnation>`, one subject token. */

@@ -6,7 +6,7 @@ export interface SilentGroup {
   readonly waitedMs: number
   /** The address of the NATS server, if it is known. */
   readonly address?: string | undefined
-  /** A known fault of the connection, as a sentence. */
+  /** A description of a known fault of the connection. */
   readonly trouble?: string | undefined
 }
 

@@ -6,7 +6,7 @@ import { ProtocolError } from './protocol-error.ts'
 import { listOf } from './schema.ts'
 import { decodeValue, encodeValue, ValueTooLargeError } from './value-codec.ts'
 
-/** A payload that is too large is encoded up to this size, so that the error can say how large it is. */
+/** A payload that is too large is encoded up to this size, so that the error can report its size. */
 const maxCountedBytes = 16 * maxPayloadBytes
 
 /** A user's plain data (arguments, values), encoded once by its sender. Only its receiver decodes it. */

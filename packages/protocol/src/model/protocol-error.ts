@@ -29,7 +29,7 @@ export const protocolErrors = {
 /** The codes of `ProtocolError`. */
 export type ProtocolErrorCode = keyof typeof protocolErrors
 
-/** A breach of the protocol. The message says what was found, what was expected and what to do. */
+/** A breach of the protocol. The message states what was found, what was expected and what to do. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError'
   readonly code: ProtocolErrorCode

@@ -10,8 +10,8 @@ export function describeHolders(holders: readonly LockHolder[]): string {
 }
 
 function describeHolder({ what, mode, transaction, other }: LockHolder): string {
-  const who = transaction === undefined ? (other ?? 'an unknown holder') : `transaction ${transaction}`
-  return `${what} is held by ${who}${mode === undefined ? '' : ` (${mode})`}`
+  const holderName = transaction === undefined ? (other ?? 'an unknown holder') : `transaction ${transaction}`
+  return `${what} is held by ${holderName}${mode === undefined ? '' : ` (${mode})`}`
 }
 
 /** A text that may travel and stay in the log: cut to the length that the protocol allows. */
@@ -46,7 +46,7 @@ export function refusingStatus(error: unknown): number | undefined {
 /**
  * The protocol's own reasons for `refused` and `aborted`. An operation's own codes may be anything else.
  *
- * A new one that tells of contention needs a place in the client's retry.ts. No message changes:
+ * A new reason that indicates contention must be added to the client's retry.ts. No message changes:
  * a release that does not know a code goes by `retryable`.
  */
 export const reasonCodes = {
@@ -79,9 +79,8 @@ export const reasonCodes = {
   /** The operation's input does not match its schema. The HTTP status is 400. */
   invalidInput: 'invalid-input',
   /**
-   * The database waited too long for a lock. `heldBy` identifies the holder, if the database can tell. The abort is not `retryable` if the holder is
-   * the same transaction, which happens when two participants share a database and change the same row. In that case, let only one of them change the
-   * row.
+   * The database waited too long for a lock. `heldBy` identifies the holder, if the database reports it. The abort is not `retryable` if the holder is the same
+   * transaction, which happens when two participants share a database and change the same row. In that case, let only one of them change the row.
    */
   lockTimeout: 'lock-timeout',
   /** The database detected a deadlock and chose this branch as the victim. `heldBy` has the same meaning as for `lock-timeout`. */
@@ -89,14 +88,13 @@ export const reasonCodes = {
   /** The database reported a serialization failure between this branch and concurrent transactions. */
   notSerializable: 'not-serializable',
   /**
-   * The database rejected a statement or the whole branch. Typical causes are a missing table or column, a violated constraint, no free slot, or an
-   * effect that cannot be prepared (`NOTIFY`, a foreign table). The message explains what to do. For a failed statement, the service's log has the
-   * stack trace.
+   * The database rejected a statement or the whole branch. Typical causes are a missing table or column, a violated constraint, no free slot, or an effect that
+   * cannot be prepared (`NOTIFY`, a foreign table). The message explains what to do. For a failed statement, the service's log has the stack trace.
    */
   resourceRefused: 'resource-refused',
   /** A limit of the participant or of the coordinator group was reached. */
   overloaded: 'overloaded',
-  /** The instance that held the branch was shutting down, and the branch did not finish within `drainMs`. Another instance will handle the next attempt. */
+  /** The instance that held the branch was shutting down, and the branch did not end within `drainMs`. Another instance will handle the next attempt. */
   draining: 'draining',
   /** An operation called another participant inside the transaction. Operations cannot do that, so make both calls from the transaction callback. */
   nestedCall: 'nested-call',
@@ -107,10 +105,7 @@ export const reasonCodes = {
    * again with a new id.
    */
   expired: 'expired',
-  /**
-   * A lock or leadership that the transaction requires was no longer held when the coordinator group decided the transaction. Nothing was written
-   * anywhere.
-   */
+  /** A lock or leadership that the transaction requires was no longer held when the coordinator group decided the transaction. Nothing was written anywhere. */
   leaseLost: 'lease-lost',
   /** A setting that the transaction read was changed before the transaction could commit. `retry: 'contention'` retries such transactions. */
   settingChanged: 'setting-changed',

@@ -1,22 +1,21 @@
 import type { InstanceId } from './names.ts'
 
 /**
- * The copies of one request that any instance of a participant may run: a first call, or a one-shot. Each instance that receives a copy runs it (rule
- * R5). So before the sender sends another copy, it asks all instances which of them has one, since the reply may be lost or still to come. Plain
- * data.
+ * The copies of one request that any instance of a participant may run: a first call, or a one-shot. Each instance that receives a copy runs it (rule R5). So
+ * before the sender sends another copy, it queries all instances for a copy, since the reply may be lost or still to come. Plain data.
  */
 export interface RequestCopies {
   /** Copies that an instance may have received. */
   sent: number
-  /** Whether the last message was a question to all instances. */
+  /** Whether the last message was a query to all instances. */
   isAsking: boolean
   /** An instance has replied to the last message, but not with a result. */
   isAnswered: boolean
-  /** Instances that have offered to run a copy since the last question. */
+  /** Instances that have offered to run a copy since the last query. */
   idle: readonly InstanceId[]
-  /** Instances that have reported since the last question that they run a copy. */
+  /** Instances that have reported since the last query that they run a copy. */
   atWork: readonly InstanceId[]
-  /** Instances that had reported so before the last question. */
+  /** Instances that had reported so before the last query. */
   wasAtWork: readonly InstanceId[]
   /** Instances where a copy timed out while it waited for a lock. */
   lockTimeouts: readonly InstanceId[]
@@ -24,7 +23,7 @@ export interface RequestCopies {
 
 /** `RequestCopies` as 0.2.0 defined it, with `takers` instead of `idle`. The functions for copies accept both types and update both fields. */
 export interface Copies extends Omit<RequestCopies, 'idle'>, Partial<Pick<RequestCopies, 'idle'>> {
-  /** Instances that have offered to run a copy since the last question. */
+  /** Instances that have offered to run a copy since the last query. */
   takers: readonly InstanceId[]
 }
 
@@ -42,13 +41,17 @@ export function newCopies(): RequestCopies & Copies {
 }
 
 /**
- * Decides whether the next message is another copy, or a question to all instances.
- * @param unheard the bus reported that the last message had no receivers
+ * Decides whether the next message is another copy, or a query to all instances.
+ * @param hadNoResponders the bus reported that the last message had no receivers
  * @param isLate half of the time is over: an instance that still runs a copy may hang, so further copies are sent
  */
-export function nextSending(copies: RequestCopies | Copies, unheard: boolean, isLate: boolean): 'copy' | 'question' {
+export function nextSending(
+  copies: RequestCopies | Copies,
+  hadNoResponders: boolean,
+  isLate: boolean,
+): 'copy' | 'question' {
   const { isAsking, isAnswered } = copies
-  if (unheard && !isAsking && copies.sent > 0) copies.sent -= 1
+  if (hadNoResponders && !isAsking && copies.sent > 0) copies.sent -= 1
   copies.isAsking = copies.sent > 0 && (!isAsking || (isAnswered && !isLate))
   copies.isAnswered = false
   if (!copies.isAsking) {
@@ -83,9 +86,9 @@ export function noteAtWork(copies: RequestCopies | Copies, instance: InstanceId)
 
 /** An instance is stopping. Returns whether it had offered to run a copy: then its refusal is none of the request. */
 export function noteDraining(copies: RequestCopies | Copies, instance: InstanceId): boolean {
-  const isTaker = idleOf(copies).includes(instance)
-  copies.isAnswered ||= isTaker
-  return isTaker
+  const hadOffered = idleOf(copies).includes(instance)
+  copies.isAnswered ||= hadOffered
+  return hadOffered
 }
 
 /**
@@ -97,10 +100,10 @@ export function noteDraining(copies: RequestCopies | Copies, instance: InstanceI
 export function mayWaitForAnotherCopy(copies: RequestCopies | Copies, instance: InstanceId, isOwn: boolean): boolean {
   copies.atWork = copies.atWork.filter((other) => other !== instance)
   copies.wasAtWork = copies.wasAtWork.filter((other) => other !== instance)
-  const isNews = !copies.lockTimeouts.includes(instance)
+  const isFirstTimeout = !copies.lockTimeouts.includes(instance)
   copies.lockTimeouts = including(copies.lockTimeouts, instance)
   const isAnotherAtWork = copies.atWork.length + copies.wasAtWork.length > 0
-  const mayWait = isAnotherAtWork || (isNews && (isOwn || copies.lockTimeouts.length < copies.sent))
+  const mayWait = isAnotherAtWork || (isFirstTimeout && (isOwn || copies.lockTimeouts.length < copies.sent))
   copies.isAnswered ||= mayWait
   return mayWait
 }

@@ -129,16 +129,16 @@ class Writer {
 
   #entries(entries: readonly (readonly [unknown, unknown])[], inInstance: boolean): void {
     this.#inside(() => {
-      for (const [place, [key, value]] of entries.entries()) {
+      for (const [index, [key, value]] of entries.entries()) {
         if (typeof key !== 'string') throw this.#refusal('a Map with keys that are not strings')
         // The path has the index of an entry: the keys of a Map are data, which errors do not contain.
-        this.#entry(key, place, value, inInstance)
+        this.#entry(key, index, value, inInstance)
       }
     })
   }
 
-  #entry(key: string, place: string | number, value: unknown, inInstance: boolean): void {
-    this.#path.push(place)
+  #entry(key: string, pathPart: string | number, value: unknown, inInstance: boolean): void {
+    this.#path.push(pathPart)
     // Copying such an object field by field would change the prototype of the copy.
     if (key === '__proto__') throw this.#refusal('a forbidden property name')
     this.#string(key)
@@ -254,8 +254,8 @@ class Writer {
   }
 
   #refusal(found: string, advice?: string): ValueError {
-    const place = describePath(this.#path)
-    return new ValueError(`${place === '' ? 'it' : place} is ${found}${advice === undefined ? '' : `: ${advice}`}`)
+    const path = describePath(this.#path)
+    return new ValueError(`${path === '' ? 'it' : path} is ${found}${advice === undefined ? '' : `: ${advice}`}`)
   }
 }
 
@@ -403,7 +403,7 @@ class Reader {
     return this.#bytes.toString('utf8', start, start + length)
   }
 
-  /** A Buffer with memory of its own. Programs read its `buffer`, which for a view would contain other data. */
+  /** A Buffer that shares no memory. Programs read its `buffer`, which for a view would contain other data. */
   #buffer(length: number): Uint8Array {
     return Uint8Array.prototype.slice.call(this.#view(length)) // Buffer's own `slice` gives a view
   }

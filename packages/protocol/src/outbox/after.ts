@@ -6,7 +6,7 @@ import { faultInOptions, type OptionNames } from '../options.ts'
 import type { DeferredCall, DeferredTo } from './deferred-call.ts'
 import { encodeUndo, faultInUndo, type PlannedOperation } from './undo.ts'
 
-// `after`, as the function of a transaction and each operation have it.
+// `after`, as transaction callbacks and operations have it.
 
 /** Options that control when a deferred call is made. */
 export interface AfterOptions {
@@ -21,8 +21,8 @@ export interface AfterOptions {
    */
   readonly delayMs?: number
   /**
-   * The undo of the call: `verdict.call('orders').cancel({ id })`, or a list of up to 16. It is called in its place if its operation refuses for good, and gets
-   * the reason as `refusal` in its context. A call that fails in another way waits for an operator, who may begin the undo.
+   * The undo of the call: `verdict.call('orders').cancel({ id })`, or a list of up to 16. It is called instead if the operation refuses permanently, and gets
+   * the reason as `refusal` in its context. A call that fails in another way waits for an operator to start the undo.
    * @default none
    */
   readonly otherwise?: PlannedOperation | readonly PlannedOperation[]
@@ -61,7 +61,7 @@ function faultInTime({ at, delayMs }: AfterOptions, wallMs: number): string | un
 }
 
 /**
- * What these options, which have no fault, say of a call: when it is made, and its undo.
+ * Returns the time and the undo of a call from these options, which must be valid.
  * @throws ProtocolError `payload-too-large`
  */
 export function termsOf({ at, delayMs, otherwise }: AfterOptions): Pick<DeferredCall, 'at' | 'delayMs' | 'undo'> {
@@ -83,11 +83,11 @@ export function deferredInSavepoint({ participant, call }: DeferredTo): string {
  * @param others those after the first
  * @throws ProtocolError `bad-payload`
  */
-export function checkOneArgument(what: string, input: unknown, others: readonly unknown[]): void {
+export function checkOneArgument(operation: string, input: unknown, others: readonly unknown[]): void {
   const [index, list] = others
   if (others.length === 0 || (others.length === 2 && Array.isArray(list) && list[Number(index)] === input)) return
   throw new ProtocolError(
     'bad-payload',
-    `${what} was given ${others.length + 1} arguments, but takes only one. Put them into one object or array.`,
+    `${operation} was given ${others.length + 1} arguments, but takes only one. Put them into one object or array.`,
   )
 }

@@ -3,9 +3,9 @@ import type { LocalParticipant } from '../model/participant-contract.ts'
 import type { Reason } from '../model/reason.ts'
 import type { PassedCall } from './passed-call.ts'
 
-/** What an instance passes on by one transaction, and to whom (rule R31). */
+/** What an instance passes on by one transaction, and to which participant (rule R31). */
 export interface PassRequest {
-  /** The participant whose database has kept the calls. */
+  /** The participant whose database stores the calls. */
   readonly from: LocalParticipant<object>
   readonly to: ParticipantName
   /** Whether an instance of it has to reply first. Without a reply there is neither a branch nor a transaction. */
@@ -24,7 +24,7 @@ export type PassResult =
 /** Begins the transactions by which an instance passes calls on, as a client in the name of its participant. */
 export interface CallPassing {
   /**
-   * Asks whether an instance of the participant accepts calls, without opening a branch. Returns undefined if one does.
+   * Checks whether an instance of the participant accepts calls, without opening a branch. Returns undefined if one does.
    * @since 0.4
    */
   ask?(to: ParticipantName): Promise<Exclude<PassResult, { kind: 'passed' }> | undefined>

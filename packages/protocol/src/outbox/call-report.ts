@@ -13,18 +13,18 @@ export const callsOperation = '(calls)'
 export type RetriedCalls = readonly CallKey[] | 'all' | 'failed' | 'foreign'
 
 /**
- * Selects deferred calls. A call must meet every condition that is given.
+ * Selects deferred calls. A call must match every condition that is given.
  * @since 0.4
  */
 export interface CallFilter {
   /**
-   * `started` selects the waiting calls whose last attempt has not finished, because it is running or was interrupted.
+   * `started` selects the waiting calls whose last attempt has not ended, because it is running or was interrupted.
    * @default waiting and failed calls
    */
   readonly state?: 'waiting' | 'started' | 'failed' | 'discarded'
   /** The operation as it is listed, so `mailer.send` for a call that is stored for the participant `mailer`. */
   readonly operation?: string
-  /** Whether the call belongs to another group than the one through which the operator asks. */
+  /** Whether the call belongs to another group than the one through which the operator sends the request. */
   readonly isForeign?: boolean
   /** The call has been due for at least this many ms, by the clock of the store. For a failed call, this is the time since it failed. */
   readonly dueForMs?: number
@@ -38,7 +38,7 @@ export interface CallSearch {
   readonly limit: number
   /** Also counts the matching calls of all pages. */
   readonly count?: true
-  /** Retries the calls of the page. Calls of other groups match only if the filter asks for them (rule R32). */
+  /** Retries the calls of the page. Calls of other groups match only if the filter selects them (rule R32). */
   readonly retry?: true
 }
 
@@ -65,7 +65,7 @@ export interface CallsRequest {
   /** The call that is shown. */
   readonly show?: CallKey
   /**
-   * Asks for `{ page: CallPage }` instead of a `CallReport`. It cannot be combined with the other fields, so a participant that does not know filters
+   * Requests `{ page: CallPage }` instead of a `CallReport`. It cannot be combined with the other fields, so a participant that does not know filters
    * changes nothing.
    * @since 0.4
    */
@@ -98,7 +98,7 @@ export interface ListedCall {
   /** Why the last try failed. */
   readonly reason?: string
   /**
-   * True if the last attempt has started and not finished.
+   * True if the last attempt has started and not ended.
    * @since 0.4
    */
   readonly isBegun?: boolean
@@ -149,9 +149,7 @@ export const maxReportedCalls = 50
 /** Limit on the calls in one page, and so in one batch of an operator's command. A page is shorter if its calls do not fit into one payload. */
 export const maxCallsPerPage = 200
 
-/**
- * The `key` of an `endCall` message that has `keys`. No call has this key, so a leader or an instance that does not know `keys` changes nothing.
- */
+/** The `key` of an `endCall` message that has `keys`. No call has this key, so a leader or an instance that does not know `keys` changes nothing. */
 export const severalCalls = '(several)' as CallKey
 
 /** Chooses the calls of a report from the first failed and the first waiting calls. Each state gets half of the report if it needs that much. */

@@ -15,7 +15,7 @@ import { bytesOfCall } from './undo.ts'
  */
 export type CallKey = string & { readonly __brand: 'CallKey' }
 
-/** A deferred call: a participant keeps it as part of its branch, and makes it once the transaction is committed (rule R29). */
+/** A deferred call: a participant stores it as part of its branch, and makes it once the transaction is committed (rule R29). */
 export interface DeferredCall {
   /** 1 for the first deferred call of the transaction, then 2, 3, … */
   readonly n: number
@@ -23,7 +23,7 @@ export interface DeferredCall {
   readonly input: Payload
   /** The call waits until this time. */
   readonly at?: Date
-  /** The call waits for so long after its participant has kept it. */
+  /** The call waits for so long after its participant has stored it. */
   readonly delayMs?: number
   /** Its undo, as an encoded `UndoNote`. */
   readonly undo?: Payload
@@ -35,7 +35,7 @@ export interface DeferredTo {
   readonly call: Omit<DeferredCall, 'n'>
 }
 
-/** The operation by which a participant keeps deferred calls in its branch. No operation of a service can have this name. */
+/** The operation by which a participant stores deferred calls in its branch. No operation of a service can have this name. */
 export const deferOperation = '(defer)'
 
 /** Bytes that a call takes in a message besides its input. */
@@ -48,7 +48,7 @@ const deferredCall: z.ZodType<DeferredCall> = objectOf<DeferredCall>()({
   at: z.exactOptional(z.date()),
   delayMs: z.exactOptional(wholeNumber(0, maxDelayMs)),
   undo: z.exactOptional(payload),
-}).strict() // a field of a later release must not be dropped: the call would be made in another way than its caller asked for
+}).strict() // a field of a later release must not be dropped: the call would be made in another way than its caller requested
 
 const deferredCalls = listOf(deferredCall, 1, maxDeferredCalls)
 

@@ -7,7 +7,7 @@ import { label, listOf, matching, objectOf } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 import { type CallKey, partsThatFit } from './deferred-call.ts'
 
-/** A deferred call on its way from the database that has kept it to the participant that makes it (rule R31). */
+/** A deferred call on its way from the database that stored it to the participant that makes it (rule R31). */
 export interface PassedCall {
   readonly key: CallKey
   readonly operation: string
@@ -20,7 +20,7 @@ export interface PassedCall {
   readonly undo?: Payload
 }
 
-/** The operation by which a participant takes over calls that another one has kept for it. No operation of a service can have this name. */
+/** The operation by which a participant takes over calls that another one has stored for it. No operation of a service can have this name. */
 export const receiveOperation = '(receive)'
 
 /** Calls that one transaction passes on. */
@@ -32,7 +32,7 @@ const maxKeyLength = 200
 /** Bytes that a call takes in a message besides its input, with the longest trace. */
 const frameBytes = 2_560
 
-/** Whether the text begins with the id of a transaction, by which each try gets an id of its own. */
+/** Whether the text begins with the id of a transaction, by which each try gets a separate id. */
 function isCallKey(text: string): boolean {
   const id = text.slice(0, text.indexOf('.'))
   // People copy keys into commands. Only a schedule makes keys with a colon, and its calls are never passed on.

@@ -6,7 +6,7 @@ import { decodePayload, encodePayload, type Payload } from '../model/payload.ts'
 import { type CallKey, transactionOfCall } from './deferred-call.ts'
 import { decodeUndoNote, encodeCallRefusal, encodeRefusal } from './undo.ts'
 
-// Who deferred a job and who refused it, as far as NATS permissions prove it (rule R31).
+// The services that deferred and refused a job, as far as NATS permissions prove it (rule R31).
 
 /** The owner name under which a participant relays jobs. Participant names can be longer than owner names, so it may be only a prefix. */
 export function relayOwnerOf(name: string): OwnerName {
@@ -27,28 +27,30 @@ export function receivedNote(note: Payload, sender: OwnerName): Payload {
 }
 
 /**
- * Adds the keeper's full name to the compensation of a job that it relays, if the job's key will have only a prefix of that name. The name is stored in the
- * planned calls because 0.3.0 ignores unknown fields there, but rejects them at the top level of the note.
+ * Adds the storing participant's full name to the compensation of a job that it relays, if the job's key will have only a prefix of that name. The name
+ * is stored in the planned calls because 0.3.0 ignores unknown fields there, but rejects them at the top level of the note.
  */
-export function withKeeperName(note: Payload, keeper: ParticipantName): Payload {
-  if (keeper.length <= maxOwnerNameLength) return note
+export function withKeeperName(note: Payload, storingParticipant: ParticipantName): Payload {
+  if (storingParticipant.length <= maxOwnerNameLength) return note
   const [first, ...others] = decodeUndoNote(note).calls ?? []
-  return first === undefined ? note : encodePayload({ calls: [{ ...first, keeper }, ...others] }, 'A compensation')
+  return first === undefined
+    ? note
+    : encodePayload({ calls: [{ ...first, keeper: storingParticipant }, ...others] }, 'A compensation')
 }
 
-const namedKeeper = z.object({ calls: z.tuple([z.object({ keeper: participant })], z.unknown()) })
+const storingParticipantNote = z.object({ calls: z.tuple([z.object({ keeper: participant })], z.unknown()) })
 
 /**
- * Returns who deferred a job that `own` stores. It follows from the key, whose last part the participant wrote itself, in every release:
+ * Returns the service that deferred a job stored by `ownName`. It follows from the key, whose last part the participant wrote itself, in every release:
  *
  * - `ID.NUMBER`: the client that owns the transaction.
- * - `ID.HASH`: an operation of `own`.
+ * - `ID.HASH`: an operation of `ownName`.
  * - `ID.….OWNER`: the sender that relayed the job. The sender chose the rest of the key, so the id proves nothing.
  */
-export function deferrerOf(own: ParticipantName, key: CallKey, note: Payload): string {
+export function deferrerOf(ownName: ParticipantName, key: CallKey, note: Payload): string {
   const [, ...parts] = key.split('.')
   const last = parts.at(-1) ?? ''
-  if (parts.length === 1) return /^\d{1,10}$/.test(last) ? ownerOf(transactionOfCall(key)) : own
-  const named = namedKeeper.safeParse(decodePayload(note, 'The compensation of a deferred call'))
+  if (parts.length === 1) return /^\d{1,10}$/.test(last) ? ownerOf(transactionOfCall(key)) : ownName
+  const named = storingParticipantNote.safeParse(decodePayload(note, 'The compensation of a deferred call'))
   return verifiedName(named.data?.calls[0].keeper, last)
 }

@@ -15,7 +15,7 @@ export interface PlannedOperation {
 }
 
 /**
- * Tells a compensation why it runs. Check `participant` first: NATS permissions protect that name, and all other fields are that service's report.
+ * The reason why a compensation runs. Check `participant` first: NATS permissions protect that name, and all other fields are that service's report.
  * `operation`, `key`, `deferredBy` and `byOperator` can be absent if version 0.3.0 started, received or runs the compensation.
  * @since 0.4
  */
@@ -27,7 +27,7 @@ export interface CallRefusal extends Reason {
   /** The `key` of the refused call. Use it to find the call in logs and in other systems. The transaction id in it is not authenticated. */
   readonly key?: string
   /**
-   * Who chose the refused call and its compensation: the `owner` of the client, or the service whose operation deferred the call. If the call was forwarded
+   * The author of the refused call and its compensation: the `owner` of the client, or the service whose operation deferred the call. If the call was forwarded
    * from the caller's database, it is the service that owns that database.
    */
   readonly deferredBy?: string
@@ -35,9 +35,9 @@ export interface CallRefusal extends Reason {
   readonly byOperator?: boolean
 }
 
-/** What a deferred call has beside its input. Stores keep it as bytes. */
+/** What a deferred call has beside its input. It is stored as bytes. */
 export interface UndoNote {
-  /** The undo of the call: these take its place if its operation refuses for good (rule R30). */
+  /** The undo of the call: these run instead if its operation refuses permanently (rule R30). */
   readonly calls?: readonly PlannedOperation[]
   /** Of a call that is an undo itself: why the operation that it undoes was refused. */
   readonly refusal?: CallRefusal
@@ -69,11 +69,11 @@ const callRefusal: z.ZodType<CallRefusal> = objectOf<Omit<CallRefusal, 'status' 
 const undoNote: z.ZodType<UndoNote> = objectOf<UndoNote>()({
   calls: z.exactOptional(listOf(planned, 1, maxUndoCalls)),
   refusal: z.exactOptional(callRefusal),
-}).strict() // a field of a later release must not be dropped: the call would be undone in another way than its caller asked for
+}).strict() // a field of a later release must not be dropped: the call would be undone in another way than its caller requested
 
 /** What is wrong with the undo that a program gives. Undefined if nothing is. */
-export function faultInUndo(given: unknown): string | undefined {
-  const calls: readonly unknown[] = Array.isArray(given) ? given : [given]
+export function faultInUndo(otherwise: unknown): string | undefined {
+  const calls: readonly unknown[] = Array.isArray(otherwise) ? otherwise : [otherwise]
   const expected = `expected planned calls, such as verdict.call('orders').cancel({ id })`
   if (calls.length === 0 || calls.length > maxUndoCalls)
     return `otherwise has ${calls.length} calls: expected 1 to ${maxUndoCalls} (not configurable).`
@@ -82,8 +82,8 @@ export function faultInUndo(given: unknown): string | undefined {
 }
 
 /** @throws ProtocolError `payload-too-large` */
-export function encodeUndo(given: PlannedOperation | readonly PlannedOperation[]): Payload {
-  const calls = 'participant' in given ? [given] : given
+export function encodeUndo(otherwise: PlannedOperation | readonly PlannedOperation[]): Payload {
+  const calls = 'participant' in otherwise ? [otherwise] : otherwise
   const copies = calls.map(({ participant, operation: { name, args } }) => ({ participant, operation: { name, args } }))
   return encodePayload({ calls: copies }, 'The compensation of a deferred call')
 }
@@ -94,8 +94,8 @@ export function encodeRefusal({ code, message, retryable }: Reason, by: Particip
 }
 
 /** Encodes the note of a compensation. The caller must have verified every field. */
-export function encodeCallRefusal(given: CallRefusal): Payload {
-  const refusal = { ...given, message: given.message.slice(0, maxRefusalLength).toWellFormed() }
+export function encodeCallRefusal(input: CallRefusal): Payload {
+  const refusal = { ...input, message: input.message.slice(0, maxRefusalLength).toWellFormed() }
   return encodePayload({ refusal }, 'The refusal of a deferred call')
 }
 

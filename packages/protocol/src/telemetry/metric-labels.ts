@@ -5,7 +5,7 @@ import { otherLabel } from './names.ts'
 /** Values of one label. Each makes a series that is never deleted, and operators choose the names of participants. */
 export const maxLabelValues = 100
 
-/** Values of one attribute of a metric. The first ones are kept and all later ones become `_OTHER`, which limits the number of series. */
+/** Values of one attribute of a metric. The first ones stay unchanged and all later ones become `_OTHER`, which limits the number of series. */
 export class BoundedLabel {
   readonly #known = new Set<string>()
 

@@ -31,7 +31,7 @@ export const conventions = {
   dbStatus: 'db.response.status_code',
 } as const
 
-/** The value of `rpc.system.name`: calls go over the bus, under rules of their own. */
+/** The value of `rpc.system.name`: calls go over the bus, under Verdict's rules. */
 export const rpcSystem = 'verdict'
 
 /** What a value becomes that is outside a bounded set of labels; the conventions have it for `rpc.method` and `error.type`. */
@@ -55,7 +55,7 @@ export const spanAttributes = {
   reasonCode: 'verdict.reason.code',
   /** The human-readable message of the reason. */
   reasonMessage: 'verdict.reason.message',
-  /** How many branches a participant is asking about, or how many ids are being looked up. */
+  /** How many branches a participant inquires about, or how many ids are being looked up. */
   inquired: 'verdict.inquired',
   /** The lock or election that is held, such as `lock/stock` or `election/billing`. */
   place: 'verdict.place',
@@ -74,8 +74,7 @@ export const labels = {
   /** `committed` or `aborted`. On a client it can also be `in-doubt`, or `hazard` (committed, but not applied everywhere). */
   outcome: 'verdict.outcome',
   /**
-   * How the transaction was decided: `logged` (in the coordinator group's log), `lone` (one-phase commit by the only writer) or `read-only` (no record
-   * needed).
+   * How the transaction was decided: `logged` (in the coordinator group's log), `lone` (one-phase commit by the only writer) or `read-only` (no record needed).
    */
   path: 'verdict.path',
   /** `prepared`, `read-only`, `refused`, `busy`. */
@@ -110,7 +109,7 @@ export const spanNames = {
   votes: 'votes',
   /** The leader records the decision, from proposing the log entry until the entry is applied. */
   decide: 'decide',
-  /** A root span. After an inquiry from a participant, a later leader finishes a transaction whose original leader or client is gone. */
+  /** A root span. After an inquiry from a participant, a later leader completes a transaction whose original leader or client is gone. */
   takeUp: 'take up',
   /** The branch waits for the resource to admit it, and begins its local transaction. */
   open: 'open',
@@ -139,7 +138,7 @@ export const methods = {
    */
   alone: 'alone',
   /**
-   * The request to finish a read-only branch before another branch commits, until the reply arrives. The resource's work appears as children of the
+   * The request to end a read-only branch before another branch commits, until the reply arrives. The resource's work appears as children of the
    * participant's span.
    */
   finish: 'finish',
@@ -152,7 +151,7 @@ export const methods = {
   abort: 'abort',
   /** A lookup of a transaction's record. It is made by `look()`, and at the start of a transaction that has an idempotency key. */
   look: 'look',
-  /** A root span. A participant with branches in doubt asks for their outcomes. The span ends when the inquiry is sent. */
+  /** A root span. A participant with branches in doubt requests their outcomes. The span ends when the inquiry is sent. */
   inquiry: 'inquiry',
   /** The request for one vote, until the vote arrives. The resource's work appears as children of the participant's span. */
   prepare: 'prepare',

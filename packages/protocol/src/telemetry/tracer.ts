@@ -52,10 +52,7 @@ function warn(error: unknown): void {
   )
 }
 
-/**
- * Starts a span for a part of the work of `within`. If that work is not recorded, the part is not either: it gets the same span context, and costs
- * nothing.
- */
+/** Starts a span for a part of the work of `within`. If that work is not recorded, the part is not either: it gets the same span context, and costs nothing. */
 export function startChildSpan(tracer: SpanStarter, name: string, within: Context, options?: () => SpanOptions): Span {
   const whole = trace.getSpan(within)
   if (whole !== undefined && !isRecorded(whole)) return trace.wrapSpanContext(whole.spanContext())

@@ -12,7 +12,7 @@ interface DecodeFailure<Sender> {
 
 /**
  * The last unreadable message of each sender, and why it could not be read. A reply that seems to be missing may have arrived unreadable: then the
- * error says so, instead of "no reply".
+ * error reports that, instead of "no reply".
  */
 export class DecodeErrors<Sender> {
   readonly #last = new Map<string, DecodeFailure<Sender>>()
@@ -34,8 +34,8 @@ export class DecodeErrors<Sender> {
   }
 
   /** Why a reply is missing: the unreadable message of one of the requested senders that arrived since then, if there is one. */
-  since(sinceMs: number, isAsked: (sender: Sender) => boolean): Reason | undefined {
-    for (const { sender, atMs, reason } of this.#last.values()) if (atMs >= sinceMs && isAsked(sender)) return reason
+  since(sinceMs: number, isAwaited: (sender: Sender) => boolean): Reason | undefined {
+    for (const { sender, atMs, reason } of this.#last.values()) if (atMs >= sinceMs && isAwaited(sender)) return reason
     return undefined
   }
 }

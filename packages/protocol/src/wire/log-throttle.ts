@@ -11,24 +11,25 @@ const againAfterMs = 600_000
  * log does not fill the disk.
  */
 export class LogThrottle {
-  readonly #senders = new Map<string, { readonly toldAtMs: number; count: number }>()
+  readonly #senders = new Map<string, { readonly loggedAtMs: number; count: number }>()
 
   /** Counts one more. Returns how many arrived from this sender since its last log line, or undefined if none is due yet. */
   count(sender: string | undefined, nowMs: number): number | undefined {
     const key = this.#keyOf(sender, nowMs)
-    const known = this.#senders.get(key)
-    if (known !== undefined && nowMs - known.toldAtMs < againAfterMs) {
-      known.count += 1
+    const entry = this.#senders.get(key)
+    if (entry !== undefined && nowMs - entry.loggedAtMs < againAfterMs) {
+      entry.count += 1
       return undefined
     }
-    this.#senders.set(key, { toldAtMs: nowMs, count: 0 })
-    return (known?.count ?? 0) + 1
+    this.#senders.set(key, { loggedAtMs: nowMs, count: 0 })
+    return (entry?.count ?? 0) + 1
   }
 
   #keyOf(sender: string | undefined, nowMs: number): string {
     if (sender === undefined || this.#senders.has(sender)) return sender ?? others
     if (this.#senders.size >= maxSenders) {
-      for (const [name, { toldAtMs }] of this.#senders) if (nowMs - toldAtMs >= againAfterMs) this.#senders.delete(name)
+      for (const [name, { loggedAtMs }] of this.#senders)
+        if (nowMs - loggedAtMs >= againAfterMs) this.#senders.delete(name)
     }
     return this.#senders.size < maxSenders ? sender : others
   }

@@ -26,7 +26,7 @@ const maxFoundLength = 80 // enough to recognize a wrong value in an error, too 
 /** The bytes of a packet. `request` is a whole number below 2^32. */
 export function encodePacket({ request, message }: Packet): Uint8Array {
   const body = message.type === 'prepare' && message.list.length > fewBranches ? packPrepare(message) : pack(message)
-  // From Node's pool, since memory of its own costs more than packing.
+  // From Node's pool, since a separate allocation costs more than packing.
   const bytes = Buffer.allocUnsafe(bodyAt + body.length)
   bytes[0] = version
   bytes.writeUInt32BE(request >>> 0, requestAt)

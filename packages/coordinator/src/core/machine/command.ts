@@ -29,7 +29,7 @@ export type Command =
   | { readonly kind: 'decide'; readonly decision: Decision }
   /** Every branch of these has acknowledged its outcome. One entry records many (rule R10). */
   | { readonly kind: 'settled'; readonly ids: readonly TransactionId[] }
-  /** These are aborted, and every participant that is known to have held a branch has acknowledged. */
+  /** These are aborted, and every participant that is known to have held a branch has acknowledged. The name is stored in logs. */
   | { readonly kind: 'heard'; readonly ids: readonly TransactionId[] }
   /** A branch of a commit that had a hazard has ended as it should after all. */
   | { readonly kind: 'ended'; readonly id: TransactionId; readonly participant: ParticipantName }
@@ -45,7 +45,7 @@ export type Command =
       readonly hazard: ReportedHazard
       readonly note: string
     }
-  /** An operator has mended the participant's branch by hand (rule R16). */
+  /** An operator has repaired the participant's branch by hand (rule R16). */
   | {
       readonly kind: 'resolve'
       readonly id: TransactionId
@@ -53,7 +53,7 @@ export type Command =
       readonly resolution: Resolution
       /** From format 2 on: the hazards that it resolves, all open ones when absent. Hazards that are reported later stay open. */
       readonly kinds?: readonly HazardKind[]
-      /** From format 2 on: the branch never will end as it should, so the record need not be kept for it. */
+      /** From format 2 on: the branch never will end as it should, so the record need not be retained for it. */
       readonly isGone?: true
     }
   /** An operator forces the rollback of a quarantined branch that the group has no outcome for (rules R13, R16). */
@@ -84,9 +84,7 @@ export type Command =
     }
   /** The outcome of a transaction that the backup does not have. */
   | { readonly kind: 'recover'; readonly decision: Decision }
-  /**
-   * Decides a transaction. It commits only if the conditions of its log operations are true, and makes their changes in the same entry (rule R20).
-   */
+  /** Decides a transaction. It commits only if the conditions of its log operations are true, and makes their changes in the same entry (rule R20). */
   | {
       readonly kind: 'decideUnder'
       readonly decision: Decision
@@ -110,10 +108,7 @@ export type Command =
       readonly deeds: readonly SessionOperation[]
       readonly clockUs: number
     }
-  /**
-   * Ends sessions whose clients have left or were silent for too long, and single claims whose clients are disconnected or have released them (rule
-   * R19).
-   */
+  /** Ends sessions whose clients have left or were silent for too long, and single claims whose clients are disconnected or have released them (rule R19). */
   | {
       readonly kind: 'end'
       readonly sessions: readonly Revision[]
@@ -175,7 +170,7 @@ export function commandCodec<C extends { readonly kind: string }>(
       if (format > newest || !isOf(command.kind, format))
         throw new Error(`Broken invariant: a ${command.kind} is written to a group of format ${format}.`)
       const body = packr.pack(command)
-      const { buffer, byteOffset, length } = Buffer.allocUnsafe(body.length + 1) // Node's pool is cheaper than memory of its own
+      const { buffer, byteOffset, length } = Buffer.allocUnsafe(body.length + 1) // Node's pool is cheaper than a separate allocation
       const bytes = new Uint8Array(buffer, byteOffset, length)
       bytes[0] = format
       bytes.set(body, 1)

@@ -90,7 +90,7 @@ function applyCommand(space: StateSpace, index: LogIndex, command: Command): App
       for (const id of command.ids) settle(space, id)
       return { kind: 'done' }
     case 'heard':
-      for (const id of command.ids) hear(space, id)
+      for (const id of command.ids) markHoldersAcknowledged(space, id)
       return { kind: 'done' }
     case 'ended':
       return end(space, command)
@@ -140,33 +140,31 @@ function decide(
   space: StateSpace,
   index: LogIndex,
   decision: Decision,
-  under?: { readonly steps: readonly LogOperation[]; readonly clockUs: number },
+  conditions?: { readonly steps: readonly LogOperation[]; readonly clockUs: number },
 ): Applied {
-  const standing = recordOf(space, decision.id)
-  if (standing !== undefined) return { kind: 'recorded', record: standing }
+  const existing = recordOf(space, decision.id)
+  if (existing !== undefined) return { kind: 'recorded', record: existing }
   const { epoch } = parseId(decision.id)
   if (epoch <= horizonOf(space)) return { kind: 'expired' }
   if (epoch > epochOf(space))
     return { kind: 'malformed', found: `epoch ${epoch} lies beyond the group's ${epochOf(space)}` }
-  const found = faultOf(decision, formatOf(space), under !== undefined)
+  const found = faultOf(decision, formatOf(space), conditions !== undefined)
   if (found !== undefined) return { kind: 'malformed', found }
-  if (under !== undefined) return decideUnder(space, index, decision, under)
+  if (conditions !== undefined) return decideUnder(space, index, decision, conditions)
   return record(space, index, decision)
 }
 
-/**
- * Commits and makes the changes if the conditions of all log operations are true. Otherwise it records an abort and changes nothing else (rule R20).
- */
+/** Commits and makes the changes if the conditions of all log operations are true. Otherwise it records an abort and changes nothing else (rule R20). */
 function decideUnder(
   space: StateSpace,
   index: LogIndex,
   decision: Decision,
-  { steps, clockUs }: { readonly steps: readonly LogOperation[]; readonly clockUs: number },
+  { steps: logOperations, clockUs }: { readonly steps: readonly LogOperation[]; readonly clockUs: number },
 ): Applied {
-  const reason = failedCondition(space, steps, ownerOf(decision.id))
+  const reason = failedCondition(space, logOperations, ownerOf(decision.id))
   if (reason !== undefined) return record(space, index, { ...decision, outcome: 'aborted', reason })
-  const changes = changesOf(steps)
-  const under = leasesOf(steps)
+  const changes = changesOf(logOperations)
+  const under = leasesOf(logOperations)
   const revision = changes.length === 0 ? undefined : nextRevision(space, clockUs)
   if (revision !== undefined) changeSettings(space, changes, revision)
   return record(space, index, decision, {
@@ -188,12 +186,16 @@ function record(
   return { kind: 'recorded', record: putRecord(space, { ...decision, settled, hazards: [], index, ...late, ...more }) }
 }
 
-function faultOf({ id, outcome, branches, actor }: Decision, format: number, hasSteps: boolean): string | undefined {
+function faultOf(
+  { id, outcome, branches, actor }: Decision,
+  format: number,
+  hasLogOperations: boolean,
+): string | undefined {
   // Only the group decides an idempotency key. So an operator may abort it before its commit was requested, and a run without calls is recorded for
   // the next run.
-  const isUnasked = outcome === 'aborted' && actor.kind === 'operator'
+  const isOperatorAbort = outcome === 'aborted' && actor.kind === 'operator'
   const isIdle = outcome === 'committed' && actor.kind === 'owner' && format >= idleFormat
-  const mayNameNone = (isUnasked || isIdle) && parseId(id).mark === 'kept'
+  const mayNameNone = (isOperatorAbort || isIdle) && parseId(id).mark === 'kept'
   if (branches.length === 0 && !mayNameNone) return 'it names no branch'
   // An inquiry without the list ends in an abort whose record names that participant alone. The transaction was no one-phase commit.
   const isRecovered = outcome === 'aborted' && actor.kind !== 'owner'
@@ -203,7 +205,7 @@ function faultOf({ id, outcome, branches, actor }: Decision, format: number, has
   if (isAlone && !isRecovered) return 'it names one branch, whose participant decides it by itself'
   if (outcome === 'aborted') return undefined
   // A leader without the log operations cannot commit (rule R20).
-  if (format >= coordinatingFormat && branches.some(isLogBranch) !== hasSteps)
+  if (format >= coordinatingFormat && branches.some(isLogBranch) !== hasLogOperations)
     return 'it commits without the steps that its list binds, or with others'
   const bad = branches.find(({ vote, token }) => (vote !== 'prepared' && vote !== 'read-only') || token === undefined)
   return bad === undefined ? undefined : `it commits although ${bad.participant} voted ${bad.vote}`
@@ -216,7 +218,7 @@ function settle(space: StateSpace, id: TransactionId): void {
   putRecord(space, { ...record, settled: true }, record)
 }
 
-function hear(space: StateSpace, id: TransactionId): void {
+function markHoldersAcknowledged(space: StateSpace, id: TransactionId): void {
   const record = recordOf(space, id)
   if (record?.outcome === 'aborted' && !record.settled) putRecord(space, { ...record, heard: true }, record)
 }
@@ -236,7 +238,7 @@ function withEnded(record: StoredRecord, participant: ParticipantName): StoredRe
 function recordHazard(space: StateSpace, { id, participant, hazard, note }: CommandOf<'hazard'>): Applied {
   const record = recordOf(space, id)
   if (record === undefined) return { kind: 'done' }
-  if (!isHazardNews(space, record, participant, hazard)) return { kind: 'recorded', record }
+  if (!isNewHazard(space, record, participant, hazard)) return { kind: 'recorded', record }
   const hazards = [...record.hazards, { participant, kind: hazard, note }]
   return { kind: 'recorded', record: putRecord(space, { ...record, settled: false, hazards }, record) }
 }
@@ -272,7 +274,7 @@ export function countsHazard(
   hazard: ReportedHazard,
   format: number,
 ): boolean {
-  if (record.hazards.some((known) => known.participant === participant && known.kind === hazard)) return false
+  if (record.hazards.some((recorded) => recorded.participant === participant && recorded.kind === hazard)) return false
   const isListed = record.restored || record.branches.some((branch) => branch.participant === participant)
   if (record.outcome === 'aborted') return hazard === 'aborted-met-committed' && (isListed || format >= 2)
   return isListed && (!record.settled || format >= 2)
@@ -282,7 +284,7 @@ export function countsHazard(
  * Whether a report adds a hazard to the record, in any group. A restored group lets participants delete rows of recorded commits, so a missing one
  * may be no loss there (rule R13).
  */
-export function isHazardNews(
+export function isNewHazard(
   space: ReadableSpace,
   record: StoredRecord,
   participant: ParticipantName,

@@ -9,7 +9,7 @@ const rollbacks = new StoredValue<Resolution, Branch>((id, participant) => `rele
 
 const duePrefix = 'releases/'
 
-/** Their keys, by the epoch in which they were forced. */
+/** The keys of forced rollbacks, by the epoch in which they were forced. */
 const keysByEpoch = new StoredValue<string, [Epoch, ...Branch]>(
   (epoch, id, participant) => `${byEpoch(duePrefix, epoch)}${id}/${participant}`,
 )
@@ -19,7 +19,7 @@ export function isRollbackForced(space: ReadableSpace, id: TransactionId, partic
   return rollbacks.get(space, id, participant) !== undefined
 }
 
-/** Stores that a branch may be rolled back. It is kept as long as records of the present epoch, so that its participant has that time to inquire. */
+/** Stores that a branch may be rolled back. It is retained as long as records of the present epoch, so that its participant has that time to inquire. */
 export function forceRollback(
   space: StateSpace,
   id: TransactionId,
@@ -39,8 +39,8 @@ export function hasForcedRollbacks(space: ReadableSpace, upTo: Epoch): boolean {
 
 /** Deletes forced rollbacks of this epoch or before, at most `limit` of them. */
 export function dropForcedRollbacks(space: StateSpace, upTo: Epoch, limit: number): void {
-  for (const [place, key] of upToEpoch(space, duePrefix, upTo, limit)) {
-    space.delete(place)
+  for (const [indexKey, key] of upToEpoch(space, duePrefix, upTo, limit)) {
+    space.delete(indexKey)
     space.delete(unpack<string>(key))
   }
 }

@@ -60,9 +60,9 @@ export function checkFormat(space: Pick<StateSpace, 'get'>, newest: number): voi
  * A stored record. One of a later form than the first has a field `form`: the format that its form came with.
  * @throws UnreadableStateError when that is beyond what this program reads.
  */
-export function checkForm<R extends object>(record: R & { readonly form?: number }, place: string): R {
+export function checkForm<R extends object>(record: R & { readonly form?: number }, id: string): R {
   if (record.form !== undefined && record.form > newestFormat) {
-    throw new UnreadableStateError(`a record of form ${record.form} (${place})`, newestFormat)
+    throw new UnreadableStateError(`a record of form ${record.form} (${id})`, newestFormat)
   }
   return record
 }

@@ -25,7 +25,7 @@ export function isHolder(decision: Pick<Decision, 'outcome'>, { vote, token }: D
 }
 
 /**
- * The hazards of a record after an operator has mended a participant's branch (rule R16): its open ones are resolved. If it has none and has not
+ * The hazards of a record after an operator has repaired a participant's branch (rule R16): its open ones are resolved. If it has none and has not
  * acknowledged, `never-acknowledged` is added as resolved. Undefined when there is nothing to resolve. With `kinds` no other hazards are resolved,
  * however late the command arrives.
  */
@@ -37,9 +37,9 @@ export function resolvedHazards(
 ): RecordedHazard[] | undefined {
   const open = record.hazards.filter((hazard) => hazard.participant === participant && isOpen(hazard))
   if (open.length > 0) {
-    const meant = open.filter(({ kind }) => kinds?.includes(kind) ?? true)
-    if (meant.length === 0) return undefined
-    return record.hazards.map((hazard) => (meant.includes(hazard) ? { ...hazard, resolved } : hazard))
+    const selected = open.filter(({ kind }) => kinds?.includes(kind) ?? true)
+    if (selected.length === 0) return undefined
+    return record.hazards.map((hazard) => (selected.includes(hazard) ? { ...hazard, resolved } : hazard))
   }
   if (kinds?.includes('never-acknowledged') === false) return undefined
   const isAwaited = record.branches.some(
@@ -52,8 +52,8 @@ export function resolvedHazards(
 
 /** Whether an operator has resolved all hazards of a participant's branch, so that no acknowledgement is awaited. */
 export function isResolved({ hazards }: DecisionRecord, participant: ParticipantName): boolean {
-  const own = hazards.filter((hazard) => hazard.participant === participant)
-  return own.length > 0 && !own.some(isOpen)
+  const branchHazards = hazards.filter((hazard) => hazard.participant === participant)
+  return branchHazards.length > 0 && !branchHazards.some(isOpen)
 }
 
 /** Whether a hazard of these kinds was resolved, whatever else is open. */

@@ -18,25 +18,25 @@ import { type ReadableSpace, StoredValue, unpack } from './stored-value.ts'
 export interface StoredRecord extends DecisionRecord {
   /** Index of the entry that recorded it, which orders unsettled records by age. */
   readonly index: LogIndex
-  /** The format that its form came with, the first when absent. It defines how long the record is kept. */
+  /** The format that its form came with, the first when absent. It defines how long the record is retained. */
   readonly form?: number
   /** The epoch in which it was decided, if its id was older than a new one. From form 2 on. */
   readonly epoch?: Epoch
   /**
-   * Participants whose branch had a hazard, and has ended all the same or, as an operator says, never will. In a restored group also those that have
+   * Participants whose branch had a hazard, and has ended all the same or, according to an operator, never will. In a restored group also those that have
    * reported their committed row. From form 2 on.
    */
   readonly ended?: readonly ParticipantName[]
   /** It is aborted, and each participant that is known to have held a branch has acknowledged. From form 2 on. */
   readonly heard?: true
   /**
-   * It is aborted, and kept until a participant without a vote has acknowledged: that one has committed before, and may hold a branch. From form 2
-   * on.
+   * It is aborted, and retained until a participant without a vote has acknowledged, because that participant has committed before, and may hold a
+   * branch. From form 2 on.
    */
   readonly awaited?: true
   /**
    * It is older than the last restore of the group (rule R13). It is unknown which participants have acknowledged it since, and it may lack some
-   * branches. So it is kept, and participants receive it when they inquire.
+   * branches. So it is retained, and participants receive it when they inquire.
    */
   readonly restored?: true
   /** It is older than the last restore, but so young that the outcome was sent again to all. */
@@ -48,13 +48,13 @@ export interface StoredRecord extends DecisionRecord {
 }
 
 /**
- * Epochs that an abort is kept beyond the horizon, from form 2 on. Participants sweep their old rows as soon as the horizon moves. The record shows
+ * Epochs that an abort is retained beyond the horizon, from form 2 on. Participants sweep their old rows as soon as the horizon moves. The record shows
  * then whether one has committed the transaction by hand (rule R16).
  */
 export const epochsForSweeps = 2
 
-/** From this form on a record is kept for the whole retention after its decision, and as long as a participant may hold a branch of it. */
-const keptForHolders = 2
+/** From this form on a record is retained for the whole retention after its decision, and as long as a participant may hold a branch of it. */
+const holderRetentionForm = 2
 
 /** Digits of the largest epoch and of the largest index, since keys are compared as texts. */
 const [epochDigits, indexDigits] = [10, 16]
@@ -81,9 +81,9 @@ export function upToEpoch(
   prefix: string,
   upTo: Epoch,
   limit: number,
-): readonly (readonly [place: string, value: Uint8Array])[] {
+): readonly (readonly [key: string, value: Uint8Array])[] {
   const end = byEpoch(prefix, upTo + 1)
-  return space.list(prefix, limit).filter(([place]) => place < end)
+  return space.list(prefix, limit).filter(([key]) => key < end)
 }
 
 function positionOf(index: LogIndex): string {
@@ -98,7 +98,8 @@ function unsettledKey(index: LogIndex): string {
 function indexKeysOf(record: StoredRecord): readonly string[] {
   const { id, index, settled, hazards, restored = false, under = [] } = record
   const position = positionOf(index)
-  const keys = settled || restored ? [] : [...under.map((place) => underPrefix(place) + position), unsettledKey(index)]
+  const keys =
+    settled || restored ? [] : [...under.map((leaseKey) => underPrefix(leaseKey) + position), unsettledKey(index)]
   if (hazards.some(isOpen)) keys.push(`${hazardousPrefix}${id}`)
   if (isForgettable(record)) keys.push(byEpoch(forgettablePrefix, lastEpochOf(record)) + position)
   return keys
@@ -106,47 +107,47 @@ function indexKeysOf(record: StoredRecord): readonly string[] {
 
 /** The epoch that the horizon has to pass before the record may be deleted. */
 function lastEpochOf({ id, form = firstFormat, epoch = parseId(id).epoch, outcome }: StoredRecord): number {
-  return form >= keptForHolders && outcome === 'aborted' ? epoch + epochsForSweeps : epoch
+  return form >= holderRetentionForm && outcome === 'aborted' ? epoch + epochsForSweeps : epoch
 }
 
 /**
  * Whether a record may be deleted once the horizon has passed its epoch (rule R11).
  * A participant that holds a committed branch would roll it back after the answer `expired`. With a hazard it may return only after an operator has
- * resolved that, so the record is kept until the branch has ended. An aborted branch may be rolled back, but the record shows whether a person has
+ * resolved that, so the record is retained until the branch has ended. An aborted branch may be rolled back, but the record shows whether a person has
  * committed it by hand.
  */
 function isForgettable(record: StoredRecord): boolean {
   const { form = firstFormat, outcome, settled, hazards, ended = [], heard = false, awaited = false } = record
   if (hazards.some(isOpen)) return false
   if (record.restored) return false
-  if (form < keptForHolders)
+  if (form < holderRetentionForm)
     return outcome === 'aborted' || (settled && !hazards.some(({ kind }) => kind === 'never-acknowledged'))
   if (outcome === 'aborted' && awaited) return settled
   if (outcome === 'aborted') return settled || heard || !record.branches.some((branch) => isHolder(record, branch))
   return settled && hazards.every(({ participant }) => ended.includes(participant))
 }
 
-/** Whether a record is kept until a participant's branch, which had a hazard, has ended as it should, or never will. */
+/** Whether a record is retained until a participant's branch, which had a hazard, has ended as it should, or never will. */
 export function isEndAwaited({ outcome, hazards, ended = [] }: StoredRecord, participant: ParticipantName): boolean {
   const isHazardous = hazards.some((hazard) => hazard.participant === participant)
   return outcome === 'committed' && isHazardous && !ended.includes(participant)
 }
 
 /** Stores a record, and returns it in the form of the group's format. `before` is the record that it replaces. */
-export function putRecord(space: StateSpace, given: StoredRecord, before?: StoredRecord): StoredRecord {
-  const record = formatOf(space) < keptForHolders ? given : { ...given, form: keptForHolders }
-  const places = indexKeysOf(record)
+export function putRecord(space: StateSpace, input: StoredRecord, before?: StoredRecord): StoredRecord {
+  const record = formatOf(space) < holderRetentionForm ? input : { ...input, form: holderRetentionForm }
+  const keys = indexKeysOf(record)
   const earlier = before === undefined ? [] : indexKeysOf(before)
   stored.put(space, record, record.id)
-  for (const place of earlier) if (!places.includes(place)) space.delete(place)
-  for (const place of places) if (!earlier.includes(place)) indexed.put(space, record.id, place)
+  for (const key of earlier) if (!keys.includes(key)) space.delete(key)
+  for (const key of keys) if (!earlier.includes(key)) indexed.put(space, record.id, key)
   return record
 }
 
 /** Deletes a record and its index entries. */
 export function dropRecord(space: StateSpace, record: StoredRecord): void {
   stored.delete(space, record.id)
-  for (const place of indexKeysOf(record)) space.delete(place)
+  for (const key of indexKeysOf(record)) space.delete(key)
 }
 
 /** The record of an id, if there is one. */
@@ -163,10 +164,10 @@ export function isRecordOf({ digest, branches, outcome }: DecisionRecord, list: 
   return digest === list || (branches.length === 0 && outcome === 'aborted')
 }
 
-function readIndexed(space: ReadableSpace, place: string, value: Uint8Array): StoredRecord {
+function readIndexed(space: ReadableSpace, key: string, value: Uint8Array): StoredRecord {
   const id = unpack<TransactionId>(value)
   const record = recordOf(space, id)
-  if (record === undefined) throw new Error(`Broken invariant: ${place} names ${id}, which has no record.`)
+  if (record === undefined) throw new Error(`Broken invariant: ${key} names ${id}, which has no record.`)
   return record
 }
 
@@ -177,23 +178,23 @@ export function unsettled(
   after?: string,
 ): { readonly records: readonly StoredRecord[]; readonly last: string | undefined } {
   const entries = space.list(unsettledPrefix, limit, after)
-  return { records: entries.map(([place, value]) => readIndexed(space, place, value)), last: entries.at(-1)?.[0] }
+  return { records: entries.map(([key, value]) => readIndexed(space, key, value)), last: entries.at(-1)?.[0] }
 }
 
 /** The record of this entry, if it is unsettled. */
 export function unsettledAt(space: ReadableSpace, index: LogIndex): StoredRecord | undefined {
-  const place = unsettledKey(index)
-  const id = space.get(place)
-  return id === undefined ? undefined : readIndexed(space, place, id)
+  const key = unsettledKey(index)
+  const id = space.get(key)
+  return id === undefined ? undefined : readIndexed(space, key, id)
 }
 
-function underPrefix(place: Key): string {
-  return `under/${place} `
+function underPrefix(key: Key): string {
+  return `under/${key} `
 }
 
 /** The oldest unsettled record that was committed under a key. */
-export function unsettledUnder(space: ReadableSpace, place: Key): StoredRecord | undefined {
-  const [first] = space.list(underPrefix(place), 1)
+export function unsettledUnder(space: ReadableSpace, key: Key): StoredRecord | undefined {
+  const [first] = space.list(underPrefix(key), 1)
   return first && readIndexed(space, ...first)
 }
 
@@ -204,9 +205,9 @@ export function unsettledCount(space: ReadableSpace, limit: number): number {
 
 /** Records with an open hazard, at most `limit` of them. */
 export function hazardous(space: ReadableSpace, limit: number): readonly StoredRecord[] {
-  return space.list(hazardousPrefix, limit).map(([place]) => {
-    const record = recordOf(space, place.slice(hazardousPrefix.length) as TransactionId)
-    if (record === undefined) throw new Error(`Broken invariant: ${place} has no record.`)
+  return space.list(hazardousPrefix, limit).map(([key]) => {
+    const record = recordOf(space, key.slice(hazardousPrefix.length) as TransactionId)
+    if (record === undefined) throw new Error(`Broken invariant: ${key} has no record.`)
     return record
   })
 }
@@ -218,7 +219,7 @@ export function hazardousCount(space: ReadableSpace, limit: number): number {
 
 /** Records up to an epoch that may be deleted, those of the oldest epochs first. */
 export function forgettable(space: ReadableSpace, upTo: Epoch, limit: number): readonly StoredRecord[] {
-  return upToEpoch(space, forgettablePrefix, upTo, limit).map(([place, value]) => readIndexed(space, place, value))
+  return upToEpoch(space, forgettablePrefix, upTo, limit).map(([key, value]) => readIndexed(space, key, value))
 }
 
 /** Whether a record waits until the horizon has passed it. */

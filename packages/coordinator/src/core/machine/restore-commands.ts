@@ -6,7 +6,7 @@ import { putRecord, recordOf, type StoredRecord, unsettled } from './records.ts'
 import { epochOf, isUnaccounted, skipToEpoch } from './retention.ts'
 import { type ReadableSpace, StoredValue } from './stored-value.ts'
 
-/** The decisions in the old log of a restored group, which may not have been committed. Each is kept until its transaction has an outcome. */
+/** The decisions in the old log of a restored group, which may not have been committed. Each is retained until its transaction has an outcome. */
 export const logTailOutcomes: StoredValue<Outcome, [TransactionId]> = new StoredValue((id) => `later/${id}`)
 
 /** Records that are read at a time. */
@@ -44,11 +44,11 @@ export function restore(
  */
 export function recover(space: StateSpace, index: LogIndex, decision: Decision): StoredRecord | undefined {
   const { id, actor, outcome } = decision
-  const standing = recordOf(space, id)
+  const existing = recordOf(space, id)
   const reporter = outcome === 'committed' && actor.kind === 'holder' ? actor.participant : undefined
-  if (standing !== undefined) {
-    if (reporter === undefined || !isRowNews(standing, reporter)) return standing
-    return putRecord(space, { ...standing, ended: [...(standing.ended ?? []), reporter] }, standing)
+  if (existing !== undefined) {
+    if (reporter === undefined || !isNewRow(existing, reporter)) return existing
+    return putRecord(space, { ...existing, ended: [...(existing.ended ?? []), reporter] }, existing)
   }
   if (!isUnaccounted(space, id)) return undefined
   if (logTailOutcomes.get(space, id) !== undefined) logTailOutcomes.delete(space, id)
@@ -57,7 +57,7 @@ export function recover(space: StateSpace, index: LogIndex, decision: Decision):
 }
 
 /** Whether it is not recorded yet that a participant has a committed row. */
-export function isRowNews(record: StoredRecord | undefined, participant: ParticipantName): boolean {
+export function isNewRow(record: StoredRecord | undefined, participant: ParticipantName): boolean {
   if (record === undefined) return true
   return record.restored === true && record.outcome === 'committed' && !record.ended?.includes(participant)
 }
@@ -66,5 +66,5 @@ export function isRowNews(record: StoredRecord | undefined, participant: Partici
 export function mayLackRow(space: ReadableSpace, record: StoredRecord, participant: ParticipantName): boolean {
   const { id, outcome, settled, restored, retold } = record
   if (outcome !== 'committed' || !isUnaccounted(space, id)) return false
-  return restored ? !isRowNews(record, participant) : settled && !retold
+  return restored ? !isNewRow(record, participant) : settled && !retold
 }

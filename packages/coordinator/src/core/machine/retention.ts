@@ -13,7 +13,7 @@ import { type ReadableSpace, StoredValue } from './stored-value.ts'
 export const maxForgottenPerEntry = 512
 
 /**
- * How many epochs old an id may be when its transaction is decided, so that the record is kept by the epoch of the id. This covers nearly all
+ * How many epochs old an id may be when its transaction is decided, so that the record is retained by the epoch of the id. This covers nearly all
  * transactions, and participants can delete their rows with the first sweep that includes them.
  */
 export const epochsOfFreshIds = 1
@@ -41,10 +41,10 @@ export function horizonOf(space: ReadableSpace): Epoch {
 }
 
 /**
- * The epoch from which on every decision is still recorded, however old its id was. From format 2 on a record is kept by the epoch of its decision,
+ * The epoch from which on every decision is still recorded, however old its id was. From format 2 on a record is retained by the epoch of its decision,
  * or by that of an id which was new then. Earlier formats do not guarantee this.
  */
-export function keptSince(space: ReadableSpace): { readonly keptSince?: Epoch } {
+export function retainedSinceField(space: ReadableSpace): { readonly keptSince?: Epoch } {
   return formatOf(space) < 2 ? {} : { keptSince: (horizonOf(space) + epochsOfFreshIds + 1) as Epoch }
 }
 
@@ -59,10 +59,10 @@ export function advance(space: StateSpace, keptEpochs: number): void {
 
 /**
  * Lets a restored group continue in a later epoch, with all earlier ones at or below the horizon (rule R13). No more records are deleted before the
- * epoch `keptUntil`, so that they are kept as long as without the skip.
+ * epoch `retainUntil`, so that they are retained as long as without the skip.
  */
-export function skipToEpoch(space: StateSpace, epoch: Epoch, keptUntil: Epoch): void {
-  storedSkip.put(space, { horizon: forgettingFrom(space), until: keptUntil })
+export function skipToEpoch(space: StateSpace, epoch: Epoch, retainUntil: Epoch): void {
+  storedSkip.put(space, { horizon: forgettingFrom(space), until: retainUntil })
   storedEpoch.put(space, epoch)
   storedHorizon.put(space, (epoch - 1) as Epoch)
   restoreEpoch.put(space, epoch)

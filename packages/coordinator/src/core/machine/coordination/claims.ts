@@ -34,7 +34,7 @@ export interface Session {
   /** The client's inbox, where probes are sent. */
   readonly inbox: string
   readonly ttlMs: number
-  /** The owner's process, for people. */
+  /** The owner's process, for display. */
   readonly process?: string
   /** The number of its last request, and the results. */
   readonly last: number
@@ -51,7 +51,7 @@ export interface Claim {
   readonly process?: string
   /** How many claims may hold the key at a time, as set by the first claim. */
   readonly permits: number
-  /** When it was made, by the leader's clock, for people. */
+  /** When it was made, by the leader's clock, for display. */
   readonly atMs: number
   readonly value?: Payload
   /** It may be ended as soon as its client is disconnected. */
@@ -72,15 +72,15 @@ const sessionPrefix = 'session/'
 const storedSessions = new StoredValue<Session, [Revision]>((session) => `${sessionPrefix}${revisionText(session)}`)
 
 const storedClaims = new StoredValue<Claim, [Key, Revision]>(
-  (place, token) => `${claimPrefix(place)}${revisionText(token)}`,
+  (key, token) => `${claimPrefix(key)}${revisionText(token)}`,
 )
 
 /** The keys of each session's claims, by session and token. */
-const storedOwn = new StoredValue<Key, [Revision, Revision]>(
-  (session, token) => `${ownPrefix(session)}${revisionText(token)}`,
+const storedSessionClaims = new StoredValue<Key, [Revision, Revision]>(
+  (session, token) => `${sessionClaimsPrefix(session)}${revisionText(token)}`,
 )
 
-const storedQueues = new StoredValue<Queue, [Key]>((place) => `queue/${place}`)
+const storedQueues = new StoredValue<Queue, [Key]>((key) => `queue/${key}`)
 
 const storedCounts = new StoredValue<Counts>(() => 'coordination/counts')
 
@@ -122,11 +122,11 @@ function countSession(space: StateSpace, owner: OwnerName, more: 1 | -1): void {
 }
 
 /** The space cannot be part of a name, so the prefix matches no other key. */
-function claimPrefix(place: Key): string {
-  return `claim/${place} `
+function claimPrefix(key: Key): string {
+  return `claim/${key} `
 }
 
-function ownPrefix(session: Revision): string {
+function sessionClaimsPrefix(session: Revision): string {
   return `own/${revisionText(session)}/`
 }
 
@@ -135,39 +135,40 @@ export function sessionOf(space: ReadableSpace, session: Revision): Session | un
 }
 
 /** All sessions, for a new leader. */
-export function sessionsIn(space: ReadableSpace): readonly (readonly [session: Revision, of: Session])[] {
+export function sessionsIn(space: ReadableSpace): readonly (readonly [session: Revision, state: Session])[] {
   return space
     .list(sessionPrefix, maxSessions)
     .map(([key, value]) => [Number(key.slice(sessionPrefix.length)) as Revision, unpack<Session>(value)])
 }
 
 /** All claims of a session: their keys and tokens. */
-export function ownClaims(space: ReadableSpace, session: Revision): readonly Released[] {
-  const prefix = ownPrefix(session)
-  return space
-    .list(prefix, maxClaimsOfSession)
-    .map(([key, value]) => ({ place: unpack<Key>(value), token: Number(key.slice(prefix.length)) as Revision }))
+export function claimsOfSession(space: ReadableSpace, session: Revision): readonly Released[] {
+  const prefix = sessionClaimsPrefix(session)
+  return space.list(prefix, maxClaimsOfSession).map(([storedKey, value]) => ({
+    place: unpack<Key>(value),
+    token: Number(storedKey.slice(prefix.length)) as Revision,
+  }))
 }
 
-export function claimOf(space: ReadableSpace, place: Key, token: Revision): Claim | undefined {
-  return storedClaims.get(space, place, token)
+export function claimOf(space: ReadableSpace, key: Key, token: Revision): Claim | undefined {
+  return storedClaims.get(space, key, token)
 }
 
 /** The queue of a key, from its beginning. */
-export function claimsOf(space: ReadableSpace, place: Key, limit: number = maxClaimsOfPlace): readonly Claim[] {
-  return space.list(claimPrefix(place), limit).map(([, value]) => unpack<Claim>(value))
+export function claimsOf(space: ReadableSpace, key: Key, limit: number = maxClaimsOfPlace): readonly Claim[] {
+  return space.list(claimPrefix(key), limit).map(([, value]) => unpack<Claim>(value))
 }
 
 /** The claims that hold a key: as many from the beginning of its queue as the first one permits (rule R19). */
-export function holdersOf(space: ReadableSpace, place: Key): readonly Claim[] {
-  const [first] = claimsOf(space, place, 1)
+export function holdersOf(space: ReadableSpace, key: Key): readonly Claim[] {
+  const [first] = claimsOf(space, key, 1)
   if (first === undefined || first.permits === 1) return first === undefined ? [] : [first]
-  return claimsOf(space, place, first.permits)
+  return claimsOf(space, key, first.permits)
 }
 
 /** Grows with each change of the queue; 0 when it is empty. */
-export function versionOf(space: ReadableSpace, place: Key): Revision {
-  return queueOf(space, place).version
+export function versionOf(space: ReadableSpace, key: Key): Revision {
+  return queueOf(space, key).version
 }
 
 /** Keys of a kind with claims, from behind `after`. */
@@ -189,8 +190,8 @@ export function createSession(
   return session
 }
 
-export function putSession(space: StateSpace, session: Revision, of: Session): void {
-  storedSessions.put(space, of, session)
+export function putSession(space: StateSpace, session: Revision, state: Session): void {
+  storedSessions.put(space, state, session)
 }
 
 /** The result of one operation on a claim. */
@@ -207,36 +208,36 @@ export type SessionWithId = Session & { readonly id: Revision }
 export function applyClaimOperation(
   space: StateSpace,
   session: SessionWithId,
-  deed: Exclude<SessionOperation, { kind: 'set' }>,
+  operation: Exclude<SessionOperation, { kind: 'set' }>,
   clockUs: number,
 ): ClaimResult {
-  const { place } = deed
-  if (deed.kind === 'claim') {
+  const { place: key } = operation
+  if (operation.kind === 'claim') {
     if (session.claims >= maxClaimsOfSession)
       return { result: tooMany(`A client has at most ${maxClaimsOfSession} claims (fixed)`) }
-    const result = claim(space, session, deed, clockUs)
+    const result = claim(space, session, operation, clockUs)
     return result.token === undefined ? { result } : { result, more: 1 }
   }
-  const standing = claimOf(space, place, deed.token)
-  if (standing?.session !== session.id) return { result: {} }
-  if (deed.kind === 'release') {
-    remove(space, place, deed.token, session.id, clockUs)
+  const existing = claimOf(space, key, operation.token)
+  if (existing?.session !== session.id) return { result: {} }
+  if (operation.kind === 'release') {
+    remove(space, key, operation.token, session.id, clockUs)
     return { result: {}, more: -1 }
   }
-  const more = deed.value.length - bytesOf(standing)
-  if (hasTooManyBytes(space, place, more)) return { result: tooManyBytes(place) }
-  storedClaims.put(space, { ...standing, value: deed.value }, place, deed.token)
-  queueChanged(space, place, { claims: 0, bytes: more }, clockUs)
+  const more = operation.value.length - bytesOf(existing)
+  if (hasTooManyBytes(space, key, more)) return { result: tooManyBytes(key) }
+  storedClaims.put(space, { ...existing, value: operation.value }, key, operation.token)
+  queueChanged(space, key, { claims: 0, bytes: more }, clockUs)
   return { result: {}, more: 0 }
 }
 
-function hasTooManyBytes(space: ReadableSpace, place: Key, more: number): boolean {
+function hasTooManyBytes(space: ReadableSpace, key: Key, more: number): boolean {
   if (more <= 0) return false
-  return queueOf(space, place).bytes + more > maxPlaceBytes || countsOf(space).bytes + more > maxValueBytes
+  return queueOf(space, key).bytes + more > maxPlaceBytes || countsOf(space).bytes + more > maxValueBytes
 }
 
-function tooManyBytes(place: Key): SessionResult {
-  const { kind, name } = parseKey(place)
+function tooManyBytes(key: Key): SessionResult {
+  const { kind, name } = parseKey(key)
   const message = `All that the claims of the ${kind} ${name} say has at most ${maxPlaceBytes} bytes, and those of a group ${maxValueBytes} (fixed): say less, and where the rest is.`
   return { refused: { code: 'overloaded', message } }
 }
@@ -245,60 +246,60 @@ function bytesOf({ value }: Pick<Claim, 'value'>): number {
   return value?.length ?? 0
 }
 
-function tooMany(what: string): SessionResult {
-  return { refused: { code: 'overloaded', message: `${what}: release some first.` } }
+function tooMany(limit: string): SessionResult {
+  return { refused: { code: 'overloaded', message: `${limit}: release some first.` } }
 }
 
 function claim(
   space: StateSpace,
   { id, owner, process }: SessionWithId,
-  { place, permits, value, quick }: Extract<SessionOperation, { kind: 'claim' }>,
+  { place: key, permits, value, quick }: Extract<SessionOperation, { kind: 'claim' }>,
   clockUs: number,
 ): SessionResult {
-  const [first] = claimsOf(space, place, 1)
-  const { kind, name } = parseKey(place)
+  const [first] = claimsOf(space, key, 1)
+  const { kind, name } = parseKey(key)
   if (first !== undefined && first.permits !== permits) {
     const message = `The ${kind} ${name} has ${first.permits} permits as long as somebody claims it, and ${permits} were asked for: give all who use it the same number.`
     return { refused: { code: 'other-permits', message } }
   }
-  const { claims } = queueOf(space, place)
+  const { claims } = queueOf(space, key)
   const more = value?.length ?? 0
   if (claims >= maxClaimsOfPlace) return tooMany(`The ${kind} ${name} has ${claims} claims, as many as it may (fixed)`)
-  if (hasTooManyBytes(space, place, more)) return tooManyBytes(place)
-  const token = queueChanged(space, place, { claims: 1, bytes: more }, clockUs)
-  const made: Claim = {
+  if (hasTooManyBytes(space, key, more)) return tooManyBytes(key)
+  const token = queueChanged(space, key, { claims: 1, bytes: more }, clockUs)
+  const newClaim: Claim = {
     ...{ token, session: id, owner, permits, atMs: Math.round(clockUs / 1_000) },
     ...(process && { process }),
     ...(value && { value }),
     ...(quick && { quick }),
   }
-  storedClaims.put(space, made, place, token)
-  storedOwn.put(space, place, id, token)
+  storedClaims.put(space, newClaim, key, token)
+  storedSessionClaims.put(space, key, id, token)
   // A claim that holds its key continues to do so, so a late copy of this reply is true as well.
-  const holds = claims < permits && (permits > 1 || unsettledUnder(space, place) === undefined)
+  const holds = claims < permits && (permits > 1 || unsettledUnder(space, key) === undefined)
   return { token, ...(holds && { holds }) }
 }
 
-function queueOf(space: ReadableSpace, place: Key): Queue {
-  return storedQueues.get(space, place) ?? { claims: 0, bytes: 0, version: 0 as Revision }
+function queueOf(space: ReadableSpace, key: Key): Queue {
+  return storedQueues.get(space, key) ?? { claims: 0, bytes: 0, version: 0 as Revision }
 }
 
 /** Updates the queue of a key after a change. `more` is what it has gained. */
-function queueChanged(space: StateSpace, place: Key, more: Pick<Queue, 'claims' | 'bytes'>, clockUs: number): Revision {
+function queueChanged(space: StateSpace, key: Key, more: Pick<Queue, 'claims' | 'bytes'>, clockUs: number): Revision {
   const version = nextRevision(space, clockUs)
   count(space, more)
-  const before = queueOf(space, place)
+  const before = queueOf(space, key)
   const [claims, bytes] = [before.claims + more.claims, before.bytes + more.bytes]
-  if (claims === 0) storedQueues.delete(space, place)
-  else storedQueues.put(space, { claims, bytes, version }, place)
+  if (claims === 0) storedQueues.delete(space, key)
+  else storedQueues.put(space, { claims, bytes, version }, key)
   return version
 }
 
-function remove(space: StateSpace, place: Key, token: Revision, session: Revision, clockUs: number): void {
-  const claim = claimOf(space, place, token)
-  storedClaims.delete(space, place, token)
-  storedOwn.delete(space, session, token)
-  queueChanged(space, place, { claims: -1, bytes: claim === undefined ? 0 : -bytesOf(claim) }, clockUs)
+function remove(space: StateSpace, key: Key, token: Revision, session: Revision, clockUs: number): void {
+  const claim = claimOf(space, key, token)
+  storedClaims.delete(space, key, token)
+  storedSessionClaims.delete(space, session, token)
+  queueChanged(space, key, { claims: -1, bytes: claim === undefined ? 0 : -bytesOf(claim) }, clockUs)
 }
 
 /** Ends all sessions of a group that was restored, since it is unknown what their clients have done since the backup (rule R13). */
@@ -320,13 +321,13 @@ export function endSessions(
   clockUs: number,
 ): readonly Key[] {
   const changed = new Set<Key>()
-  for (const { place, token } of claims) if (revokeClaim(space, place, token, clockUs)) changed.add(place)
+  for (const { place: key, token } of claims) if (revokeClaim(space, key, token, clockUs)) changed.add(key)
   for (const id of sessions) {
     const session = sessionOf(space, id)
     if (session === undefined) continue
-    for (const { place, token } of ownClaims(space, id)) {
-      remove(space, place, token, id, clockUs)
-      changed.add(place)
+    for (const { place: key, token } of claimsOfSession(space, id)) {
+      remove(space, key, token, id, clockUs)
+      changed.add(key)
     }
     storedSessions.delete(space, id)
     countSession(space, session.owner, -1)
@@ -335,11 +336,11 @@ export function endSessions(
 }
 
 /** Ends one claim of any session. */
-export function revokeClaim(space: StateSpace, place: Key, token: Revision, clockUs: number): boolean {
-  const claimed = claimOf(space, place, token)
+export function revokeClaim(space: StateSpace, key: Key, token: Revision, clockUs: number): boolean {
+  const claimed = claimOf(space, key, token)
   const session = claimed && sessionOf(space, claimed.session)
   if (claimed === undefined || session === undefined) return false
-  remove(space, place, token, claimed.session, clockUs)
+  remove(space, key, token, claimed.session, clockUs)
   putSession(space, claimed.session, { ...session, claims: session.claims - 1 })
   return true
 }

@@ -15,41 +15,41 @@ import { type Change, maxSettings, maxSettingsBytes, settingAt, totalsWith } fro
 /** Why a transaction of this owner cannot commit: its first log operation whose condition is false (rule R20). Undefined when all are true. */
 export function failedCondition(
   space: ReadableSpace,
-  steps: readonly LogOperation[],
+  logOperations: readonly LogOperation[],
   owner: OwnerName,
 ): Reason | undefined {
-  for (const step of steps) {
-    if (step.kind !== 'hold') continue
-    const holder = holderOf(space, step)
-    if (holder === undefined) return leaseLost(step.place)
-    if (holder !== owner) return leaseOfAnother(step.place, holder)
+  for (const operation of logOperations) {
+    if (operation.kind !== 'hold') continue
+    const holder = holderOf(space, operation)
+    if (holder === undefined) return leaseLost(operation.place)
+    if (holder !== owner) return leaseOfAnother(operation.place, holder)
   }
-  return invalidChange(space, steps)
+  return invalidChange(space, logOperations)
 }
 
 /** Why settings cannot be changed: they have other revisions than expected, or there are too many. */
-export function invalidChange(space: ReadableSpace, steps: readonly LogOperation[]): Reason | undefined {
-  for (const step of steps) {
-    if (step.kind === 'expect' && (settingAt(space, step.place)?.revision ?? 0) !== step.revision)
-      return settingChanged(step.place)
+export function invalidChange(space: ReadableSpace, logOperations: readonly LogOperation[]): Reason | undefined {
+  for (const operation of logOperations) {
+    if (operation.kind === 'expect' && (settingAt(space, operation.place)?.revision ?? 0) !== operation.revision)
+      return settingChanged(operation.place)
   }
-  const { settings, bytes } = totalsWith(space, changesOf(steps))
+  const { settings, bytes } = totalsWith(space, changesOf(logOperations))
   return settings > maxSettings || bytes > maxSettingsBytes ? tooMuch : undefined
 }
 
 /** The owner of the claim, if it holds the key. */
 function holderOf(
   space: ReadableSpace,
-  { place, token }: Extract<LogOperation, { kind: 'hold' }>,
+  { place: key, token }: Extract<LogOperation, { kind: 'hold' }>,
 ): OwnerName | undefined {
-  const claim = claimOf(space, place, token)
-  const isHeld = holdersOf(space, place).some((holder) => holder.token === token)
+  const claim = claimOf(space, key, token)
+  const isHeld = holdersOf(space, key).some((holder) => holder.token === token)
   return claim !== undefined && isHeld ? sessionOf(space, claim.session)?.owner : undefined
 }
 
 /** The log operations of a single change of a setting. */
 export function operationsOfChange({
-  place,
+  place: key,
   value,
   expect,
 }: {
@@ -57,39 +57,39 @@ export function operationsOfChange({
   readonly value?: Payload
   readonly expect?: Revision
 }): readonly LogOperation[] {
-  const changed: LogOperation = value === undefined ? { kind: 'drop', place } : { kind: 'put', place, value }
-  return expect === undefined ? [changed] : [{ kind: 'expect', place, revision: expect }, changed]
+  const changed: LogOperation = value === undefined ? { kind: 'drop', place: key } : { kind: 'put', place: key, value }
+  return expect === undefined ? [changed] : [{ kind: 'expect', place: key, revision: expect }, changed]
 }
 
 /** The changes in log operations, the last one of each key. */
-export function changesOf(steps: readonly LogOperation[]): readonly Change[] {
+export function changesOf(logOperations: readonly LogOperation[]): readonly Change[] {
   const changes = new Map<Key, Change>()
-  for (const step of steps) {
-    if (step.kind === 'put') changes.set(step.place, { place: step.place, value: step.value })
-    if (step.kind === 'drop') changes.set(step.place, { place: step.place, value: undefined })
+  for (const operation of logOperations) {
+    if (operation.kind === 'put') changes.set(operation.place, { key: operation.place, value: operation.value })
+    if (operation.kind === 'drop') changes.set(operation.place, { key: operation.place, value: undefined })
   }
   return [...changes.values()]
 }
 
 /** The keys whose next holder has to see what is committed under them (rule R21). */
-export function leasesOf(steps: readonly LogOperation[]): readonly Key[] {
-  return [...new Set(steps.flatMap((step) => (step.kind === 'hold' ? [step.place] : [])))]
+export function leasesOf(logOperations: readonly LogOperation[]): readonly Key[] {
+  return [...new Set(logOperations.flatMap((operation) => (operation.kind === 'hold' ? [operation.place] : [])))]
 }
 
-function leaseLost(place: Key): Reason {
-  const { kind, name } = parseKey(place)
+function leaseLost(key: Key): Reason {
+  const { kind, name } = parseKey(key)
   const message = `The ${kind} ${name} was not held any more when the transaction was to be committed: the group had heard nothing of its holder for too long, or somebody ended its claim. Claim it again, and look at what the next holder has done.`
   return { code: reasonCodes.leaseLost, message, retryable: false }
 }
 
-function leaseOfAnother(place: Key, holder: OwnerName): Reason {
-  const { kind, name } = parseKey(place)
+function leaseOfAnother(key: Key, holder: OwnerName): Reason {
+  const { kind, name } = parseKey(key)
   const message = `The ${kind} ${name} is held by ${holder}, and only transactions of ${holder} can stand under it: begin this one with a client of that owner.`
   return { code: reasonCodes.leaseLost, message, retryable: false }
 }
 
-function settingChanged(place: Key): Reason {
-  const { name } = parseKey(place)
+function settingChanged(key: Key): Reason {
+  const { name } = parseKey(key)
   const message = `The setting ${name} was changed after it was read, or is not as it was expected to be. Read it again.`
   return { code: reasonCodes.settingChanged, message, retryable: true }
 }

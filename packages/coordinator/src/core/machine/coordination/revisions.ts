@@ -4,10 +4,7 @@ import { type ReadableSpace, StoredValue } from '../stored-value.ts'
 
 const stored = new StoredValue<number>(() => 'coordination/mark')
 
-/**
- * The latest clock that is accepted, in microseconds since the Unix epoch: the year 2100. A wrong clock could otherwise use up the revisions of
- * centuries.
- */
+/** The latest clock that is accepted, in microseconds since the Unix epoch: the year 2100. A wrong clock could otherwise use up the revisions of centuries. */
 const latestUs = 4_102_444_800_000_000
 
 /** Digits of the largest revision, since keys are compared as texts. */

@@ -18,7 +18,7 @@ export function applyRequest(
   space: StateSpace,
   id: Revision,
   n: number,
-  deeds: readonly SessionOperation[],
+  operations: readonly SessionOperation[],
   clockUs: number,
 ): AppliedRequest {
   const session = sessionOf(space, id)
@@ -30,24 +30,24 @@ export function applyRequest(
   const changed = new Set<Key>()
   const done: SessionResult[] = []
   let { claims } = session
-  for (const deed of deeds) {
-    const { result, more } = perform(space, { ...session, id, claims }, deed, clockUs)
+  for (const operation of operations) {
+    const { result, more } = perform(space, { ...session, id, claims }, operation, clockUs)
     done.push(result)
     if (more === undefined) continue
     claims += more
-    changed.add(deed.place)
+    changed.add(operation.place)
   }
   putSession(space, id, { ...session, last: n, done, claims })
   return { kind: 'done', done, changed: [...changed] }
 }
 
-function perform(space: StateSpace, session: SessionWithId, deed: SessionOperation, clockUs: number): ClaimResult {
-  if (deed.kind !== 'set') return applyClaimOperation(space, session, deed, clockUs)
-  const steps = operationsOfChange(deed)
-  const why = invalidChange(space, steps)
+function perform(space: StateSpace, session: SessionWithId, operation: SessionOperation, clockUs: number): ClaimResult {
+  if (operation.kind !== 'set') return applyClaimOperation(space, session, operation, clockUs)
+  const logOperations = operationsOfChange(operation)
+  const why = invalidChange(space, logOperations)
   if (why !== undefined) return { result: { refused: { code: why.code, message: why.message } } }
   const revision = nextRevision(space, clockUs)
-  const changed = deed.order && { ...deed.order, as: session.owner, atMs: Math.round(clockUs / 1000) }
-  changeSettings(space, changesOf(steps), revision, changed)
+  const changed = operation.order && { ...operation.order, as: session.owner, atMs: Math.round(clockUs / 1000) }
+  changeSettings(space, changesOf(logOperations), revision, changed)
   return { result: { revision }, more: 0 }
 }

@@ -6,7 +6,7 @@ import { type ReadableSpace, StoredValue } from '../stored-value.ts'
 export interface Setting {
   readonly value: Payload
   readonly revision: Revision
-  /** Who has changed it, and why, if that is known. Nothing depends on it, and replicas of earlier releases do not store it. */
+  /** The author of the change and the reason, if that is known. Nothing depends on it, and replicas of earlier releases do not store it. */
   readonly changed?: Resolution
 }
 
@@ -23,12 +23,12 @@ interface Totals {
 
 const prefix = 'value/'
 
-const stored = new StoredValue<Setting, [Key]>((place) => `${prefix}${place}`)
+const stored = new StoredValue<Setting, [Key]>((key) => `${prefix}${key}`)
 
 const storedTotals = new StoredValue<Totals>(() => 'coordination/settings')
 
-export function settingAt(space: ReadableSpace, place: Key): Setting | undefined {
-  const found = stored.get(space, place)
+export function settingAt(space: ReadableSpace, key: Key): Setting | undefined {
+  const found = stored.get(space, key)
   return found && { ...found, value: new Uint8Array(found.value) as Payload }
 }
 
@@ -40,8 +40,8 @@ export function settingKeys(space: ReadableSpace, limit: number, after: Key | un
 /** The totals of a group after these changes. */
 export function totalsWith(space: ReadableSpace, changes: readonly Change[]): Totals {
   const totals = storedTotals.get(space) ?? { settings: 0, bytes: 0 }
-  return changes.reduce((sum, { place, value }) => {
-    const before = settingAt(space, place)?.value
+  return changes.reduce((sum, { key, value }) => {
+    const before = settingAt(space, key)?.value
     return {
       settings: sum.settings + (value === undefined ? 0 : 1) - (before === undefined ? 0 : 1),
       bytes: sum.bytes + (value?.length ?? 0) - (before?.length ?? 0),
@@ -51,11 +51,11 @@ export function totalsWith(space: ReadableSpace, changes: readonly Change[]): To
 
 /** A new value of a key, or its deletion. Each key occurs once. */
 export interface Change {
-  readonly place: Key
+  readonly key: Key
   readonly value: Payload | undefined
 }
 
-/** @param changed who makes these changes, and why */
+/** @param changed the author of these changes, and the reason */
 export function changeSettings(
   space: StateSpace,
   changes: readonly Change[],
@@ -63,8 +63,8 @@ export function changeSettings(
   changed?: Resolution,
 ): void {
   storedTotals.put(space, totalsWith(space, changes))
-  for (const { place, value } of changes) {
-    if (value === undefined) stored.delete(space, place)
-    else stored.put(space, { value, revision, ...(changed && { changed }) }, place)
+  for (const { key, value } of changes) {
+    if (value === undefined) stored.delete(space, key)
+    else stored.put(space, { value, revision, ...(changed && { changed }) }, key)
   }
 }
