@@ -1,6 +1,6 @@
 import { maxSteps } from '../../packages/client/src/core/log-operations.ts'
 import {
-  maxClaimsOfPlace,
+  maxClaimsOfKey,
   maxSessions,
   maxSessionsOfOwner,
   maxValueBytes,
@@ -9,7 +9,7 @@ import { maxSettings, maxSettingsBytes } from '../../packages/coordinator/src/co
 import {
   maxClaimsOfSession,
   maxPlaceBytes,
-  maxPlaceLength,
+  maxKeyNameLength,
   maxSettingBytes,
   maxStepsBytes,
 } from '../../packages/protocol/src/model/limits.ts'
@@ -19,14 +19,14 @@ import { cell, table } from './markdown.ts'
 /** Limits of locks, elections, services and settings, by the modules that declare them. */
 const limits: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'packages/protocol/src/model/limits.ts': {
-    maxPlaceLength,
+    maxKeyNameLength,
     maxSettingBytes,
     maxStepsBytes,
     maxPlaceBytes,
     maxClaimsOfSession,
   },
   'packages/coordinator/src/core/machine/coordination/claims.ts': {
-    maxClaimsOfPlace,
+    maxClaimsOfKey,
     maxValueBytes,
     maxSessions,
     maxSessionsOfOwner,

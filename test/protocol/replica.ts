@@ -186,14 +186,14 @@ class Leader {
         return
       }
       case 'resent':
-        if (this.#leading.commit !== undefined) this.#advance({ kind: 'woke' })
-        this.#deliver({ kind: 'woke', heldBack: [] })
+        if (this.#leading.commit !== undefined) this.#advance({ kind: 'timer' })
+        this.#deliver({ kind: 'timer', heldBack: [] })
         return
       case 'undecided':
         for (const { run, digest } of this.#leave()) this.#reply(run, digest, { kind: 'pending' })
         return
       case 'budgetSpent':
-        this.#advance({ kind: 'woke' }, budgetMs)
+        this.#advance({ kind: 'timer' }, budgetMs)
         return
     }
   }
@@ -202,7 +202,7 @@ class Leader {
     if (record.settled || this.#leading.delivery !== undefined) return
     this.#leading.delivery = newDelivery(record)
     if (results !== undefined) this.#leading.delivery.results = results
-    this.#deliver({ kind: 'woke', heldBack: [] })
+    this.#deliver({ kind: 'timer', heldBack: [] })
   }
 
   #requested({ run, message }: Request, confirmed: boolean): void {
@@ -240,11 +240,11 @@ class Leader {
       this.#leading.waiters.push(waiter)
     if (message.type === 'commit') {
       const { operations, steps = logOperationsOf(list, operations) } = message
-      const sealed = { list, digest, operations, steps }
-      this.#advance({ kind: 'asked', sealed, begunAtMs: 0, endsAtMs: budgetMs, trace: undefined })
+      const sealed = { list, digest, operations, logOperations: steps }
+      this.#advance({ kind: 'commitRequested', sealed, begunAtMs: 0, endsAtMs: budgetMs, trace: undefined })
     } else {
       const sealed = { list, digest, operations: undefined }
-      this.#advance({ kind: 'abortAsked', sealed, reason: message.reason, trace: undefined })
+      this.#advance({ kind: 'abortRequested', sealed, reason: message.reason, trace: undefined })
     }
   }
 
@@ -270,7 +270,7 @@ class Leader {
     this.#leading.commit ??= newCommit(id, parseId(id).mark === 'kept')
     const list = trustedList(participant, held)
     const holder = { participant, digest, token }
-    this.#advance({ kind: 'held', holder, list, endsAtMs: budgetMs, trace: undefined })
+    this.#advance({ kind: 'inquired', holder, list, endsAtMs: budgetMs, trace: undefined })
     return { id, digest, answer: 'pending' }
   }
 
@@ -297,10 +297,10 @@ class Leader {
         this.#sendPrepare(commit, effect)
         return
       case 'propose':
-        this.#propose(deciding(bare(effect.decision), commit.sealed?.steps))
+        this.#propose(deciding(bare(effect.decision), commit.sealed?.logOperations))
         this.#leading.results = commit.branches.map(({ results }) => results)
         // The rest of its state is in the proposal. From now on it only waits for the result of applying that entry.
-        this.#leading.commit = { ...newCommit(commit.id, commit.kept), stage: commit.stage }
+        this.#leading.commit = { ...newCommit(commit.id, commit.hasIdempotencyKey), stage: commit.stage }
         return
       case 'readOnly': {
         const waiters = this.#leave()
@@ -356,7 +356,7 @@ class Leader {
     const { record } = result
     this.begin(record, results)
     // The hazards of the record may have changed.
-    this.#deliver({ kind: 'marked', record })
+    this.#deliver({ kind: 'hazardsChanged', record })
     for (const waiter of waiters) this.#replyFromRecord(record, waiter)
   }
 
@@ -366,7 +366,7 @@ class Leader {
     const { digest, outcome } = delivery.record
     for (const effect of advanceDelivery(delivery, event, 0, timing)) {
       if (effect.kind === 'settled') this.#propose({ kind: 'settled', ids: [this.#id] })
-      else if (effect.kind === 'tell') {
+      else if (effect.kind === 'sendOutcome') {
         const { participant, instance, token } = effect
         const horizon = horizonOf(over(this.#replica.space))
         const named = token === undefined ? {} : { token }

@@ -481,7 +481,7 @@ class ClientShell {
       setRollbackOnly(branches, refusal)
       this.#giveUp()
     } else if (stage === 'committing' && resending !== undefined) {
-      const effects = advanceResending(resending, { kind: 'woke' }, budgetMs, 0, timing)
+      const effects = advanceResending(resending, { kind: 'timer' }, budgetMs, 0, timing)
       if (effects.some(({ kind }) => kind === 'giveUp')) {
         if (partial === undefined) this.#end('in doubt')
         else this.#conclude(partial)

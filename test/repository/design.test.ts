@@ -37,7 +37,7 @@ const citations = [
   ['membership-change.ts', 'proposeChange', 'dissertation, section 4.1'],
   ['membership-change.ts', 'isCaughtUp', 'dissertation, section 4.2.1'],
   ['election.ts', 'mayCampaign', 'dissertation, section 4.2.2, figure 4.6'],
-  ['compaction.ts', 'nextCompaction', 'paper, section 7'],
+  ['disk.ts', 'nextCompaction', 'paper, section 7'],
   ['snapshot-send.ts', 'startSnapshot', 'paper, section 7'],
   ['snapshot-receive.ts', 'receiveSnapshotChunk', 'paper, section 7, figure 13'],
   ['snapshot.ts', 'SnapshotHeader', 'paper, section 7'],

@@ -12,7 +12,7 @@ describe('a request', () => {
     const state = newResending(10_000)
     const sentAtMs: number[] = []
     for (let nowMs = 0; sentAtMs.length < 6; nowMs = resendWakeAtMs(state)) {
-      const effects = advance(state, sentAtMs.length === 0 ? 'begun' : 'woke', nowMs)
+      const effects = advance(state, sentAtMs.length === 0 ? 'begun' : 'timer', nowMs)
       expect(effects).toEqual([{ kind: 'send', hasNoResponders: false }])
       sentAtMs.push(nowMs)
     }
@@ -28,7 +28,7 @@ describe('a request', () => {
   test('is not sent before its time', () => {
     const state = newResending(10_000)
     advance(state, 'begun', 0)
-    expect(advance(state, 'woke', 99)).toEqual([])
+    expect(advance(state, 'timer', 99)).toEqual([])
   })
 
   test('is sent again soon after no responders, and given up if there are none for long', () => {
@@ -36,10 +36,10 @@ describe('a request', () => {
     advance(state, 'begun', 0)
     expect(advance(state, 'unreachable', 1)).toEqual([])
     expect(resendWakeAtMs(state)).toBe(11)
-    expect(advance(state, 'woke', 11)).toEqual([{ kind: 'send', hasNoResponders: true }])
+    expect(advance(state, 'timer', 11)).toEqual([{ kind: 'send', hasNoResponders: true }])
     expect(advance(state, 'unreachable', 12)).toEqual([])
     expect(resendWakeAtMs(state)).toBe(32)
-    expect(advance(state, 'woke', 32)).toEqual([{ kind: 'send', hasNoResponders: true }])
+    expect(advance(state, 'timer', 32)).toEqual([{ kind: 'send', hasNoResponders: true }])
     expect(advance(state, 'unreachable', 51)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
   })
 
@@ -48,11 +48,11 @@ describe('a request', () => {
     advance(state, 'begun', 0)
     advance(state, 'unreachable', 1)
     for (const nowMs of [11, 31]) {
-      advance(state, 'woke', nowMs)
+      advance(state, 'timer', nowMs)
       advance(state, 'unreachable', nowMs)
     }
     expect(resendWakeAtMs(state)).toBe(51)
-    advance(state, 'woke', 51)
+    advance(state, 'timer', 51)
     expect(advance(state, 'unreachable', 51)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
   })
 
@@ -68,22 +68,22 @@ describe('a request', () => {
     const state = newResending(10_000)
     advance(state, 'begun', 0)
     advance(state, 'unreachable', 1)
-    advance(state, 'woke', 11)
-    advance(state, 'woke', 211)
+    advance(state, 'timer', 11)
+    advance(state, 'timer', 211)
     expect(advance(state, 'unreachable', 212)).toEqual([])
     expect(state.over).toBe(false)
   })
 
   test('with the reply "retry" is sent again after the first pause, not after the present one', () => {
     const state = newResending(10_000)
-    for (const nowMs of [0, 100, 300]) advance(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
+    for (const nowMs of [0, 100, 300]) advance(state, nowMs === 0 ? 'begun' : 'timer', nowMs)
     advance(state, 'postponed', 310)
     expect(resendWakeAtMs(state)).toBe(410)
   })
 
   test('is sent again soon after the connection is restored, however long the pause was', () => {
     const state = newResending(10_000)
-    for (const nowMs of [0, 100, 300]) advance(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
+    for (const nowMs of [0, 100, 300]) advance(state, nowMs === 0 ? 'begun' : 'timer', nowMs)
     advance(state, 'reconnected', 310)
     expect(resendWakeAtMs(state)).toBe(310)
   })
@@ -92,13 +92,13 @@ describe('a request', () => {
     const state = newResending(10_000)
     advance(state, 'begun', 0)
     expect(advance(state, 'resumed', 60_000)).toEqual([{ kind: 'send', hasNoResponders: false }])
-    expect(advance(state, 'woke', 61_999)).toMatchObject([{ kind: 'send' }])
-    expect(advance(state, 'woke', 62_000)).toEqual([{ kind: 'giveUp', why: 'no-answer' }])
+    expect(advance(state, 'timer', 61_999)).toMatchObject([{ kind: 'send' }])
+    expect(advance(state, 'timer', 62_000)).toEqual([{ kind: 'giveUp', why: 'no-answer' }])
   })
 
   test('that is being processed is repeated after a whole pause, and a brief one after a short pause', () => {
     const state = newResending(10_000)
-    for (const nowMs of [0, 100]) advance(state, nowMs === 0 ? 'begun' : 'woke', nowMs)
+    for (const nowMs of [0, 100]) advance(state, nowMs === 0 ? 'begun' : 'timer', nowMs)
     advance(state, 'brief', 100)
     expect(resendWakeAtMs(state)).toBe(300)
     advance(state, 'underway', 110)
@@ -108,17 +108,17 @@ describe('a request', () => {
   test('that is brief counts as without responders only if the attempt before did', () => {
     const state = newResending(10_000)
     advance(state, 'begun', 0)
-    advance(state, 'woke', 100)
+    advance(state, 'timer', 100)
     advance(state, 'brief', 100)
     advance(state, 'unreachable', 101)
     expect(state.hasNoResponders).toBe(false)
-    advance(state, 'woke', 300)
+    advance(state, 'timer', 300)
     advance(state, 'unreachable', 301)
-    advance(state, 'woke', 320)
+    advance(state, 'timer', 320)
     advance(state, 'brief', 320)
     advance(state, 'unreachable', 321)
     expect(state.hasNoResponders).toBe(true)
-    advance(state, 'woke', 351)
+    advance(state, 'timer', 351)
     expect(advance(state, 'unreachable', 352)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
   })
 
@@ -126,8 +126,8 @@ describe('a request', () => {
     const state = newResending(50)
     advance(state, 'begun', 0)
     expect(resendWakeAtMs(state)).toBe(50)
-    expect(advance(state, 'woke', 50)).toEqual([{ kind: 'giveUp', why: 'no-answer' }])
-    for (const kind of ['begun', 'unreachable', 'postponed', 'woke'] as const)
+    expect(advance(state, 'timer', 50)).toEqual([{ kind: 'giveUp', why: 'no-answer' }])
+    for (const kind of ['begun', 'unreachable', 'postponed', 'timer'] as const)
       expect(advance(state, kind, 60)).toEqual([])
   })
 })

@@ -43,7 +43,7 @@ function events(of: ReturnType<typeof id>): fc.Arbitrary<CommitEvent> {
     {
       weight: 2,
       arbitrary: sealedLists.map((sealedList) => ({
-        kind: 'asked' as const,
+        kind: 'commitRequested' as const,
         sealed: sealedList,
         endsAtMs: 3_000,
         begunAtMs: 0,
@@ -51,13 +51,13 @@ function events(of: ReturnType<typeof id>): fc.Arbitrary<CommitEvent> {
       })),
     },
     sealedLists.map((sealedList) => ({
-      kind: 'abortAsked' as const,
+      kind: 'abortRequested' as const,
       sealed: sealedList,
       reason: { code: 'client-aborted', message: '', retryable: true },
       ...trace,
     })),
     fc.tuple(someone, sealedLists, fc.boolean()).map(([from, { digest, list }, hasList]) => ({
-      kind: 'held' as const,
+      kind: 'inquired' as const,
       holder: { participant: from, digest, token: token(from) },
       list: hasList ? list : undefined,
       endsAtMs: 2_000,
@@ -68,7 +68,7 @@ function events(of: ReturnType<typeof id>): fc.Arbitrary<CommitEvent> {
       participant: from,
       instance: named ? instance(from) : undefined,
     })),
-    fc.constant({ kind: 'woke' as const }),
+    fc.constant({ kind: 'timer' as const }),
   )
 }
 
@@ -168,7 +168,7 @@ test('a commit whose timer fires on time decides by the end of its budget', () =
       if (commit.sealed === undefined && commit.holder === undefined) return
       let wakes = 0
       for (let atMs = wakeAtMs(commit); atMs !== undefined; atMs = wakeAtMs(commit)) {
-        advanceCommit(commit, { kind: 'woke' }, atMs, timing)
+        advanceCommit(commit, { kind: 'timer' }, atMs, timing)
         wakes += 1
         expect(wakes).toBeLessThan(20)
       }

@@ -62,11 +62,11 @@ class CommitHarness {
   }
 
   request(sealedList = pair, endsAtMs = 10_000): CommitEffect[] {
-    return this.on({ kind: 'asked', sealed: sealedList, endsAtMs, begunAtMs: 0, ...noTrace })
+    return this.on({ kind: 'commitRequested', sealed: sealedList, endsAtMs, begunAtMs: 0, ...noTrace })
   }
 
   abort(sealedList = pair): CommitEffect[] {
-    return this.on({ kind: 'abortAsked', sealed: sealedList, reason: refusal, ...noTrace })
+    return this.on({ kind: 'abortRequested', sealed: sealedList, reason: refusal, ...noTrace })
   }
 
   vote(of: typeof p, vote = prepared(of), digest = this.commit.sealed?.digest ?? pair.digest): CommitEffect[] {
@@ -75,7 +75,7 @@ class CommitHarness {
 
   hold(of: typeof p, sealedList: typeof pair | undefined, digest = pair.digest): CommitEffect[] {
     const holder = { participant: of, digest, token: token(of) }
-    return this.on({ kind: 'held', holder, list: sealedList?.list, endsAtMs: 5_000, ...noTrace })
+    return this.on({ kind: 'inquired', holder, list: sealedList?.list, endsAtMs: 5_000, ...noTrace })
   }
 
   unreachable(of: typeof p, at = instance(of)): CommitEffect[] {
@@ -83,7 +83,7 @@ class CommitHarness {
   }
 
   wake(): CommitEffect[] {
-    return this.on({ kind: 'woke' })
+    return this.on({ kind: 'timer' })
   }
 }
 
@@ -625,7 +625,7 @@ describe('R6: resuming a transaction after an inquiry', () => {
     const harness = new CommitHarness()
     harness.hold(p, undefined)
     harness.at(4_000).on({
-      kind: 'held',
+      kind: 'inquired',
       holder: { participant: p, digest: pair.digest, token: token(p) },
       list: undefined,
       endsAtMs: 9_000,
@@ -670,7 +670,7 @@ describe('R6: resuming a transaction after an inquiry', () => {
 describe('R20: the branch of log operations', () => {
   const logOperations = encodeLogOperations([{ kind: 'hold', place: makeKey('lock', 'stock'), token: 7 as Revision }])
   const list = sealList([...calledList(p, q), logBranch('called', logOperations)])
-  const under = { ...sealed(id(1), list), steps: logOperations }
+  const under = { ...sealed(id(1), list), logOperations }
 
   test('gets no prepare, and commits when all other branches have voted', () => {
     const harness = new CommitHarness()

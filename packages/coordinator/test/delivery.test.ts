@@ -24,7 +24,7 @@ function record(
 const committed = record('committed', ['prepared', 'read-only', 'prepared'])
 
 const again = (participant: ParticipantName, at: InstanceId | undefined): DeliveryEffect => ({
-  kind: 'tell',
+  kind: 'sendOutcome',
   participant,
   instance: at,
   token: token(participant),
@@ -38,7 +38,7 @@ const recipientDone = (participant: ParticipantName, wasSent = true): DeliveryEf
 })
 
 function wake(delivery: Delivery, nowMs: number, heldBack: readonly ParticipantName[] = []): DeliveryEffect[] {
-  return advanceDelivery(delivery, { kind: 'woke', heldBack }, nowMs, timing)
+  return advanceDelivery(delivery, { kind: 'timer', heldBack }, nowMs, timing)
 }
 
 function acknowledge(delivery: Delivery, participant: ParticipantName, over: object = {}): DeliveryEffect[] {
@@ -54,7 +54,7 @@ describe('R8: the recipients of an outcome', () => {
     ['aborted', ['refused', 'refused', 'read-only'], []],
   ] as const)('%s with the votes %o', (outcome, votes, recipients) => {
     const effects = wake(newDelivery(record(outcome, votes)), 0)
-    expect(effects.flatMap((effect) => (effect.kind === 'tell' ? [effect.participant] : []))).toEqual(recipients)
+    expect(effects.flatMap((effect) => (effect.kind === 'sendOutcome' ? [effect.participant] : []))).toEqual(recipients)
   })
 
   test('the instance that voted comes first, then any instance and that one alternate, with growing pauses', () => {
@@ -152,7 +152,7 @@ describe('R7: a branch that holds only locks', () => {
     branches: committed.branches.map((branch) => (branch.participant === p ? { ...branch, locksOnly: true } : branch)),
   }
   const sentTo = (effects: readonly DeliveryEffect[]): readonly ParticipantName[] =>
-    effects.flatMap((effect) => (effect.kind === 'tell' ? [effect.participant] : []))
+    effects.flatMap((effect) => (effect.kind === 'sendOutcome' ? [effect.participant] : []))
 
   test('receives the commit once the branches with changes have acknowledged', () => {
     const delivery = newDelivery(guarded)
@@ -179,7 +179,7 @@ describe('R16: hazards and their resolutions', () => {
   const resolved = { by: 'alice', as: owner, because: 'repaired', atMs: 1 }
   const lost = { participant: p, kind: 'effects-lost', note: 'gone' } as const
   const marked = (delivery: Delivery, hazards: DecisionRecord['hazards']): DeliveryEffect[] =>
-    advanceDelivery(delivery, { kind: 'marked', record: { ...committed, hazards } }, 0, timing)
+    advanceDelivery(delivery, { kind: 'hazardsChanged', record: { ...committed, hazards } }, 0, timing)
 
   test('a participant that cannot apply an outcome gets it seldom: it waits for a person', () => {
     const delivery = newDelivery(committed)

@@ -17,7 +17,7 @@ import {
   q,
   refused,
   sealed,
-  unheard,
+  abortWithoutVotes,
 } from './samples.ts'
 
 const keptEpochs = 3
@@ -103,7 +103,7 @@ describe('R11: deleting old records', () => {
   test('continues entry by entry, without waiting for the next epoch, until nothing is left', async () => {
     const many = 2 * maxForgottenPerEntry + 1
     const harness = leading({}, ({ replica }) => {
-      for (let number = 1; number <= many; number += 1) replica.record(unheard(id(number)))
+      for (let number = 1; number <= many; number += 1) replica.record(abortWithoutVotes(id(number)))
     })
     await harness.clock.pass((keptEpochs + epochsForSweeps) * epochMs)
     const advances = Array.from({ length: keptEpochs + epochsForSweeps }, () => 'advance')

@@ -12,9 +12,9 @@ test('a leader retains the notes of unusual transactions, and of some ordinary o
   const notes = new NoteStore({ nowMs: () => nowMs, wallMs: () => nowMs, after: () => ({ cancel() {} }) }, every)
   const run = (
     n: number,
-    how: { readonly outcome?: Outcome; readonly ms?: number; readonly kind?: 'held' },
+    how: { readonly outcome?: Outcome; readonly ms?: number; readonly kind?: 'inquired' },
   ): boolean => {
-    const { outcome = 'committed', ms = 1, kind = 'asked' } = how
+    const { outcome = 'committed', ms = 1, kind = 'commitRequested' } = how
     notes.stepped(id(n), { kind, holder: {} } as CommitEvent, [])
     nowMs += ms
     notes.decided(id(n), { id: id(n), outcome } as StoredRecord)
@@ -26,7 +26,7 @@ test('a leader retains the notes of unusual transactions, and of some ordinary o
   expect(usual.filter(Boolean)).toHaveLength(3)
   expect(run(100, { outcome: 'aborted' })).toBe(true)
   expect(run(101, { ms: 1_000 })).toBe(true)
-  expect(run(102, { kind: 'held' })).toBe(true)
+  expect(run(102, { kind: 'inquired' })).toBe(true)
   for (let n = 200; n < 1_300; n += 1) run(n, { outcome: 'aborted' })
   expect([100, 101, 102, 200].map((n) => notes.get(id(n)))).toEqual([undefined, undefined, undefined, undefined])
 })

@@ -23,8 +23,8 @@ test('the reason of the largest transaction is no longer than a reason may be', 
   const names = Array.from({ length: maxBranches }, (_, number) => participant(`${'p'.repeat(26)}-${100 + number}`))
   const all = sealed(id(1), sealList(names.map((name) => called(name))))
   const commit = newCommit(id(1), false)
-  advanceCommit(commit, { kind: 'asked', sealed: all, endsAtMs: 10, begunAtMs: 0, trace: undefined }, 0, timing)
-  const [effect] = advanceCommit(commit, { kind: 'woke' }, 10, timing)
+  advanceCommit(commit, { kind: 'commitRequested', sealed: all, endsAtMs: 10, begunAtMs: 0, trace: undefined }, 0, timing)
+  const [effect] = advanceCommit(commit, { kind: 'timer' }, 10, timing)
   const length = effect?.kind === 'propose' ? effect.decision.reason?.message.length : undefined
   expect(length).toBeGreaterThan(0)
   expect(length).toBeLessThanOrEqual(maxTextLength)
@@ -34,13 +34,13 @@ test('the reason of the largest transaction is no longer than a reason may be', 
 function whySpent(events: readonly CommitEvent[], atMs = 2_000): string | undefined {
   const commit = newCommit(id(1), false)
   for (const event of events) advanceCommit(commit, event, 0, timing)
-  const [effect] = advanceCommit(commit, { kind: 'woke' }, atMs, timing)
+  const [effect] = advanceCommit(commit, { kind: 'timer' }, atMs, timing)
   return effect?.kind === 'propose' ? effect.decision.reason?.message : undefined
 }
 
 function commitRequested(list: BranchList, ordered = false): CommitEvent {
   const sealedList = { ...sealed(id(1), list), ordered }
-  return { kind: 'asked', sealed: sealedList, endsAtMs: 2_000, begunAtMs: -500, trace: undefined }
+  return { kind: 'commitRequested', sealed: sealedList, endsAtMs: 2_000, begunAtMs: -500, trace: undefined }
 }
 
 describe('the reason of a timeout has the budget and the state of the silent participants, and', () => {
@@ -62,11 +62,11 @@ describe('the reason of a timeout has the budget and the state of the silent par
   test('mentions a lock timeout, which an earlier copy may have caused', () => {
     const shots = sealList([oneShot(p), oneShot(q)])
     const { digest } = sealed(id(1), shots)
-    const events: CommitEvent[] = [commitRequested(shots), { kind: 'woke' }, { kind: 'woke' }]
+    const events: CommitEvent[] = [commitRequested(shots), { kind: 'timer' }, { kind: 'timer' }]
     const refusal: CommitEvent = { kind: 'voted', participant: p, digest, vote: refused(p, 'lock-timeout') }
     const commit = newCommit(id(1), false)
     for (const [nowMs, event] of [...events, refusal].entries()) advanceCommit(commit, event, nowMs * 600, timing)
-    const [effect] = advanceCommit(commit, { kind: 'woke' }, 2_000, timing)
+    const [effect] = advanceCommit(commit, { kind: 'timer' }, 2_000, timing)
     const message = effect?.kind === 'propose' ? effect.decision.reason?.message : undefined
     expect(message).toContain(`${p} was not done with debit, which had waited in vain for a lock; ${q}`)
   })
@@ -89,7 +89,7 @@ describe('the reason of a timeout has the budget and the state of the silent par
   test('names the fixed time limit for a transaction that its client has abandoned', () => {
     const list = calledList(p, q)
     const holder = { participant: p, digest: sealed(id(1), list).digest, token: token(p) }
-    const held: CommitEvent = { kind: 'held', holder, list: undefined, endsAtMs: 2_000, trace: undefined }
+    const held: CommitEvent = { kind: 'inquired', holder, list: undefined, endsAtMs: 2_000, trace: undefined }
     expect(whySpent([held])).toContain('within the time of 2000 ms in which a group ends what a client has left')
     expect(whySpent([held, { ...held, list }])).toContain('within the time of 2000 ms')
     expect(whySpent([held, commitRequested(list)])).toContain('within the budget of 2500 ms (budgetMs)')

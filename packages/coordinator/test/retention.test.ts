@@ -18,7 +18,7 @@ import {
   retainedSinceField,
 } from '../src/core/machine/retention.ts'
 import { Log, numbered, numbers, olderCommands, raisedLogs, resolution } from './log.ts'
-import { decision, id, p, q, unheard } from './samples.ts'
+import { decision, id, p, q, abortWithoutVotes } from './samples.ts'
 
 const keptEpochs = 3
 
@@ -137,7 +137,7 @@ describe('R11: behind the horizon', () => {
 
   test('a hazard also retains an abort that waits for no other participant', () => {
     const log = new Log()
-    log.decide(unheard(id(1)))
+    log.decide(abortWithoutVotes(id(1)))
     log.hazard(id(1), 'aborted-met-committed', q)
     expect(passAborts(log)).toEqual([])
     expect(hazardousCount(log.space, 10)).toBe(1)
@@ -145,7 +145,7 @@ describe('R11: behind the horizon', () => {
 
   test('a late decision creates no second record of a deleted transaction', () => {
     const log = new Log()
-    log.decide(unheard(id(1)))
+    log.decide(abortWithoutVotes(id(1)))
     passAborts(log)
     expect(log.decide(decision(id(1), 'committed'))).toEqual({ kind: 'expired' })
     expect(recordOf(log.space, id(1))).toBeUndefined()
@@ -154,9 +154,9 @@ describe('R11: behind the horizon', () => {
   test('one entry deletes a bounded number of records, the oldest epochs first, and later entries delete the rest', () => {
     const log = new Log()
     const many = maxForgottenPerEntry + 10
-    log.decide(unheard(id(many + 1)))
+    log.decide(abortWithoutVotes(id(many + 1)))
     log.advance(keptEpochs)
-    for (let number = 1; number <= many; number += 1) log.decide(unheard(id(number, { epoch: 2 })))
+    for (let number = 1; number <= many; number += 1) log.decide(abortWithoutVotes(id(number, { epoch: 2 })))
     for (let times = 0; times < keptEpochs; times += 1) expect(forgotten(log)).toEqual([])
     expect(forgotten(log)).toEqual([id(many + 1)])
     expect(forgotten(log)).toHaveLength(maxForgottenPerEntry)
@@ -200,7 +200,7 @@ describe('R11: a record is retained', () => {
 
   test('a little longer if it is an abort, because services sweep their old rows once the horizon has moved', () => {
     const log = new Log()
-    log.decide(unheard(id(1)))
+    log.decide(abortWithoutVotes(id(1)))
     expect(passFirstEpoch(log)).toEqual([])
     expect([forgotten(log), forgotten(log)]).toEqual([[], [id(1)]])
   })

@@ -135,7 +135,7 @@ export function decision(
 }
 
 /** The abort of a one-shot whose participants never replied, and may not exist. */
-export function unheard(of: TransactionId): Decision {
+export function abortWithoutVotes(of: TransactionId): Decision {
   const aborted = decision(of, 'aborted')
   return {
     ...aborted,

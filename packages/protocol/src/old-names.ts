@@ -28,8 +28,8 @@ export {
   /** @deprecated */ faultInAfter,
   /** @deprecated */ hasAmbientDatabase,
   /** @deprecated */ inDatabaseTransaction,
-  /** @deprecated */ inFunction,
-  /** @deprecated */ type KeptCall,
+  /** @deprecated */ runAsCallback as inFunction,
+  /** @deprecated */ type OutboxCall as KeptCall,
   /** @deprecated */ type LocalBranch,
   /** @deprecated */ type LocalInstance,
   /** @deprecated */ type LocalResult,
@@ -54,7 +54,7 @@ export {
   /** @deprecated */ warnOfFailure,
   /** @deprecated */ warnOnce,
   /** @deprecated */ withoutLogin,
-  /** @deprecated */ withSentence,
+  /** @deprecated */ appendMessage as withSentence,
 } from './internal.ts'
 export type { /** @deprecated Use `KeyEntry`. */ KeyEntry as Occupant } from './messages/keys.ts'
 export type {

@@ -4,10 +4,10 @@ import fc from 'fast-check'
 
 /** The path of a value that cannot be sent, as an error names it: `.lines[0]`. */
 export class Stuck {
-  readonly place: string
+  readonly path: string
 
   constructor(path: string) {
-    this.place = path
+    this.path = path
   }
 }
 
@@ -35,7 +35,7 @@ function inside<T>(path: string, arrives: () => T): T {
   try {
     return arrives()
   } catch (error) {
-    throw error instanceof Stuck ? new Stuck(`${path}${error.place}`) : error
+    throw error instanceof Stuck ? new Stuck(`${path}${error.path}`) : error
   }
 }
 

@@ -100,7 +100,7 @@ describe('every kind of value', () => {
       fc.property(anyValue, (sample) => {
         const expected = promised(sample)
         if (expected instanceof Stuck) {
-          const path = expected.place.replace(/^\./, '') || 'it'
+          const path = expected.path.replace(/^\./, '') || 'it'
           expect(() => bytesOf(sample.make())).toThrow(`it cannot be sent: ${path} is `)
         } else expect(read(bytesOf(sample.make()))).toStrictEqual(expected)
       }),

@@ -15,18 +15,18 @@ function startsOf(starts: number, peers: Readonly<Record<string, number>> = {}):
 
 test('a replica is refused if its store age is lower than one that it reported earlier', () => {
   const starts = startsOf(3)
-  expect(starts.admits(n2, { own: 5, heard: 3 })).toBe(true)
-  expect(starts.admits(n2, { own: 5, heard: 3 })).toBe(true)
-  expect(starts.admits(n2, { own: 4, heard: 3 })).toBe(false)
-  expect(starts.admits(n2, { own: 6, heard: 0 })).toBe(true)
-  expect(starts.admits(n2, { own: 5, heard: 3 })).toBe(false)
-  expect(starts.forPeer(n2)).toEqual({ own: 3, heard: 6 })
+  expect(starts.admits(n2, { own: 5, seen: 3 })).toBe(true)
+  expect(starts.admits(n2, { own: 5, seen: 3 })).toBe(true)
+  expect(starts.admits(n2, { own: 4, seen: 3 })).toBe(false)
+  expect(starts.admits(n2, { own: 6, seen: 0 })).toBe(true)
+  expect(starts.admits(n2, { own: 5, seen: 3 })).toBe(false)
+  expect(starts.forPeer(n2)).toEqual({ own: 3, seen: 6 })
 })
 
 test('the highest age of each replica is in the next write, once', () => {
   const starts = startsOf(3, { n3: 2 })
   expect(starts.takeChangedAges()).toBeUndefined()
-  starts.admits(n2, { own: 5, heard: 3 })
+  starts.admits(n2, { own: 5, seen: 3 })
   expect(starts.takeChangedAges()).toEqual(
     new Map([
       ['n3', 2],
@@ -34,27 +34,27 @@ test('the highest age of each replica is in the next write, once', () => {
     ]),
   )
   expect(starts.takeChangedAges()).toBeUndefined()
-  expect(startsOf(3, { n3: 2 }).admits('n3' as ReplicaId, { own: 1, heard: 0 })).toBe(false)
+  expect(startsOf(3, { n3: 2 }).admits('n3' as ReplicaId, { own: 1, seen: 0 })).toBe(false)
 })
 
 test('a replica that others know at a higher age stops', () => {
-  expect(() => startsOf(3).admits(n2, { own: 1, heard: 4 })).toThrow(
+  expect(() => startsOf(3).admits(n2, { own: 1, seen: 4 })).toThrow(
     /has the age 3, but n2 has already seen it at age 4/,
   )
 })
 
 test('invented ids do not fill the memory, and known replicas are remembered', () => {
   const starts = startsOf(1, { n2: 1 })
-  for (let at = 0; at < 1000; at++) starts.admits(`x${at}` as ReplicaId, { own: 1, heard: 0 })
-  starts.admits(n2, { own: 7, heard: 0 })
+  for (let at = 0; at < 1000; at++) starts.admits(`x${at}` as ReplicaId, { own: 1, seen: 0 })
+  starts.admits(n2, { own: 7, seen: 0 })
   expect(starts.takeChangedAges()?.size).toBe(64)
-  expect(starts.forPeer(n2).heard).toBe(7)
+  expect(starts.forPeer(n2).seen).toBe(7)
 })
 
 test('any number of former members leaves room for the ages of new ones', () => {
   const starts = startsOf(1, Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`old${at}`, 5])))
-  starts.admits(n2, { own: 7, heard: 0 })
-  expect(starts.admits(n2, { own: 6, heard: 0 })).toBe(false)
+  starts.admits(n2, { own: 7, seen: 0 })
+  expect(starts.admits(n2, { own: 6, seen: 0 })).toBe(false)
   expect(starts.takeChangedAges()?.size).toBe(64)
 })
 
@@ -62,22 +62,22 @@ test('an age is sent again until the other replica has confirmed it', () => {
   const store = { starts: 3, peerStarts: new Map() }
   const starts = new StoreAges(store, 'n1' as ReplicaId, () => [n2])
   expect(starts.isKnownTo(n2)).toBe(false)
-  starts.admits(n2, { own: 1, heard: 3 })
+  starts.admits(n2, { own: 1, seen: 3 })
   expect(starts.isKnownTo(n2)).toBe(true)
   store.starts = 5
   expect(starts.isKnownTo(n2)).toBe(false)
-  starts.admits(n2, { own: 1, heard: 5 })
-  starts.admits(n2, { own: 2, heard: 3 }) // it was restarted without this age
+  starts.admits(n2, { own: 1, seen: 5 })
+  starts.admits(n2, { own: 2, seen: 3 }) // it was restarted without this age
   expect(starts.isKnownTo(n2)).toBe(false)
 })
 
 test('a replica is reported as outdated when it is refused for a whole round, not after one late message', () => {
   const starts = startsOf(3, { n2: 5, n3: 5 })
-  for (const peer of [n2, 'n3' as ReplicaId]) expect(starts.admits(peer, { own: 4, heard: 3 })).toBe(false)
+  for (const peer of [n2, 'n3' as ReplicaId]) expect(starts.admits(peer, { own: 4, seen: 3 })).toBe(false)
   expect(starts.outdatedAfterRound()).toEqual([])
-  starts.admits(n2, { own: 5, heard: 3 })
+  starts.admits(n2, { own: 5, seen: 3 })
   expect(starts.outdatedAfterRound()).toEqual(['n3'])
-  starts.admits('n3' as ReplicaId, { own: 4, heard: 3 })
+  starts.admits('n3' as ReplicaId, { own: 4, seen: 3 })
   expect(starts.outdatedAfterRound()).toEqual([])
 })
 

@@ -147,7 +147,7 @@ test.each(algorithms)(
     expect(await outcomes(proposed)).toEqual(['a'])
     expect(stateOf()).toMatchObject({ isSilent: true, stopped: 'full' })
     expect(group.events.filter(({ kind }) => kind === 'malformed')).toEqual([])
-    group.deliver(failing, id, encodeMessage(greeting, { own: 9, heard: 0 }))
+    group.deliver(failing, id, encodeMessage(greeting, { own: 9, seen: 0 }))
     expect(stateOf()).not.toHaveProperty('stopped')
   },
 )
@@ -157,10 +157,10 @@ test('a farewell from before a replica was started again is ignored, and so is o
   const { id, replica } = await group.leader()
   const peer = group.members.find((member) => member !== id) ?? ''
   const late = farewell(new StoreError('full', 'The store holds as much as it may.'))
-  group.deliver(peer, id, encodeMessage(late, { own: 0, heard: 0 }))
-  group.deliver('stranger', id, encodeMessage(late, { own: 9, heard: 0 }))
+  group.deliver(peer, id, encodeMessage(late, { own: 0, seen: 0 }))
+  group.deliver('stranger', id, encodeMessage(late, { own: 9, seen: 0 }))
   expect(JSON.stringify(replica.status())).not.toContain('stopped')
-  group.deliver(peer, id, encodeMessage(late, { own: 9, heard: 0 }))
+  group.deliver(peer, id, encodeMessage(late, { own: 9, seen: 0 }))
   expect(JSON.stringify(replica.status())).toContain('stopped')
   expect(replica.status()).toMatchObject({ role: 'leader' })
 })

@@ -1,4 +1,4 @@
-import { inFunction, type TransactionScope } from '@verdict/protocol/internal'
+import { runAsCallback, type TransactionScope } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { SavedObjects } from '../src/libraries/saved-objects.ts'
 
@@ -11,7 +11,7 @@ class Scope implements Partial<TransactionScope> {
   }
 
   run(work: () => void): void {
-    inFunction(this as unknown as TransactionScope, work)
+    runAsCallback(this as unknown as TransactionScope, work)
   }
 }
 

@@ -201,7 +201,7 @@ describe.each(Object.entries(buses))('over %s, a value that arrives', (_, start)
         if (expected instanceof Stuck) {
           const error: unknown = await carry(sample.make()).catch((thrown: unknown) => thrown)
           expect(String(error)).toMatch(/ cannot be (sent|stored): value/)
-          expect(String(error)).toContain(`: value${expected.place} is `)
+          expect(String(error)).toContain(`: value${expected.path} is `)
         } else expect(await carry(sample.make())).toStrictEqual(expected)
       })
       await fc.assert(arrives, { numRuns: 25 })

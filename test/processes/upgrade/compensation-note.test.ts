@@ -1,7 +1,7 @@
 // Instances of 0.3.0 must be able to read the notes that this version stores with jobs, because they share the table and receive relayed jobs.
 
 import { decodePayload, encodePayload, participantName } from '@verdict/protocol'
-import { encodeCallRefusal, withKeeperName } from '@verdict/protocol/internal'
+import { encodeCallRefusal, withStoringParticipant } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 
@@ -26,7 +26,7 @@ test('0.3.0 reads a refusal of this version without its new fields', () => {
 
 test('0.3.0 reads a compensation to which the storing participant has added its name', () => {
   const calls = [{ participant: 'orders', operation: { name: 'cancel', args: encodePayload(1, 'An input') } }]
-  const note = decodePayload(withKeeperName(encodePayload({ calls }, 'A note'), longName), 'A note')
+  const note = decodePayload(withStoringParticipant(encodePayload({ calls }, 'A note'), longName), 'A note')
   expect(note).toMatchObject({ calls: [{ keeper: longName }] })
   expect(noteOf030.parse(note).calls).toMatchObject([{ participant: 'orders', operation: { name: 'cancel' } }])
 })

@@ -125,7 +125,7 @@ function recordMessages(): void {
   })
   const raft = Object.entries(raftMessages).map(([kind, message]) => [
     kind,
-    hexOf(encodeMessage(message, { own: 3, heard: 2 })),
+    hexOf(encodeMessage(message, { own: 3, seen: 2 })),
   ])
   const recorded: RecordedMessages = { packets: Object.fromEntries(packets), raft: Object.fromEntries(raft) }
   recording.writeJson('messages.json', recorded)

@@ -162,7 +162,7 @@ describe.each(replicas.filter(({ name }) => name === 'killed-replica'))(
     test('end with their sessions', async () => {
       await using lone = await start()
       const ended = await lone.propose({ kind: 'end', sessions: [holder, waiter], clockUs: 10_000 })
-      expect(ended).toMatchObject({ kind: 'changed', places: expect.arrayContaining([lock]) })
+      expect(ended).toMatchObject({ kind: 'changed', keys: expect.arrayContaining([lock]) })
       expect(holdersOf(lone.space, lock)).toEqual([])
     })
   },

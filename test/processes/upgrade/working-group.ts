@@ -12,7 +12,7 @@ import {
   type Payload,
   type Revision,
 } from '@verdict/protocol'
-import { calledList, decision, id, owner, p, q, s, token, unheard } from '../../../packages/coordinator/test/samples.ts'
+import { calledList, decision, id, owner, p, q, s, token, abortWithoutVotes } from '../../../packages/coordinator/test/samples.ts'
 import { everyKind } from './samples.ts'
 
 // What a group has in its state while it works: sessions with claims, settings, records of each form, marks of what was forgotten. The log of a
@@ -69,7 +69,7 @@ const forgettingAndRecords: readonly Command[] = [
   // Forgets the first record, and keeps in mind whose commit it was.
   ...repeated({ kind: 'advance', keptEpochs }, 3),
   // Both participants have committed before, so this abort is retained for them.
-  decide(unheard(id(2, { epoch: 3 }))),
+  decide(abortWithoutVotes(id(2, { epoch: 3 }))),
   ...repeated({ kind: 'advance', keptEpochs }, 4),
   { kind: 'release', id: id(1), participant: p, resolution },
   // With idempotency keys: with one branch and decided late, without any branch, and aborted by an operator before the

@@ -61,7 +61,7 @@ export type ResendEvent =
   | { readonly kind: 'brief' }
   /** An instance is processing the request, and will reply. */
   | { readonly kind: 'underway' }
-  | { readonly kind: 'woke' }
+  | { readonly kind: 'timer' }
   /** The timer fired far too late: the process was suspended. Its connection may have been closed meanwhile, and a reply lost. */
   | { readonly kind: 'resumed' }
   /** The connection was lost with all messages in flight, and is restored. */
@@ -133,7 +133,7 @@ export function advanceResending(
     case 'reconnected':
       state.resendAtMs = Math.min(state.resendAtMs, nowMs + reconnectSpreadMs * spread)
       return []
-    case 'woke':
+    case 'timer':
       if (nowMs >= state.deadlineMs) return giveUp(state)
       if (nowMs < state.resendAtMs) return []
       // An instance may have received the last attempt, and be slow.

@@ -151,7 +151,7 @@ export function request<T>({ clock, random }: World, inbox: Inbox, spec: Request
     timer = clock.after(Math.max(0, wakeAtMs - clock.nowMs()), () => {
       const wasSuspended = mayBeLate && clock.nowMs() - wakeAtMs > suspendedAfterMs
       if (wasSuspended) mayBeLate = false
-      advance({ kind: wasSuspended ? 'resumed' : 'woke' })
+      advance({ kind: wasSuspended ? 'resumed' : 'timer' })
     })
   }
 

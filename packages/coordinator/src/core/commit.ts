@@ -66,7 +66,7 @@ export interface SealedList {
   /** Operations by branch, for a one-shot; undefined until a request brings them. */
   readonly operations: readonly (readonly Operation[])[] | undefined
   /** The log operations, if the list has a branch of the log; undefined until a request brings them. */
-  readonly steps?: readonly Operation[] | undefined
+  readonly logOperations?: readonly Operation[] | undefined
   /** Whether the branches of a one-shot are prepared one after another, in the order of the list (rule R7). */
   readonly ordered?: boolean
   /** Whether read-only branches of a one-shot keep their locks until the end as well (rule R7). */
@@ -84,7 +84,7 @@ export interface Holder {
 export interface Commit {
   readonly id: TransactionId
   /** Whether the id is an idempotency key: such transactions are always logged (rule R17). */
-  readonly kept: boolean
+  readonly hasIdempotencyKey: boolean
   /** The cause that an `aborted` record will name. */
   actor: Actor
   sealed: SealedList | undefined
@@ -124,7 +124,7 @@ const maxAtWorkPauseMs = 1_000
 export function newCommit(id: TransactionId, hasIdempotencyKey: boolean): Commit {
   return {
     id,
-    kept: hasIdempotencyKey,
+    hasIdempotencyKey,
     actor: { kind: 'owner' },
     sealed: undefined,
     holder: undefined,
@@ -142,7 +142,7 @@ export function newCommit(id: TransactionId, hasIdempotencyKey: boolean): Commit
 export type CommitEvent =
   /** The owner has requested the commit, the first time or again. */
   | {
-      readonly kind: 'asked'
+      readonly kind: 'commitRequested'
       readonly sealed: SealedList
       readonly endsAtMs: number
       readonly begunAtMs: number
@@ -151,7 +151,7 @@ export type CommitEvent =
     }
   /** The owner has requested the abort. */
   | {
-      readonly kind: 'abortAsked'
+      readonly kind: 'abortRequested'
       readonly sealed: SealedList
       readonly reason: Reason
       readonly trace: TraceContext | undefined
@@ -160,7 +160,7 @@ export type CommitEvent =
   | { readonly kind: 'forced'; readonly actor: Actor; readonly reason: Reason }
   /** A participant has inquired about a prepared branch; `list` is present if it still had it. */
   | {
-      readonly kind: 'held'
+      readonly kind: 'inquired'
       readonly holder: Holder
       readonly list: BranchList | undefined
       readonly endsAtMs: number
@@ -170,7 +170,7 @@ export type CommitEvent =
   /** A prepare had no receiver. */
   | { readonly kind: 'unreachable'; readonly participant: ParticipantName; readonly instance: InstanceId | undefined }
   /** `undecodable` has the reason if a missing vote arrived, but was unreadable. */
-  | { readonly kind: 'woke'; readonly undecodable?: Reason | undefined }
+  | { readonly kind: 'timer'; readonly undecodable?: Reason | undefined }
 
 type EventOf<Kind extends CommitEvent['kind']> = Extract<CommitEvent, { kind: Kind }>
 
@@ -192,9 +192,9 @@ export type CommitEffect =
 export function advanceCommit(commit: Commit, event: CommitEvent, nowMs: number, timing: CommitTiming): CommitEffect[] {
   if (commit.stage === 'deciding') return []
   switch (event.kind) {
-    case 'asked':
+    case 'commitRequested':
       return onRequest(commit, event, nowMs, timing)
-    case 'abortAsked':
+    case 'abortRequested':
       commit.trace ??= event.trace
       if (commit.sealed === undefined) seal(commit, event.sealed)
       // A request with another list than the pending one decides nothing: the client gets its reply from the record (rule R4).
@@ -204,18 +204,18 @@ export function advanceCommit(commit: Commit, event: CommitEvent, nowMs: number,
     case 'forced':
       commit.actor = event.actor
       return [propose(commit, 'aborted', event.reason)]
-    case 'held':
+    case 'inquired':
       return onInquiry(commit, event, nowMs, timing)
     case 'voted':
       return onVote(commit, event, nowMs, timing)
     case 'unreachable':
       return onUnreachable(commit, event, nowMs, timing)
-    case 'woke':
+    case 'timer':
       return onTimer(commit, event.undecodable, nowMs, timing)
   }
 }
 
-/** When the commit needs its next `woke`. */
+/** When the commit needs its next `timer`. */
 export function wakeAtMs(commit: Commit): number | undefined {
   if (commit.stage === 'deciding') return undefined
   return branchesToPrepare(commit).reduce((earliest, branch) => Math.min(earliest, branch.resendAtMs), commit.endsAtMs)
@@ -260,7 +260,7 @@ function branchesToPrepare({ branches, sealed }: Commit): readonly BranchProgres
   return sealed?.ordered ? awaited.slice(0, 1) : awaited
 }
 
-function onRequest(commit: Commit, event: EventOf<'asked'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
+function onRequest(commit: Commit, event: EventOf<'commitRequested'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
   commit.trace ??= event.trace
   commit.about ??= event.about
   commit.begunAtMs ??= event.begunAtMs
@@ -279,20 +279,20 @@ function onRequest(commit: Commit, event: EventOf<'asked'>, nowMs: number, timin
     commit.budgetMs = budgetOf(event, nowMs)
   }
   commit.actor = { kind: 'owner' }
-  const { operations, steps: logOperations } = commit.sealed
+  const { operations, logOperations } = commit.sealed
   const bringsOperations = operations === undefined && event.sealed.operations !== undefined
-  const bringsLogOperations = logOperations === undefined && event.sealed.steps !== undefined
+  const bringsLogOperations = logOperations === undefined && event.sealed.logOperations !== undefined
   if (!bringsOperations && !bringsLogOperations) return []
   commit.sealed = event.sealed
   return whenAllVoted(commit) ?? prepareAll(commit, nowMs, timing)
 }
 
 /** The whole budget. A request that arrives after the budget's end carries only the age of the transaction. */
-function budgetOf({ endsAtMs, begunAtMs }: EventOf<'asked'>, nowMs: number): number | undefined {
+function budgetOf({ endsAtMs, begunAtMs }: EventOf<'commitRequested'>, nowMs: number): number | undefined {
   return endsAtMs > nowMs ? Math.round(endsAtMs - begunAtMs) : undefined
 }
 
-function onInquiry(commit: Commit, event: EventOf<'held'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
+function onInquiry(commit: Commit, event: EventOf<'inquired'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
   if (commit.sealed !== undefined) return []
   commit.trace ??= event.trace
   if (commit.holder === undefined) {
@@ -450,7 +450,7 @@ function whenAllVoted(commit: Commit): CommitEffect[] | undefined {
   const onlyRead = commit.branches.every(({ harmless }) => harmless)
   // These are logged: branches that may write when they are executed again, and idempotency keys, whose outcome may be requested again (rules R10,
   // R17).
-  if (!onlyRead || commit.kept) return [propose(commit, 'committed', undefined)]
+  if (!onlyRead || commit.hasIdempotencyKey) return [propose(commit, 'committed', undefined)]
   commit.stage = 'deciding'
   return [{ kind: 'readOnly' }]
 }
@@ -459,7 +459,7 @@ function whenAllVoted(commit: Commit): CommitEffect[] | undefined {
  * Whether the log operations are missing: a participant may know the list, but not them. Then all wait for the owner, or for the end of the time (rule R20).
  */
 function lacksLogOperations({ branches, sealed }: Commit): boolean {
-  return sealed?.steps === undefined && branches.some(({ listed }) => isLogBranch(listed))
+  return sealed?.logOperations === undefined && branches.some(({ listed }) => isLogBranch(listed))
 }
 
 function onUnreachable(

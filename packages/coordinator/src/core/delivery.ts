@@ -55,15 +55,15 @@ export type DeliveryEvent =
   /** The message to this instance had no receiver. */
   | { readonly kind: 'unreachable'; readonly participant: ParticipantName; readonly instance: InstanceId }
   /** The hazards of the record have changed: one was reported, or an operator has resolved some. */
-  | { readonly kind: 'marked'; readonly record: DecisionRecord }
+  | { readonly kind: 'hazardsChanged'; readonly record: DecisionRecord }
   /** `heldBack` are participants that have too many outcomes to acknowledge, and get no more now. */
-  | { readonly kind: 'woke'; readonly heldBack: readonly ParticipantName[] }
+  | { readonly kind: 'timer'; readonly heldBack: readonly ParticipantName[] }
   /** An operator wants the outcome sent to all now. */
   | { readonly kind: 'resendRequested' }
 
 export type DeliveryEffect =
   | {
-      readonly kind: 'tell'
+      readonly kind: 'sendOutcome'
       readonly participant: ParticipantName
       /** The instance to send to; any of them when undefined. */
       readonly instance: InstanceId | undefined
@@ -85,7 +85,7 @@ export function unresolvedRecipientsOf(record: DecisionRecord): readonly Partici
   return recipientsOf(record).filter((participant) => !isResolved(record, participant))
 }
 
-/** A delivery that has sent nothing yet: it begins with `woke`. `waitingFor` are the participants that have not acknowledged, if that is known. */
+/** A delivery that has sent nothing yet: it begins with `timer`. `waitingFor` are the participants that have not acknowledged, if that is known. */
 export function newDelivery(
   record: DecisionRecord,
   {
@@ -137,9 +137,9 @@ export function advanceDelivery(
       // Any other instance reaches the same resource. It has the outcome already if this report comes late.
       return recipient.sent % 2 === 1 ? [sendOutcome(delivery, recipient, nowMs, timing)] : []
     }
-    case 'marked':
+    case 'hazardsChanged':
       return [...onHazardsChanged(delivery, event.record), ...whenAllAcknowledged(delivery)]
-    case 'woke':
+    case 'timer':
       return [...onTimer(delivery, event.heldBack, nowMs, timing), ...whenAllAcknowledged(delivery)]
     case 'resendRequested':
       return delivery.recipients
@@ -207,7 +207,7 @@ export function awaitsOnlyUnopened({ record, recipients }: Delivery): boolean {
   )
 }
 
-/** When the delivery needs its next `woke`; undefined when all have acknowledged. */
+/** When the delivery needs its next `timer`; undefined when all have acknowledged. */
 export function deliveryWakeAtMs({ recipients }: Delivery): number | undefined {
   return recipients.reduce<number | undefined>(
     (earliest, { acknowledged: done, resendAtMs }) => (done ? earliest : Math.min(earliest ?? resendAtMs, resendAtMs)),
@@ -260,5 +260,5 @@ function sendOutcome(
   recipient.resendAtMs = nowMs + (recipient.hazardous ? hazardResendMs : usualMs)
   recipient.sent += 1
   const { participant, token, sent } = recipient
-  return { kind: 'tell', participant, instance, token, first: sent === 1 }
+  return { kind: 'sendOutcome', participant, instance, token, first: sent === 1 }
 }

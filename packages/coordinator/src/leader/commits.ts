@@ -52,7 +52,7 @@ import { earlierTries, type InstanceRouter } from './instance-router.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { WakeTimer } from './wake-timer.ts'
 
-type RequestEvent = Extract<CommitEvent, { kind: 'asked' | 'abortAsked' }>
+type RequestEvent = Extract<CommitEvent, { kind: 'commitRequested' | 'abortRequested' }>
 
 /** The transactions that this leader collects votes for. Each exists once, and all requests for it wait together (rule R2). */
 export class Commits {
@@ -129,8 +129,8 @@ export class Commits {
     const endsAtMs = nowMs + Math.min(leftMs, this.#maxBudgetMs)
     const logOperations = message.steps ?? logOperationsOf(list, operations)
     const how = { ordered: ordered === true, serializable: isolation === 'serializable' }
-    const sealed = { list, digest, operations, steps: logOperations, ...how }
-    this.#take(id, waiter, { kind: 'asked', sealed, endsAtMs, begunAtMs: nowMs - ageMs, trace, about }, bytes)
+    const sealed = { list, digest, operations, logOperations, ...how }
+    this.#take(id, waiter, { kind: 'commitRequested', sealed, endsAtMs, begunAtMs: nowMs - ageMs, trace, about }, bytes)
   }
 
   /** Handles the owner's request to abort a transaction whose commit it requested before. `bytes` is the size of its message. */
@@ -138,7 +138,7 @@ export class Commits {
     const { id, list, digest, reason, trace } = message
     const waiter: Waiter = { replyTo, digest, wait: 'decided', oneShot: list[0]?.kind === 'oneShot' }
     const sealed = { list, digest, operations: undefined }
-    this.#take(id, waiter, { kind: 'abortAsked', sealed, reason, trace }, bytes)
+    this.#take(id, waiter, { kind: 'abortRequested', sealed, reason, trace }, bytes)
   }
 
   /** Resumes a transaction without a record, because a participant holds a prepared branch of it (rule R6). */
@@ -156,7 +156,7 @@ export class Commits {
     const endsAtMs = this.#context.clock.nowMs() + this.#context.settings.takeUpBudgetMs
     const list = trustedList(participant, held)
     this.#getOrAdd(id, participant)
-    this.#advance(id, { kind: 'held', holder: { participant, digest, token }, list, endsAtMs, trace: held.trace })
+    this.#advance(id, { kind: 'inquired', holder: { participant, digest, token }, list, endsAtMs, trace: held.trace })
   }
 
   /**
@@ -216,7 +216,7 @@ export class Commits {
       this.#deliveries.reply(record, waiter)
       return
     }
-    const read = event.kind === 'asked' ? this.#readOnly.get(waiter.digest) : undefined
+    const read = event.kind === 'commitRequested' ? this.#readOnly.get(waiter.digest) : undefined
     if (read !== undefined) {
       this.#reply(id, waiter, { kind: 'read-only', ...(waiter.oneShot ? { results: wholeResults(read) } : {}) })
       return
@@ -231,14 +231,14 @@ export class Commits {
       this.#expire(id, waiter)
       return
     }
-    const purpose = event.kind === 'asked' ? 'begun' : 'ended'
+    const purpose = event.kind === 'commitRequested' ? 'begun' : 'ended'
     const refusal = this.#pending.has(id) ? undefined : this.#refusal(owner, list, purpose)
     if (refusal !== undefined) {
       this.#refuse(id, waiter, reasonCodes.overloaded, refusal, true)
       return
     }
     const pending = this.#getOrAdd(id, owner)
-    if (event.kind === 'asked') pending.requestedAtMs ??= this.#context.clock.nowMs()
+    if (event.kind === 'commitRequested') pending.requestedAtMs ??= this.#context.clock.nowMs()
     const { sealed } = pending.commit
     if (sealed === undefined || (waiter.oneShot && sealed.operations === undefined)) this.#addBytes(pending, bytes)
     instrumentation.displaced(joinWaiters(pending.waiters, waiter, settings.maxWaiters), pending.waiters)
@@ -354,7 +354,7 @@ export class Commits {
     if (pending === undefined) return
     const { commit, sinceMs } = pending
     const undecodable = this.#decodeErrors.since(sinceMs, (participant) => lacksVoteOf(commit, participant))
-    this.#advance(id, { kind: 'woke', undecodable })
+    this.#advance(id, { kind: 'timer', undecodable })
   }
 
   #perform(id: TransactionId, pending: PendingCommit, effect: CommitEffect): void {
@@ -394,7 +394,7 @@ export class Commits {
 
   #propose(id: TransactionId, pending: PendingCommit, decision: Decision): void {
     pending.collectedAtMs = this.#context.clock.nowMs()
-    this.decide(decision, pending.commit.sealed?.steps).then(
+    this.decide(decision, pending.commit.sealed?.logOperations).then(
       (applied) => this.#context.stuck.isolateResult(id, () => this.#applied(id, pending, applied)),
       (error: Error) => this.#context.stuck.isolateResult(id, () => this.#undecided(id, pending, error)),
     )

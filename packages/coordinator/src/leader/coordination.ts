@@ -150,7 +150,7 @@ export class Coordination {
     const { clock, publisher, propose, observe } = this.#context
     const resolution = { by, as, because, atMs: Math.round(clock.wallMs()) }
     propose({ kind: 'dismiss', place: key, token, resolution, clockUs: this.#clockUs }).then((applied) => {
-      const keys = applied.kind === 'changed' ? applied.places : []
+      const keys = applied.kind === 'changed' ? applied.keys : []
       if (keys.length > 0) observe({ kind: 'dismissed', place: key, by, as, because })
       publisher.reply(replyTo, { type: 'dismissed', wasThere: keys.length > 0 })
       this.#claimsLost(keys)
@@ -290,12 +290,12 @@ export class Coordination {
   async #endReleased(claims: readonly Released[]): Promise<void> {
     const applied = await this.#context.propose({ kind: 'end', sessions: [], claims, clockUs: this.#clockUs })
     for (const { place: key, token } of claims) this.#waiters.claimReleased(key, token)
-    this.changed(applied.kind === 'changed' ? applied.places : [])
+    this.changed(applied.kind === 'changed' ? applied.keys : [])
   }
 
   async #endInLog(command: CommandOf<'end'>): Promise<readonly Key[]> {
     const applied = await this.#context.propose(command)
-    const keys = applied.kind === 'changed' ? applied.places : []
+    const keys = applied.kind === 'changed' ? applied.keys : []
     this.#claimsLost(keys)
     return keys
   }

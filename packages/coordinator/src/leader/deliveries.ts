@@ -141,8 +141,8 @@ export class Deliveries {
     const delivery = newDelivery(record, { isUnhurried })
     if (this.#pending.size >= this.#context.settings.maxDelivering) {
       // The outcome is sent once, and a participant that misses it inquires. It is sent again from the store when there is room.
-      for (const effect of this.#step(delivery, { kind: 'woke', heldBack: [] })) {
-        if (effect.kind === 'tell') this.#send(delivery, effect)
+      for (const effect of this.#step(delivery, { kind: 'timer', heldBack: [] })) {
+        if (effect.kind === 'sendOutcome') this.#send(delivery, effect)
       }
       this.#context.instrumentation.delivered(record.id)
       this.#backlog.add(unacknowledgedOf(record, record.index), recipientsOf(record))
@@ -150,7 +150,7 @@ export class Deliveries {
     }
     const fresh = this.#add(record, delivery)
     if (results !== undefined) this.#retainResults(fresh, results)
-    this.#advance(record.id, { kind: 'woke', heldBack: [] })
+    this.#advance(record.id, { kind: 'timer', heldBack: [] })
   }
 
   /** Replies with the outcome, now or once every branch has applied it. `results` came with the votes, if they are known. */
@@ -185,7 +185,7 @@ export class Deliveries {
 
   /** The hazards of a record have changed: one was reported, or an operator has resolved some. */
   hazardsChanged(record: StoredRecord): void {
-    if (this.#pending.has(record.id)) this.#advance(record.id, { kind: 'marked', record })
+    if (this.#pending.has(record.id)) this.#advance(record.id, { kind: 'hazardsChanged', record })
     else this.begin(record)
   }
 
@@ -253,7 +253,7 @@ export class Deliveries {
   #perform({ delivery, index }: PendingDelivery, effect: DeliveryEffect): void {
     const { clock } = this.#context
     switch (effect.kind) {
-      case 'tell':
+      case 'sendOutcome':
         if (effect.first) this.#backlog.addInFlight(effect.participant, unacknowledgedOf(delivery.record, index))
         this.#backlog.sent(effect.participant, clock.nowMs(), deliveryWakeAtMs(delivery) ?? Infinity)
         this.#send(delivery, effect)
@@ -269,7 +269,7 @@ export class Deliveries {
 
   #send(
     { record, isUnhurried, recipients }: Delivery,
-    { participant, instance, token, first }: Extract<DeliveryEffect, { kind: 'tell' }>,
+    { participant, instance, token, first }: Extract<DeliveryEffect, { kind: 'sendOutcome' }>,
   ): void {
     const { id, digest, outcome, trace } = record
     const { publisher, space } = this.#context
@@ -382,7 +382,7 @@ export class Deliveries {
     const awaitsHolders = record !== undefined && !record.heard && formatOf(space) >= 2
     if (awaitsHolders && delivery !== undefined && awaitsOnlyUnopened(delivery)) this.#acknowledgedAborts.push(id)
     if (record === undefined) this.#remove(id, 'the group has forgotten the transaction')
-    else if (!this.#returnToStore(id)) this.#advance(id, { kind: 'woke', heldBack: [] })
+    else if (!this.#returnToStore(id)) this.#advance(id, { kind: 'timer', heldBack: [] })
   }
 
   #mayLoad(): boolean {
@@ -421,7 +421,7 @@ export class Deliveries {
       return
     }
     this.#add(record, newDelivery(record, how))
-    this.#advance(record.id, { kind: 'woke', heldBack })
+    this.#advance(record.id, { kind: 'timer', heldBack })
   }
 
   #isApplied({ id, settled }: DecisionRecord): boolean {

@@ -22,7 +22,7 @@ import type { Commit, CommitEvent } from '../core/commit.ts'
 import type { RequestSpan } from './request-span.ts'
 import { abandon, describeReason, fail, type TraceField, toParticipant, traceOf } from './span.ts'
 
-type Held = Extract<CommitEvent, { kind: 'held' }>
+type Inquired = Extract<CommitEvent, { kind: 'inquired' }>
 
 /** The span of a prepare, until its participant has voted. */
 interface Prepare {
@@ -57,7 +57,7 @@ export class CommitTracing {
   }
 
   /** The spans of a transaction that an inquiry resumed, without a request of its owner. */
-  static resumed(tracer: SpanStarter, commit: Commit, { holder, trace: of }: Held): CommitTracing {
+  static resumed(tracer: SpanStarter, commit: Commit, { holder, trace: of }: Inquired): CommitTracing {
     const attributes = { [spanAttributes.transaction]: commit.id, [labels.participant]: holder.participant }
     const options = { links: linksTo([of]), attributes }
     const span = tracer.startSpan(spanNames.takeUp, options, ROOT_CONTEXT)

@@ -122,7 +122,7 @@ export class Instrumentation {
     }
     for (const effect of effects) {
       if (effect.kind === 'prepare') continue
-      const isFailure = effect.kind === 'propose' && event.kind !== 'abortAsked'
+      const isFailure = effect.kind === 'propose' && event.kind !== 'abortRequested'
       tracing.collected(isFailure ? effect.decision.reason : undefined)
       if (effect.kind === 'readOnly') this.#decided(tracing, 'committed', 'read-only')
     }
@@ -204,16 +204,16 @@ export class Instrumentation {
 
   /** The spans of a commit. They begin with its first request or inquiry. */
   #commitOf(commit: Commit, event: CommitEvent): CommitTracing | undefined {
-    const call = event.kind === 'asked' || event.kind === 'abortAsked' ? this.#latest : undefined
+    const call = event.kind === 'commitRequested' || event.kind === 'abortRequested' ? this.#latest : undefined
     let tracing = this.#commits.get(commit.id)
     if (tracing === undefined) {
       if (call !== undefined) tracing = new CommitTracing(this.#tracer, commit, call.context)
-      else if (event.kind === 'held') tracing = CommitTracing.resumed(this.#tracer, commit, event)
+      else if (event.kind === 'inquired') tracing = CommitTracing.resumed(this.#tracer, commit, event)
       else return undefined
       this.#commits.set(commit.id, tracing)
     }
     if (call !== undefined) tracing.joined(call)
-    if (event.kind === 'asked') tracing.requestedAtMs ??= this.#clock.nowMs()
+    if (event.kind === 'commitRequested') tracing.requestedAtMs ??= this.#clock.nowMs()
     return tracing
   }
 

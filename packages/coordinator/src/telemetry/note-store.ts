@@ -57,9 +57,9 @@ export class NoteStore {
 
   /** The core of a commit has processed an event. The first one begins the notes. */
   stepped(id: TransactionId, event: CommitEvent, effects: readonly CommitEffect[]): void {
-    if (event.kind === 'asked') this.#begin(id, { what: 'commit' })
-    else if (event.kind === 'abortAsked') this.#begin(id, { what: 'abort' })
-    else if (event.kind === 'held') this.#begin(id, { what: 'resume', participant: event.holder.participant }, true)
+    if (event.kind === 'commitRequested') this.#begin(id, { what: 'commit' })
+    else if (event.kind === 'abortRequested') this.#begin(id, { what: 'abort' })
+    else if (event.kind === 'inquired') this.#begin(id, { what: 'resume', participant: event.holder.participant }, true)
     if (effects.some(({ kind }) => kind === 'readOnly')) this.end(id)
   }
 

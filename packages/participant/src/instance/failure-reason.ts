@@ -9,7 +9,7 @@ import {
   refusingStatus,
   type TransactionId,
 } from '@verdict/protocol'
-import { withSentence } from '@verdict/protocol/internal'
+import { appendMessage } from '@verdict/protocol/internal'
 import { isRefusal } from '../contract/refusal.ts'
 import { type Resource, ResourceRefusal } from '../contract/resource.ts'
 
@@ -64,7 +64,7 @@ function whyFailed(error: unknown, failing: Failing): Reason {
     'Add its class to the refusals of defineParticipant, so that callers receive its message and its HTTP status.'
   return {
     code: reasonCodes.operationFailed,
-    message: refusingStatus(error) === undefined ? message : withSentence(message, advice),
+    message: refusingStatus(error) === undefined ? message : appendMessage(message, advice),
     retryable: false,
   }
 }

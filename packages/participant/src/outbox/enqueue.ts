@@ -23,7 +23,7 @@ import {
   checkOneArgument,
   deferredInSavepoint,
   faultInAfter,
-  type KeptCall,
+  type OutboxCall,
   termsOf,
 } from '@verdict/protocol/internal'
 import { localName } from '../context/local-code.ts'
@@ -206,7 +206,7 @@ export function leaseOf(
 export async function enqueueLocalJobs(
   context: Context,
   { id, branch }: Run,
-  calls: readonly KeptCall[],
+  calls: readonly OutboxCall[],
 ): Promise<Reason | undefined> {
   try {
     branch.deferred.push(

@@ -1,5 +1,5 @@
 import type { GroupId, Payload, Reason, TransactionId } from '@verdict/protocol'
-import type { CommitCallbacks, KeptCall } from '@verdict/protocol/internal'
+import type { CommitCallbacks, OutboxCall } from '@verdict/protocol/internal'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Run } from '../contract/run.ts'
 import type { Inbound } from '../core/inbound.ts'
@@ -108,7 +108,7 @@ export class Outbox {
   }
 
   /** Adds the jobs that a client in this process has deferred to a branch. Returns the reason if they are refused. */
-  enqueue(run: Run, calls: readonly KeptCall[]): Promise<Reason | undefined> {
+  enqueue(run: Run, calls: readonly OutboxCall[]): Promise<Reason | undefined> {
     return enqueueLocalJobs(this.#context, run, calls)
   }
 

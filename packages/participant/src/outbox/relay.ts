@@ -13,7 +13,7 @@ import {
   type Reason,
   reasonCodes,
 } from '@verdict/protocol'
-import { bytesOfCall, type CallPassing, currentContext, withKeeperName } from '@verdict/protocol/internal'
+import { bytesOfCall, type CallPassing, currentContext, withStoringParticipant } from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime/internal'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Destination } from '../core/job-types.ts'
@@ -244,7 +244,7 @@ export class Relay implements RelayHandle {
       count = calls.length
       isMore = count >= limit || bytes + maxDeferredInputBytes > maxDeferredBytes
       const { participant } = this.#context
-      return calls.map((call) => (call.undo ? { ...call, undo: withKeeperName(call.undo, participant) } : call))
+      return calls.map((call) => (call.undo ? { ...call, undo: withStoringParticipant(call.undo, participant) } : call))
     }
     const connected = await this.#connected(to.group)
     if (connected.kind !== 'connected') return { kind: 'refused', reason: connected.reason }

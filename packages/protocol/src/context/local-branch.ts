@@ -19,7 +19,7 @@ export interface LocalBranch {
    * Stores deferred calls to other participants until the branch is committed, and has them passed on then (rule R31). Returns why it cannot. Absent if its
    * database has no outbox.
    */
-  readonly keep?: (calls: readonly KeptCall[]) => Promise<Reason | undefined>
+  readonly keep?: (calls: readonly OutboxCall[]) => Promise<Reason | undefined>
   /** Ends the branch if it has only read, as the message does. */
   finish(request: Pick<Finish, 'token' | 'calls'>): Promise<Finished['answer']>
   /** The reason that its database knows for an error, such as a lock time-out. Undefined if it is none of its errors. */
@@ -34,7 +34,7 @@ export type LocalResult =
   | { readonly kind: 'refused'; readonly reason: Reason }
 
 /** A deferred call, and the participant that it calls. */
-export interface KeptCall {
+export interface OutboxCall {
   readonly called: ParticipantName
   readonly call: DeferredCall
 }

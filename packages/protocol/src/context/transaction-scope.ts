@@ -24,14 +24,14 @@ export function outside<T>(work: () => T): T {
 }
 
 announceVersion((work) =>
-  outsideDatabaseTransactions(() => outsideOuterTransactions(() => inFunction(undefined, work))),
+  outsideDatabaseTransactions(() => outsideOuterTransactions(() => runAsCallback(undefined, work))),
 )
 
 /**
  * Runs code as a transaction callback, or outside of any. A surrounding operation no longer counts: it has ended, and left the code behind, or `outside`
  * was called in it.
  */
-export function inFunction<T>(scope: TransactionScope | undefined, work: () => T): T {
+export function runAsCallback<T>(scope: TransactionScope | undefined, work: () => T): T {
   return transactionScope.run(scope, () => outsideOperations(work))
 }
 

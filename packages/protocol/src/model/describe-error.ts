@@ -7,7 +7,7 @@ export function messageOf(thrown: unknown): string {
 }
 
 /** Appends a further message to a text, which may come from a user and lack its full stop. */
-export function withSentence(text: string, addition: string): string {
+export function appendMessage(text: string, addition: string): string {
   return `${text}${/[.?!]$/.test(text) ? '' : '.'} ${addition}`
 }
 

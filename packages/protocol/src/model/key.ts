@@ -1,6 +1,6 @@
 import type { z } from 'zod'
 import { kindOf, withoutLogin } from './describe-value.ts'
-import { maxPlaceLength } from './limits.ts'
+import { maxKeyNameLength } from './limits.ts'
 import { ProtocolError } from './protocol-error.ts'
 import { parsed, wholeNumber } from './schema.ts'
 
@@ -22,10 +22,10 @@ export function makeKey(kind: KeyKind, name: string): Key {
   const value: unknown = name
   if (typeof value !== 'string')
     throw new ProtocolError('bad-name', `The name of a ${kind} is ${kindOf(value)}: expected a string.`)
-  if (name.length <= maxPlaceLength && namePattern.test(name)) return `${kind}/${name}` as Key
+  if (name.length <= maxKeyNameLength && namePattern.test(name)) return `${kind}/${name}` as Key
   throw new ProtocolError(
     'bad-name',
-    `${JSON.stringify(withoutLogin(name).slice(0, 2 * maxPlaceLength))} cannot be the name of a ${kind}: a name has 1 to ${maxPlaceLength} printable ASCII characters, and no space. Choose another name.`,
+    `${JSON.stringify(withoutLogin(name).slice(0, 2 * maxKeyNameLength))} cannot be the name of a ${kind}: a name has 1 to ${maxKeyNameLength} printable ASCII characters, and no space. Choose another name.`,
   )
 }
 

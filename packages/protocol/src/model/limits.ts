@@ -42,7 +42,7 @@ export const maxWhatLength = 128
 export const budgetsPerRetention = 3
 
 /** Characters in the name of a lock, election, service or setting. Names are case-sensitive ASCII without spaces. */
-export const maxPlaceLength = 128
+export const maxKeyNameLength = 128
 
 /** The encoded value of a setting, an election or a service instance. The value and its key must fit into one operation. */
 export const maxSettingBytes: number = 60 * 1024

@@ -52,16 +52,16 @@ export class StoreAges {
 
   /** Returns the ages for a message to this replica. */
   forPeer(to: ReplicaId): Ages {
-    return { own: this.#store.starts, heard: this.#peerAges.get(to) ?? 0 }
+    return { own: this.#store.starts, seen: this.#peerAges.get(to) ?? 0 }
   }
 
   /**
    * Whether to accept a message: not if it is older than its sender's last promise, or comes from an outdated store.
    * @throws StoreError `outdated` when the sender knows this store at a higher age.
    */
-  admits(from: ReplicaId, { own, heard }: Ages): boolean {
+  admits(from: ReplicaId, { own, seen }: Ages): boolean {
     const { starts } = this.#store
-    if (heard > starts) throw outdated(this.#id, starts, from, heard)
+    if (seen > starts) throw outdated(this.#id, starts, from, seen)
     const known = this.#peerAges.get(from) ?? 0
     if (own < known) {
       if (!this.#refused.has(from)) this.#refused.set(from, 0)
@@ -72,7 +72,7 @@ export class StoreAges {
       this.#peerAges.set(from, own)
       this.#hasUnwrittenAges = true
     }
-    if (this.#peerAges.has(from)) this.#knownTo.set(from, heard)
+    if (this.#peerAges.has(from)) this.#knownTo.set(from, seen)
     return true
   }
 
@@ -110,10 +110,10 @@ export class StoreAges {
   }
 }
 
-function outdated(id: ReplicaId, own: number, from: ReplicaId, heard: number): StoreError {
+function outdated(id: ReplicaId, own: number, from: ReplicaId, seen: number): StoreError {
   return new StoreError(
     'outdated',
-    `The store of ${id} has the age ${own}, but ${from} has already seen it at age ${heard}. The store is older than its promises, for example because a ` +
+    `The store of ${id} has the age ${own}, but ${from} has already seen it at age ${seen}. The store is older than its promises, for example because a ` +
       `backup was restored or the volume was emptied. Do not start it again: add an empty replica under a new id, and remove ${id}.`,
   )
 }

@@ -12,7 +12,7 @@ import {
   bytesOfCall,
   encodeDeferredCalls,
   faultInAfter,
-  type KeptCall,
+  type OutboxCall,
   termsOf,
 } from '@verdict/protocol/internal'
 import { ClientError } from '../../core/errors.ts'
@@ -31,7 +31,7 @@ export function readAfterOptions(options: AfterOptions, wallMs: number): ReturnT
  * Numbers the calls of a transaction.
  * @throws ClientError `too-many-calls`, ProtocolError `payload-too-large`
  */
-export function numberCalls(calls: readonly DeferredTo[]): readonly KeptCall[] {
+export function numberCalls(calls: readonly DeferredTo[]): readonly OutboxCall[] {
   if (calls.length > maxDeferredCalls) {
     throw new ClientError(
       'too-many-calls',
@@ -51,7 +51,7 @@ export function numberCalls(calls: readonly DeferredTo[]): readonly KeptCall[] {
 }
 
 /** The operations by which the called participants store these calls themselves. */
-export function deferringOperations(calls: readonly KeptCall[]): ReadonlyMap<ParticipantName, readonly Operation[]> {
+export function deferringOperations(calls: readonly OutboxCall[]): ReadonlyMap<ParticipantName, readonly Operation[]> {
   const byParticipant = Map.groupBy(calls, ({ called }) => called)
   return new Map(
     [...byParticipant].map(([participant, own]) => [participant, encodeDeferredCalls(own.map(({ call }) => call))]),

@@ -47,7 +47,7 @@ export type Applied =
   | { readonly kind: 'entered'; readonly session: Revision | undefined }
   | { readonly kind: 'acted'; readonly acted: AppliedRequest }
   /** Claims have ended: these keys may have new holders. */
-  | { readonly kind: 'changed'; readonly places: readonly Key[] }
+  | { readonly kind: 'changed'; readonly keys: readonly Key[] }
 
 /**
  * The group's state machine (rules R1, R10, R11, R16). For each id it has the first `decide` that was applied, and what followed, until the record is
@@ -123,10 +123,10 @@ function applyCommand(space: StateSpace, index: LogIndex, command: Command): App
     case 'act':
       return { kind: 'acted', acted: applyRequest(space, command.session, command.n, command.deeds, command.clockUs) }
     case 'end':
-      return { kind: 'changed', places: endSessions(space, command.sessions, command.claims ?? [], command.clockUs) }
+      return { kind: 'changed', keys: endSessions(space, command.sessions, command.claims ?? [], command.clockUs) }
     case 'dismiss': {
       const wasThere = revokeClaim(space, command.place, command.token, command.clockUs)
-      return { kind: 'changed', places: wasThere ? [command.place] : [] }
+      return { kind: 'changed', keys: wasThere ? [command.place] : [] }
     }
     case 'upgrade':
       if (formatOf(space) < 2 && command.to >= 2) startForgottenCommits(space, horizonOf(space))

@@ -30,7 +30,7 @@ import type {
 export const maxHeaderBytes = 64
 
 /** Ages in a message of a sender that has no counter, and received none. */
-const unknownAges: Ages = { own: 0, heard: 0 }
+const unknownAges: Ages = { own: 0, seen: 0 }
 
 /** The kind's byte on the wire is its index here. New kinds are appended. */
 const kinds = [
@@ -53,10 +53,10 @@ const kinds = [
 ] as const satisfies readonly Message['kind'][]
 
 /** @param ages are appended to the message, so that versions without them can read the rest */
-export function encodeMessage(message: Message, { own, heard }: Ages = unknownAges): Uint8Array {
+export function encodeMessage(message: Message, { own, seen }: Ages = unknownAges): Uint8Array {
   const writer = new ByteWriter(sizeHint(message)).byte(version).byte(kinds.indexOf(message.kind)).number(message.term)
   writeBody(writer, message)
-  return writer.number(own).number(heard).written()
+  return writer.number(own).number(seen).written()
 }
 
 function sizeHint(message: Message): number {
@@ -143,7 +143,7 @@ export function decodeEnvelope(payload: Uint8Array): { readonly message: Message
   const kind = kinds[reader.byte()]
   if (kind === undefined) throw new MalformedMessageError('its kind is unknown')
   const message = readBody(reader, kind, reader.number() as Term)
-  const starts = { own: reader.number(), heard: reader.number() }
+  const starts = { own: reader.number(), seen: reader.number() }
   reader.end()
   return { message, starts }
 }
@@ -341,7 +341,7 @@ function readPosition(reader: ByteReader): string {
 /** Sent with every message: the age of the sender's store, and the highest age of the receiver's store that the sender has received. */
 export interface Ages {
   readonly own: number
-  readonly heard: number
+  readonly seen: number
 }
 
 /** A chunk of a snapshot has at least one whole value. */

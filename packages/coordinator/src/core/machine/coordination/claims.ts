@@ -26,7 +26,7 @@ export const maxSessions = 10_000
 export const maxSessionsOfOwner: number = maxSessions / 2
 
 /** Claims on one key, including those that are waiting. */
-export const maxClaimsOfPlace: number = maxPermits
+export const maxClaimsOfKey: number = maxPermits
 
 /** A client's session, which its claims belong to. */
 export interface Session {
@@ -155,7 +155,7 @@ export function claimOf(space: ReadableSpace, key: Key, token: Revision): Claim 
 }
 
 /** The queue of a key, from its beginning. */
-export function claimsOf(space: ReadableSpace, key: Key, limit: number = maxClaimsOfPlace): readonly Claim[] {
+export function claimsOf(space: ReadableSpace, key: Key, limit: number = maxClaimsOfKey): readonly Claim[] {
   return space.list(claimPrefix(key), limit).map(([, value]) => unpack<Claim>(value))
 }
 
@@ -264,7 +264,7 @@ function claim(
   }
   const { claims } = queueOf(space, key)
   const more = value?.length ?? 0
-  if (claims >= maxClaimsOfPlace) return tooMany(`The ${kind} ${name} has ${claims} claims, as many as it may (fixed)`)
+  if (claims >= maxClaimsOfKey) return tooMany(`The ${kind} ${name} has ${claims} claims, as many as it may (fixed)`)
   if (hasTooManyBytes(space, key, more)) return tooManyBytes(key)
   const token = queueChanged(space, key, { claims: 1, bytes: more }, clockUs)
   const newClaim: Claim = {
