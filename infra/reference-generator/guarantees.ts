@@ -4,8 +4,8 @@ import { table } from './markdown.ts'
 
 interface Guarantee {
   readonly text: string
-  /** The sentence of the conformance suite that tests it. */
-  readonly sentence: string
+  /** The title of the rule in the conformance suite that tests it. */
+  readonly title: string
   /** What a server cannot promise beyond that. */
   readonly except?: Readonly<Partial<Record<keyof typeof testedResources, string>>>
 }
@@ -15,63 +15,63 @@ const freedByCrash = '**a server crash releases the lock**'
 const guarantees: readonly Guarantee[] = [
   {
     text: 'Committed changes survive a crash',
-    sentence:
+    title:
       'committed: effects and a lone row with digest, token and results are durable, and outlive a crash of the store',
   },
   {
     text: 'A prepared branch survives a crash, with all its changes',
-    sentence: 'prepared: effects and row are durable, and outlive a crash of the store',
+    title: 'prepared: effects and row are durable, and outlive a crash of the store',
   },
   {
     text: 'Changed data stays locked until the outcome, even across a crash',
-    sentence: 'prepared: locks are kept until finish, also over a crash of the store',
+    title: 'prepared: locks are kept until finish, also over a crash of the store',
   },
   {
     text: 'Data that was only read with `for update` stays locked until the outcome',
-    sentence: 'prepared: a key that was read to be changed stays locked until finish, though nothing was written',
+    title: 'prepared: a key that was read to be changed stays locked until finish, though nothing was written',
     except: { mysql: freedByCrash, mariadb: freedByCrash },
   },
   {
     text: 'An abort undoes everything',
-    sentence: 'finish aborted: effects are gone and a row that says aborted is durable',
+    title: 'finish aborted: effects are gone and a row that says aborted is durable',
   },
   {
     text: 'A repeated request takes effect once, even after a crash',
-    sentence: 'exists: the id has a row that says committed, also after a crash of the store',
+    title: 'exists: the id has a row that says committed, also after a crash of the store',
   },
   {
     text: 'A branch gets its outcome even if the reply to its prepare was lost',
-    sentence: 'busy: a branch that was prepared after all is shown by look and inDoubt, and no rollback ends it',
+    title: 'busy: a branch that was prepared after all is shown by look and inDoubt, and no rollback ends it',
   },
   {
     text: 'Any instance can finish a branch that another instance prepared',
-    sentence: 'finish ends a branch that another instance prepared',
+    title: 'finish ends a branch that another instance prepared',
   },
   {
     text: 'After a failover, the new server can finish branches that the old one prepared',
-    sentence: 'history: an abort ends a branch that the store prepared before a failover',
+    title: 'history: an abort ends a branch that the store prepared before a failover',
   },
   {
     text: 'A database that cannot provide these guarantees is rejected at startup',
-    sentence: 'start refuses a store that cannot keep its promise, and says what to correct',
+    title: 'start refuses a store that cannot keep its promise, and says what to correct',
   },
   {
     text: 'A notification is sent only if the transaction commits',
-    sentence: 'prepared or refused, and never read-only: a branch with an effect that writes no row',
+    title: 'prepared or refused, and never read-only: a branch with an effect that writes no row',
   },
   {
     text: 'Deferred calls survive a crash',
-    sentence: 'deferred calls of a prepared branch that is committed, after a crash',
+    title: 'deferred calls of a prepared branch that is committed, after a crash',
   },
 ]
 
 /** What each resource promises, and how the conformance suite tests that. */
 export function writeGuarantees(): string {
   const resources = Object.entries(testedResources) as [keyof typeof testedResources, TestedResource][]
-  const rows = guarantees.map(({ text, sentence, except }) => [
+  const rows = guarantees.map(({ text, title, except }) => [
     text,
     ...resources.map(([name, resource]) =>
-      [howTested(sentence, resource), except?.[name]].filter((part) => part !== undefined).join('; '),
+      [howTested(title, resource), except?.[name]].filter((part) => part !== undefined).join('; '),
     ),
   ])
   const counts = resources.map(([, { lacks }]) =>
@@ -83,13 +83,13 @@ export function writeGuarantees(): string {
   )
 }
 
-function howTested(sentence: string, { lacks, run, crash, failover, lostReply }: TestedResource): string {
-  const rule = resourceRules.find((one) => one.sentence === sentence)
-  if (rule === undefined) throw new Error(`the conformance suite has no sentence "${sentence}"`)
+function howTested(title: string, { lacks, run, crash, failover, lostReply }: TestedResource): string {
+  const rule = resourceRules.find((one) => one.sentence === title)
+  if (rule === undefined) throw new Error(`the conformance suite has no rule "${title}"`)
   const { needs } = rule
   const missing = needs && lacks[needs]
   if (missing !== undefined) return missing
   if (needs === 'failover') return failover
   if (needs === 'losePrepareAnswer') return lostReply
-  return sentence.includes('crash') ? crash : run
+  return title.includes('crash') ? crash : run
 }

@@ -8,8 +8,8 @@ import {
 import { maxSettings, maxSettingsBytes } from '../../packages/coordinator/src/core/machine/coordination/settings.ts'
 import {
   maxClaimsOfSession,
-  maxPlaceBytes,
   maxKeyNameLength,
+  maxPlaceBytes,
   maxSettingBytes,
   maxStepsBytes,
 } from '../../packages/protocol/src/model/limits.ts'

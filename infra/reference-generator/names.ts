@@ -140,6 +140,6 @@ function literals(text: string): string {
 /** A number as people read it, with the unit of bytes. */
 function shown(name: string, value: unknown): string {
   const units = /bytes/i.test(name) ? ['KiB', 'MiB', 'GiB'] : []
-  const power = units.findLastIndex((_, place) => Number(value) % 1024 ** (place + 1) === 0)
+  const power = units.findLastIndex((_, index) => Number(value) % 1024 ** (index + 1) === 0)
   return power < 0 ? Number(value).toLocaleString('en') : `${Number(value) / 1024 ** (power + 1)} ${units[power]}`
 }

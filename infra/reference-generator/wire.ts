@@ -138,8 +138,8 @@ function find(
 /** What a field is, and what each of the words that it may have means. */
 function meaningOf({ doc, members }: Field, form: string, page: string): string {
   const words = form.startsWith('`') ? [...members] : []
-  const said = words.map(([word, about]) => (about.startsWith(code(word)) ? about : `${code(word)}: ${about}`))
-  return cell([doc, ...said].join(' '), page)
+  const meanings = words.map(([word, about]) => (about.startsWith(code(word)) ? about : `${code(word)}: ${about}`))
+  return cell([doc, ...meanings].join(' '), page)
 }
 
 const map = 'map'

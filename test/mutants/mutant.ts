@@ -42,8 +42,8 @@ export function attack(file: string, name: string): Catcher {
 }
 
 /** What the contract with a store asks of one. */
-export function conformance(store: string, sentence: string): Catcher {
-  return { kind: 'test', file: `packages/testing/test/conformance/${store}.test.ts`, name: sentence }
+export function conformance(store: string, title: string): Catcher {
+  return { kind: 'test', file: `packages/testing/test/conformance/${store}.test.ts`, name: title }
 }
 
 /** Histories of the whole system that have something all the time. */
@@ -66,14 +66,14 @@ export function takeOut(root: string, { package: home, code, replacement }: Muta
   const sources = join(root, 'packages', home, 'src')
   const paths = readdirSync(sources, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.ts'))
   const texts = paths.map((path) => ({ path: join(sources, path), whole: readFileSync(join(sources, path), 'utf8') }))
-  const places = texts.flatMap((text) => Array.from({ length: text.whole.split(code).length - 1 }, () => text))
-  const [place] = places
-  if (place === undefined || places.length > 1) {
-    throw new Error(`The sources of ${home} have this in ${places.length} places, expected one:\n${code}`)
+  const matches = texts.flatMap((text) => Array.from({ length: text.whole.split(code).length - 1 }, () => text))
+  const [match] = matches
+  if (match === undefined || matches.length > 1) {
+    throw new Error(`The sources of ${home} have this in ${matches.length} places, expected one:\n${code}`)
   }
-  const mutated = place.whole.replace(code, () => replacement)
+  const mutated = match.whole.replace(code, () => replacement)
   stripTypeScriptTypes(mutated)
-  return { ...place, mutated }
+  return { ...match, mutated }
 }
 
 export interface Mutation {

@@ -18,7 +18,7 @@ const chosen = lists[first]
 const words = chosen === undefined && first !== '' ? [first, ...others] : others
 const mutants = (chosen ?? Object.values(lists).flat())
   .filter(({ fault, package: home }) => words.every((word) => `${home} ${fault}`.includes(word)))
-  .filter((_, place) => place % shares === share - 1)
+  .filter((_, index) => index % shares === share - 1)
 const startedMs = performance.now()
 const problems = (await problemsWithoutMutants()) ?? (await catchAll())
 for (const problem of problems) console.log(`\n${problem}`)

@@ -1,9 +1,9 @@
 import {
   type DecisionRecord,
-  type Finished,
   isOnePhase,
   type LoneDecided,
   type ParticipantName,
+  type ReadOnlyEnded,
 } from '@verdict/protocol'
 import type { DeferredCall } from './deferred-call.ts'
 import type { ModelMessage, ParticipantMail } from './message.ts'
@@ -309,7 +309,10 @@ function violationOfOutcome(record: DecisionRecord | undefined, outcome: string,
 }
 
 /** Only a branch that has ended with its locks until then replies that it had only read. */
-function violationOfEndReadOnly({ answer, token }: Finished, participants: readonly Participant[]): string | undefined {
+function violationOfEndReadOnly(
+  { answer, token }: ReadOnlyEnded,
+  participants: readonly Participant[],
+): string | undefined {
   const hasEnded = participants.some(({ resource }) => resource.ended.includes(token))
   return answer.kind !== 'read-only' || hasEnded ? undefined : 'a branch is reported as read-only, but it was lost'
 }

@@ -7,8 +7,7 @@ import type {
   CallResult,
   Commit,
   Decided,
-  Finish,
-  Finished,
+  EndReadOnly,
   HazardReport,
   Inquiry,
   InquiryAnswer,
@@ -19,6 +18,7 @@ import type {
   OutcomeMessage,
   ParticipantName,
   Prepare,
+  ReadOnlyEnded,
   Release,
   VoteMessage,
 } from '@verdict/protocol'
@@ -51,7 +51,7 @@ export interface ToParticipant {
   readonly to: 'participant'
   readonly participant: ParticipantName
   readonly instance: InstanceId | 'all' | undefined
-  readonly message: Prepare | OutcomeMessage | InquiryAnswer | Call | Release | Finish | Alone
+  readonly message: Prepare | OutcomeMessage | InquiryAnswer | Call | Release | EndReadOnly | Alone
   /** The run that gets the reply. */
   readonly run?: number
 }
@@ -60,7 +60,7 @@ export interface ToRun {
   readonly to: 'run'
   readonly run: number
   readonly participant?: ParticipantName
-  readonly message: Decided | Looked | CallResult | Finished | LoneDecided
+  readonly message: Decided | Looked | CallResult | ReadOnlyEnded | LoneDecided
 }
 
 /** A message in transit, with the sender and the recipient of its subject. */

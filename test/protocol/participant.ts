@@ -35,7 +35,7 @@ import {
   branchOf,
   type Call,
   type Digest,
-  type Finish,
+  type EndReadOnly,
   type Outcome,
   type Prepare,
   parseId,
@@ -199,7 +199,7 @@ class InstanceShell {
   }
 
   /** The client has all results, and wants the branch to end if it has only read (rule R9). */
-  #endReadOnly({ token, calls }: Finish, run: number): void {
+  #endReadOnly({ token, calls }: EndReadOnly, run: number): void {
     const { branch } = this.#at.instance
     const replyTo = { inbox: String(run), request: 0 }
     if (branch === undefined) this.#replyEndReadOnly(run, token, { kind: 'refused', reason: unknownBranch })

@@ -26,7 +26,6 @@ import {
   type Decided,
   type Digest,
   digestOf,
-  type Finished,
   isLogBranch,
   isOnePhase,
   type ListedBranch,
@@ -37,6 +36,7 @@ import {
   operationsHash,
   type ParticipantName,
   parseId,
+  type ReadOnlyEnded,
   sealList,
   type TransactionId,
 } from '@verdict/protocol'
@@ -297,7 +297,7 @@ class ClientShell {
     }
   }
 
-  #readerEnded(participant: ParticipantName, { answer, token }: Finished): void {
+  #readerEnded(participant: ParticipantName, { answer, token }: ReadOnlyEnded): void {
     const { branches, ends } = this.#run
     if (branches.byParticipant.get(participant)?.opening?.token !== token) return
     if (answer.kind === 'refused') {

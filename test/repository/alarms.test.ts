@@ -196,8 +196,8 @@ describe('Prometheus itself', { timeout: 300_000 }, () => {
     if (promtool instanceof Error) return context.skip(promtool.message)
     const draft = mkdtempSync(join(tmpdir(), 'verdict-dashboard-'))
     const file = join(draft, 'rules.yaml') // JSON is YAML, too
-    const queries = targets.map(({ expr }, place) => ({
-      record: `query_${place}`,
+    const queries = targets.map(({ expr }, index) => ({
+      record: `query_${index}`,
       expr: expr.replaceAll('$__rate_interval', '1m'),
     }))
     try {

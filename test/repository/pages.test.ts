@@ -37,8 +37,8 @@ function strangers(page: Source, paths: readonly string[]): readonly string[] {
   const named = withoutPrograms(page.text).matchAll(/`([\w./-]+\.ts|(?:packages|services|infra|test)\/[\w./-]+)`/g)
   return [...named].flatMap(([, name = '']) => {
     const steps = name.replaceAll('.', '\\.').split('/').filter(Boolean)
-    const place = new RegExp(`(^|/)${steps.join('/(.*/)?')}(/|$)`)
-    return paths.some((path) => place.test(path)) ? [] : [name]
+    const index = new RegExp(`(^|/)${steps.join('/(.*/)?')}(/|$)`)
+    return paths.some((path) => index.test(path)) ? [] : [name]
   })
 }
 

@@ -34,7 +34,7 @@ const rules: readonly Rule[] = [
     example: { text: "console.log('committed')" },
   },
   {
-    rule: "a library uses the timers that its timers.ts took when it loaded, not the fake ones of somebody's test",
+    rule: "a library uses the timers that its timers.ts took when it loaded, not the fake ones of a user's test",
     files: 'packages/*/src/**/*.ts',
     except: /^packages\/(cli|telemetry)\/|\/(simulated|crash-kit)\/|\/timers\.ts$/,
     broken: ({ text }) =>
@@ -68,7 +68,7 @@ const rules: readonly Rule[] = [
     rule: 'no path of one machine',
     files: '**/*',
     broken: ({ text }) => machinePath.test(text),
-    example: { text: `see /${'home'}/somebody/notes.md` },
+    example: { text: `see /${'home'}/alice/notes.md` },
   },
   {
     rule: 'a file is named after the one thing in it',

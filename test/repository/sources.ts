@@ -35,9 +35,9 @@ export function withoutComments(text: string): string {
 /** The value that stands behind some words in a package: a text, a truth, or a product of numbers. */
 export function valueBehind(words: string, home: string): string | number | boolean | undefined {
   for (const { text } of sources(`packages/${home}/src/**/*.ts`)) {
-    const place = text.indexOf(words)
-    if (place < 0) continue
-    const [found = ''] = /^('[^']*'|true|false|[\d_]+( \* [\d_]+)*)/.exec(text.slice(place + words.length)) ?? []
+    const index = text.indexOf(words)
+    if (index < 0) continue
+    const [found = ''] = /^('[^']*'|true|false|[\d_]+( \* [\d_]+)*)/.exec(text.slice(index + words.length)) ?? []
     if (found.startsWith("'")) return found.slice(1, -1)
     if (found === 'true' || found === 'false') return found === 'true'
     if (found !== '') return found.split(' * ').reduce((product, each) => product * Number(each.replaceAll('_', '')), 1)

@@ -12,8 +12,7 @@ import { pause } from './abort-signal.ts'
 import { CostCounter } from './core/cost.ts'
 import { calledBranches } from './core/enlisted-branches.ts'
 import { InDoubt, isCommittedWithHazards, isInDoubt, isTransactionAborted } from './core/errors.ts'
-import type { Plan } from './core/options.ts'
-import { graceMs } from './core/options.ts'
+import { graceMs, type Plan } from './core/options.ts'
 import {
   branchesLeft,
   branchesToEnd,

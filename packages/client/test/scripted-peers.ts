@@ -10,11 +10,10 @@ import {
   type Commit,
   type Decided,
   decodePacket,
+  type EndReadOnly,
   type Epoch,
   encodePacket,
   encodePayload,
-  type Finish,
-  type Finished,
   type Found,
   type GroupId,
   groupId,
@@ -27,6 +26,7 @@ import {
   namespace,
   type Payload,
   participantName,
+  type ReadOnlyEnded,
   type Release,
   subjects,
   type Token,
@@ -49,7 +49,7 @@ export class ScriptedPeers {
   readonly requests: Message[] = []
   readonly calls: { readonly participant: string; readonly subject: string; readonly call: Call }[] = []
   readonly alones: { readonly participant: string; readonly subject: string; readonly alone: Alone }[] = []
-  readonly endRequests: { readonly participant: string; readonly finish: Finish }[] = []
+  readonly endRequests: { readonly participant: string; readonly finish: EndReadOnly }[] = []
   /** The tokens of all openings. */
   readonly opened = new Set<Token>()
   readonly releases: { readonly participant: string; readonly release: Release }[] = []
@@ -67,7 +67,7 @@ export class ScriptedPeers {
   })
   onAbort: (abort: Abort, nth: number) => Scripted<Decided['answer']> = () => 'silence'
   onAlone: (alone: Alone, nth: number) => Scripted<LoneDecided['answer']> = () => ({ kind: 'committed' })
-  onEndReadOnly: (finish: Finish, nth: number) => Scripted<Finished['answer']> = () => ({ kind: 'read-only' })
+  onEndReadOnly: (finish: EndReadOnly, nth: number) => Scripted<ReadOnlyEnded['answer']> = () => ({ kind: 'read-only' })
   onLook: (
     id: string,
     nth: number,

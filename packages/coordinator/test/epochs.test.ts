@@ -6,6 +6,7 @@ import { epochOf, horizonOf, maxForgottenPerEntry } from '../src/core/machine/re
 import { defaultSettings } from '../src/core/settings.ts'
 import { type HarnessSettings, LeaderHarness, on, settled } from './leader-harness.ts'
 import {
+  abortWithoutVotes,
   calledList,
   decision,
   id,
@@ -17,7 +18,6 @@ import {
   q,
   refused,
   sealed,
-  abortWithoutVotes,
 } from './samples.ts'
 
 const keptEpochs = 3

@@ -23,7 +23,12 @@ test('the reason of the largest transaction is no longer than a reason may be', 
   const names = Array.from({ length: maxBranches }, (_, number) => participant(`${'p'.repeat(26)}-${100 + number}`))
   const all = sealed(id(1), sealList(names.map((name) => called(name))))
   const commit = newCommit(id(1), false)
-  advanceCommit(commit, { kind: 'commitRequested', sealed: all, endsAtMs: 10, begunAtMs: 0, trace: undefined }, 0, timing)
+  advanceCommit(
+    commit,
+    { kind: 'commitRequested', sealed: all, endsAtMs: 10, begunAtMs: 0, trace: undefined },
+    0,
+    timing,
+  )
   const [effect] = advanceCommit(commit, { kind: 'timer' }, 10, timing)
   const length = effect?.kind === 'propose' ? effect.decision.reason?.message.length : undefined
   expect(length).toBeGreaterThan(0)

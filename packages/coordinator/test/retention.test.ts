@@ -18,7 +18,7 @@ import {
   retainedSinceField,
 } from '../src/core/machine/retention.ts'
 import { Log, numbered, numbers, olderCommands, raisedLogs, resolution } from './log.ts'
-import { decision, id, p, q, abortWithoutVotes } from './samples.ts'
+import { abortWithoutVotes, decision, id, p, q } from './samples.ts'
 
 const keptEpochs = 3
 

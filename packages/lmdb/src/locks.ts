@@ -114,9 +114,7 @@ export class LockTable<Owner extends LockOwner> {
     await this.#wait(lock, { owner, mode, key, timeoutMs })
   }
 
-  /**
-   * @throws LockDeadlockError if `owner` and another one hold the key, both want a stronger mode, and the other one waits for it already
-   */
+  /** @throws LockDeadlockError if `owner` and another one hold the key, both want a stronger mode, and the other one waits for it already */
   checkUpgrade(owner: Owner, key: string, mode: LockMode): void {
     const lock = this.#locks.get(key)
     const held = lock?.holders.get(owner)

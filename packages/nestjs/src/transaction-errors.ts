@@ -1,60 +1,33 @@
-import {
-  BadGatewayException,
-  BadRequestException,
-  type CallHandler,
-  ConflictException,
-  type ExecutionContext,
-  ForbiddenException,
-  GatewayTimeoutException,
-  GoneException,
-  HttpException,
-  HttpVersionNotSupportedException,
-  ImATeapotException,
-  InternalServerErrorException,
-  Logger,
-  MethodNotAllowedException,
-  MisdirectedException,
-  type NestInterceptor,
-  NotAcceptableException,
-  NotFoundException,
-  NotImplementedException,
-  PayloadTooLargeException,
-  PreconditionFailedException,
-  RequestTimeoutException,
-  ServiceUnavailableException,
-  UnauthorizedException,
-  UnprocessableEntityException,
-  UnsupportedMediaTypeException,
-} from '@nestjs/common'
+import * as nest from '@nestjs/common'
 import { isInDoubt, isTransactionAborted, type TransactionAborted } from '@verdict/client'
 import { catchError, type Observable, throwError } from 'rxjs'
 
-const logger = new Logger('Verdict')
+const logger = new nest.Logger('Verdict')
 
 /** The built-in exceptions of Nest by their HTTP status. */
 const exceptions = new Map(
   [
-    BadGatewayException,
-    BadRequestException,
-    ConflictException,
-    ForbiddenException,
-    GatewayTimeoutException,
-    GoneException,
-    HttpVersionNotSupportedException,
-    ImATeapotException,
-    InternalServerErrorException,
-    MethodNotAllowedException,
-    MisdirectedException,
-    NotAcceptableException,
-    NotFoundException,
-    NotImplementedException,
-    PayloadTooLargeException,
-    PreconditionFailedException,
-    RequestTimeoutException,
-    ServiceUnavailableException,
-    UnauthorizedException,
-    UnprocessableEntityException,
-    UnsupportedMediaTypeException,
+    nest.BadGatewayException,
+    nest.BadRequestException,
+    nest.ConflictException,
+    nest.ForbiddenException,
+    nest.GatewayTimeoutException,
+    nest.GoneException,
+    nest.HttpVersionNotSupportedException,
+    nest.ImATeapotException,
+    nest.InternalServerErrorException,
+    nest.MethodNotAllowedException,
+    nest.MisdirectedException,
+    nest.NotAcceptableException,
+    nest.NotFoundException,
+    nest.NotImplementedException,
+    nest.PayloadTooLargeException,
+    nest.PreconditionFailedException,
+    nest.RequestTimeoutException,
+    nest.ServiceUnavailableException,
+    nest.UnauthorizedException,
+    nest.UnprocessableEntityException,
+    nest.UnsupportedMediaTypeException,
   ].map((Exception) => [new Exception().getStatus(), Exception]),
 )
 
@@ -62,8 +35,8 @@ const exceptions = new Map(
  * Translates the errors of transactions into exceptions of Nest, for routes, resolvers and message handlers alike. An exception filter would come too
  * late, because Nest runs the application's own catch-all filter first.
  */
-export class TransactionErrors implements NestInterceptor {
-  intercept(_: ExecutionContext, next: CallHandler): Observable<unknown> {
+export class TransactionErrors implements nest.NestInterceptor {
+  intercept(_: nest.ExecutionContext, next: nest.CallHandler): Observable<unknown> {
     return next.handle().pipe(catchError((error: unknown) => throwError(() => exceptionOf(error))))
   }
 }
@@ -75,13 +48,13 @@ export class TransactionErrors implements NestInterceptor {
 function exceptionOf(error: unknown): unknown {
   if (isTransactionAborted(error)) {
     const { cause, retryable } = error
-    if (cause instanceof HttpException || (cause !== undefined && !retryable)) return cause
+    if (cause instanceof nest.HttpException || (cause !== undefined && !retryable)) return cause
   } else if (!isInDoubt(error)) return error
   const status = (isTransactionAborted(error) ? statusOfFailure(error) : undefined) ?? error.status
   if (status >= 500) logger.error(error.message, error.stack) // Nest logs no HttpException
   const body = { statusCode: status, ...error.answer }
   const Exception = exceptions.get(status)
-  return Exception ? new Exception(body, { cause: error }) : new HttpException(body, status, { cause: error })
+  return Exception ? new Exception(body, { cause: error }) : new nest.HttpException(body, status, { cause: error })
 }
 
 /** An exception with a status of 500 or more is a failure and not a refusal, so its reason has no status. The message of the reason names its class. */

@@ -9,6 +9,7 @@ export {
   /** @deprecated */ type AfterOptions,
   /** @deprecated */ type Arguments,
   /** @deprecated */ afterCommit,
+  /** @deprecated */ appendMessage as withSentence,
   /** @deprecated */ bytesOfCall,
   /** @deprecated */ type CallPassing,
   /** @deprecated */ CommitCallbacks,
@@ -28,14 +29,13 @@ export {
   /** @deprecated */ faultInAfter,
   /** @deprecated */ hasAmbientDatabase,
   /** @deprecated */ inDatabaseTransaction,
-  /** @deprecated */ runAsCallback as inFunction,
-  /** @deprecated */ type OutboxCall as KeptCall,
   /** @deprecated */ type LocalBranch,
   /** @deprecated */ type LocalInstance,
   /** @deprecated */ type LocalResult,
   /** @deprecated */ localInstances,
   /** @deprecated */ messageOf,
   /** @deprecated */ nearName,
+  /** @deprecated */ type OutboxCall as KeptCall,
   /** @deprecated */ outside,
   /** @deprecated */ type PassRequest,
   /** @deprecated */ type PassResult,
@@ -43,6 +43,7 @@ export {
   /** @deprecated */ passedInParts,
   /** @deprecated */ passedKey,
   /** @deprecated */ type RequestCopies,
+  /** @deprecated */ runAsCallback as inFunction,
   /** @deprecated */ runInDatabaseTransaction,
   /** @deprecated */ surroundingDatabaseTransaction,
   /** @deprecated */ type TransactionScope,
@@ -54,8 +55,11 @@ export {
   /** @deprecated */ warnOfFailure,
   /** @deprecated */ warnOnce,
   /** @deprecated */ withoutLogin,
-  /** @deprecated */ appendMessage as withSentence,
 } from './internal.ts'
+export type {
+  /** @deprecated Use `EndReadOnly`. */ EndReadOnly as Finish,
+  /** @deprecated Use `ReadOnlyEnded`. */ ReadOnlyEnded as Finished,
+} from './messages/end-read-only.ts'
 export type { /** @deprecated Use `KeyEntry`. */ KeyEntry as Occupant } from './messages/keys.ts'
 export type {
   /** @deprecated Use `GroupMessage`. */ GroupMessage as Control,

@@ -13,9 +13,7 @@ export interface ObservedOperation<Input, Output> {
 export interface SequentialObject<Input, Output> {
   /** The initial state. Two states are equal if their texts are. */
   readonly initial: string
-  /**
-   * Returns the state after an operation, or undefined if the operation cannot have this output in that state. An unknown output is always possible.
-   */
+  /** Returns the state after an operation, or undefined if the operation cannot have this output in that state. An unknown output is always possible. */
   readonly apply: (state: string, input: Input, output: Output | undefined) => string | undefined
   /** Whether an operation with this output leaves every state unchanged in which it is possible. */
   readonly changesNothing: (input: Input, output: Output | undefined) => boolean

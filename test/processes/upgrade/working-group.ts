@@ -12,7 +12,17 @@ import {
   type Payload,
   type Revision,
 } from '@verdict/protocol'
-import { calledList, decision, id, owner, p, q, s, token, abortWithoutVotes } from '../../../packages/coordinator/test/samples.ts'
+import {
+  abortWithoutVotes,
+  calledList,
+  decision,
+  id,
+  owner,
+  p,
+  q,
+  s,
+  token,
+} from '../../../packages/coordinator/test/samples.ts'
 import { everyKind } from './samples.ts'
 
 // What a group has in its state while it works: sessions with claims, settings, records of each form, marks of what was forgotten. The log of a

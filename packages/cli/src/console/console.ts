@@ -218,9 +218,7 @@ interface Refusal {
   readonly why: string
 }
 
-/**
- * Refuses a request that comes from another site in the same browser, or by a foreign name that was made to point to this machine (DNS rebinding).
- */
+/** Refuses a request that comes from another site in the same browser, or by a foreign name that was made to point to this machine (DNS rebinding). */
 export function refusalOf({ headers, method }: Pick<IncomingMessage, 'headers' | 'method'>): Refusal | undefined {
   const { host = '', origin, 'sec-fetch-site': site = 'same-origin' } = headers // some browsers do not send the last one
   if (!hosts.has(host.replace(/:\d+$/, '')))
@@ -231,9 +229,7 @@ export function refusalOf({ headers, method }: Pick<IncomingMessage, 'headers' |
   return isOwn ? undefined : { code: 403, why: 'Commands are accepted only from the pages of this console.' }
 }
 
-/**
- * Decides which browsers may see the console. A link has a key that works once, and becomes a cookie: other users of the machine reach the port, too.
- */
+/** Decides which browsers may see the console. A link has a key that works once, and becomes a cookie: other users of the machine reach the port, too. */
 export class Session {
   readonly #cookie = newSecret()
   #key = newSecret()

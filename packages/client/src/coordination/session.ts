@@ -73,9 +73,7 @@ export class Session {
   /** Number of the last request that was answered. */
   #last = 0
   #isSending = false
-  /**
-   * Released claims that the log may not have recorded yet, with their keys. The key is undefined once another request carries the release as well.
-   */
+  /** Released claims that the log may not have recorded yet, with their keys. The key is undefined once another request carries the release as well. */
   readonly #releasing = new Map<Revision, Key | undefined>()
   /** Whether the group has confirmed that the session is over. */
   #isKnownOver = false
@@ -298,9 +296,7 @@ export class Session {
     if (!this.isOver()) this.#arm()
   }
 
-  /**
-   * Drops claims that the group has ended since the keep-alive was sent: an operator revoked them, or the group took this process for disconnected.
-   */
+  /** Drops claims that the group has ended since the keep-alive was sent: an operator revoked them, or the group took this process for disconnected. */
   #dropEndedClaims(known: readonly Revision[], { tokens }: Stayed): void {
     if (tokens === undefined) return
     const there = new Set(tokens)

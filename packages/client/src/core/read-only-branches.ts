@@ -68,9 +68,7 @@ export function branchesToEnd(
   return mayEnd ? all.filter(({ written }) => written === false) : []
 }
 
-/**
- * The branches that are left to commit: all but those that have ended. A branch without a reply is left, too, and has to vote (rules R1, R4).
- */
+/** The branches that are left to commit: all but those that have ended. A branch without a reply is left, too, and has to vote (rules R1, R4). */
 export function branchesLeft(
   called: readonly CalledBranch[],
   ends: ReadonlyMap<ParticipantName, BranchEnd>,

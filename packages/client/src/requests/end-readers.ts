@@ -1,4 +1,10 @@
-import { type Finished, type ParticipantName, type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
+import {
+  type ParticipantName,
+  type ReadOnlyEnded,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+} from '@verdict/protocol'
 import type { LocalBranch } from '@verdict/protocol/internal'
 import { methods } from '@verdict/protocol/telemetry'
 import { anySignal } from '../abort-signal.ts'
@@ -58,7 +64,7 @@ async function endReader(
   const { participant, opening, answered } = branch
   if (opening === undefined) throw new Error(`Broken invariant: ${participant} has not answered.`)
   const here = transaction.branchHere(participant)
-  const answer = async (pending: Promise<RequestResult<Finished['answer']>>): Promise<Finished['answer']> => {
+  const answer = async (pending: Promise<RequestResult<ReadOnlyEnded['answer']>>): Promise<ReadOnlyEnded['answer']> => {
     const result = await pending
     if (result.kind === 'answered') return result.value
     const budgetMs = transaction.endsAtMs - transaction.begunAtMs
@@ -79,8 +85,8 @@ function requestEnd(
   { id, endsAtMs, signal, costs }: EndingTransaction,
   { participant, answered }: OpenedBranch,
   { instance, token }: Opening,
-): Promise<RequestResult<Finished['answer']>> {
-  return request<Finished['answer']>(world, inbox, {
+): Promise<RequestResult<ReadOnlyEnded['answer']>> {
+  return request<ReadOnlyEnded['answer']>(world, inbox, {
     subject: subjects.call(participant, instance, owner),
     message: () => ({ type: 'finish', id, token, calls: answered }),
     from: (by) => by.kind === 'participant' && by.participant === participant,

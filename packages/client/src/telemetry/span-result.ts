@@ -1,4 +1,4 @@
-import type { Finished, Found, Reason, TraceContext } from '@verdict/protocol'
+import type { Found, ReadOnlyEnded, Reason, TraceContext } from '@verdict/protocol'
 import { type CallOutcome, type LocalOutcome, otherList, otherRun, type TransactionResult } from '../core/answer.ts'
 import { isCommittedWithHazards, isInDoubt, isTransactionAborted } from '../core/errors.ts'
 import type { Receipt } from '../core/receipt.ts'
@@ -19,7 +19,12 @@ export interface SpanResult {
 }
 
 /** Result of a call: the value of an operation, the end of a branch, the result of a commit, or a record. */
-export type Answered = CallOutcome | LocalOutcome | Finished['answer'] | TransactionResult | { readonly found: Found }
+export type Answered =
+  | CallOutcome
+  | LocalOutcome
+  | ReadOnlyEnded['answer']
+  | TransactionResult
+  | { readonly found: Found }
 
 /** Result of a call that returned. An abort is an outcome, and no failure of the group that reports it. */
 export function resultOf(answered: Answered): SpanResult {

@@ -260,7 +260,12 @@ function branchesToPrepare({ branches, sealed }: Commit): readonly BranchProgres
   return sealed?.ordered ? awaited.slice(0, 1) : awaited
 }
 
-function onRequest(commit: Commit, event: EventOf<'commitRequested'>, nowMs: number, timing: CommitTiming): CommitEffect[] {
+function onRequest(
+  commit: Commit,
+  event: EventOf<'commitRequested'>,
+  nowMs: number,
+  timing: CommitTiming,
+): CommitEffect[] {
   commit.trace ??= event.trace
   commit.about ??= event.about
   commit.begunAtMs ??= event.begunAtMs

@@ -41,9 +41,7 @@ export interface JournalRow {
   readonly ageMs: number
 }
 
-/**
- * Writes the row of a branch in its own transaction. Returns how many were written: none on a server that no longer flushes its commits.
- */
+/** Writes the row of a branch in its own transaction. Returns how many were written: none on a server that no longer flushes its commits. */
 export function insertRow(
   connection: Connection,
   participant: ParticipantName,

@@ -46,9 +46,7 @@ export async function findRow(
   return { kind: 'underway' }
 }
 
-/**
- * Completes a one-phase commit, which takes two steps on MariaDB, and was interrupted between them. It had passed every check, and nothing else decides it.
- */
+/** Completes a one-phase commit, which takes two steps on MariaDB, and was interrupted between them. It had passed every check, and nothing else decides it. */
 async function endLone(connection: Connection, branches: PreparedBranches, xa: string): Promise<void> {
   try {
     await branches.end(connection, xa, 'commit')

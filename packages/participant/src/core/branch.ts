@@ -1,11 +1,9 @@
-import type { ReplyAddress } from '@verdict/protocol'
 import {
   type BranchList,
   type Call,
   type CalledBranch,
   type CallResult,
   type Digest,
-  type Finished,
   type ListedBranch,
   type LoneDecided,
   maxCallsPerBranch,
@@ -13,7 +11,9 @@ import {
   type Nonce,
   type Operation,
   type Payload,
+  type ReadOnlyEnded,
   type Reason,
+  type ReplyAddress,
   reasonCodes,
   type Token,
   type TraceContext,
@@ -37,7 +37,7 @@ export type CallOutcome = CallResult['result']
 
 export type OnePhaseAnswer = LoneDecided['answer']
 
-export type EndReadOnlyAnswer = Finished['answer']
+export type EndReadOnlyAnswer = ReadOnlyEnded['answer']
 
 /** One call of a branch, from its arrival until the branch ends. */
 export interface BranchCall {

@@ -1,4 +1,3 @@
-import type { ReplyAddress } from '@verdict/protocol'
 import {
   type Alone,
   type Announce,
@@ -6,7 +5,7 @@ import {
   type Call,
   decodePacket,
   type EndCall,
-  type Finish,
+  type EndReadOnly,
   type GroupId,
   groupOf,
   type HazardNoted,
@@ -23,6 +22,7 @@ import {
   type Prepare,
   parseId,
   type Release,
+  type ReplyAddress,
   readControllingGroup,
   readOwner,
   type SweepAnswer,
@@ -57,7 +57,7 @@ export type Inbound =
       readonly listed: ListedBranch
     }
   | { readonly kind: 'release'; readonly message: Release }
-  | { readonly kind: 'end-read-only'; readonly message: Finish; readonly replyTo: ReplyAddress }
+  | { readonly kind: 'end-read-only'; readonly message: EndReadOnly; readonly replyTo: ReplyAddress }
   | {
       readonly kind: 'one-phase'
       readonly message: Alone

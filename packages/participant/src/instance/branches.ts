@@ -1,4 +1,3 @@
-import type { ReplyAddress } from '@verdict/protocol'
 import {
   type Alone,
   type Call,
@@ -10,6 +9,7 @@ import {
   type Prepare,
   type Reason,
   type Release,
+  type ReplyAddress,
   type Token,
   type TransactionId,
 } from '@verdict/protocol'

@@ -1,4 +1,3 @@
-import type { ReplyAddress } from '@verdict/protocol'
 import {
   answerSubject,
   type CallEnded,
@@ -7,7 +6,6 @@ import {
   type Digest,
   encodePacket,
   type Failure,
-  type Finished,
   type GroupId,
   groupOf,
   type Inquiry,
@@ -19,6 +17,8 @@ import {
   type ParticipantMessage,
   type ParticipantName,
   type Payload,
+  type ReadOnlyEnded,
+  type ReplyAddress,
   type ReportedHazard,
   reasonCodes,
   type Subjects,
@@ -71,7 +71,7 @@ export class Publisher {
 
   endReadOnlyAnswer(
     replyTo: ReplyAddress,
-    { id, token }: Pick<Finished, 'id' | 'token'>,
+    { id, token }: Pick<ReadOnlyEnded, 'id' | 'token'>,
     answer: EndReadOnlyAnswer,
   ): void {
     const { instance } = this.#sender
@@ -174,7 +174,7 @@ export class Publisher {
     return { ...rest, ...this.#fitting(results) }
   }
 
-  #answer(replyTo: ReplyAddress, message: CallResult | Finished | LoneDecided | Failure): void {
+  #answer(replyTo: ReplyAddress, message: CallResult | ReadOnlyEnded | LoneDecided | Failure): void {
     const subject = answerSubject(replyTo.inbox, { kind: 'participant', participant: this.#sender.participant })
     // Clients of 0.1.0 take a conflict for an abort. But the id is committed, under the list that its row names.
     const isConflict = message.type === 'loneDecided' && message.answer.kind === 'conflict'

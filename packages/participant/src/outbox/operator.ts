@@ -9,8 +9,7 @@ import {
   reasonCodes,
   type ShownCall,
 } from '@verdict/protocol'
-import type { CallPage, CallSearch } from '@verdict/protocol/internal'
-import { decodeUndoNote } from '@verdict/protocol/internal'
+import { type CallPage, type CallSearch, decodeUndoNote } from '@verdict/protocol/internal'
 import type { BulkCallStore, FoundCall } from '../contract/deferred-call-store.ts'
 import { Refusal } from '../contract/refusal.ts'
 import { describeCompensation } from './compensation.ts'

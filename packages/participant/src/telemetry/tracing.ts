@@ -11,7 +11,7 @@ import {
 import type {
   Alone,
   Call,
-  Finish,
+  EndReadOnly,
   InstanceId,
   ParticipantName,
   Prepare,
@@ -116,7 +116,7 @@ export class Tracing {
   }
 
   /** The span of a message, until its reply is sent. `branch`: the trace context in which the branch was opened, for a prepare. */
-  request(message: Call | Prepare | Finish | Alone, branch: TraceContext | undefined): Work {
+  request(message: Call | Prepare | EndReadOnly | Alone, branch: TraceContext | undefined): Work {
     const method = message.type === 'call' ? this.#call(message.operation) : this.#protocolMethods[message.type]
     return this.#unrecorded(message.trace, branch) ?? this.#serve(method, message.id, message.trace)
   }

@@ -50,9 +50,7 @@ import { makeGid } from './gid.ts'
 import { tagSession } from './lock-holders.ts'
 import { BranchSession, type Sql } from './session.ts'
 
-/**
- * How long the row of a branch waits for another one of the same id: some flushes. If the other one takes longer, its branch is prepared.
- */
+/** How long the row of a branch waits for another one of the same id: some flushes. If the other one takes longer, its branch is prepared. */
 export const rowTimeoutMs = 100
 
 /** What a branch needs from the resource that opened it. */

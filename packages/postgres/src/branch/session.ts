@@ -548,6 +548,6 @@ function warnOfUnsentQuery({ operation, line }: Borrower): void {
 /** The first line of a stack that is not in the folder of this package, as `at checkout (shop.ts:7:9)`. */
 function callingLine(): string | undefined {
   const [firstFrame = '', ...callers] = (new Error('for its stack').stack ?? '').split('\n').slice(1)
-  const folder = dirname(firstFrame.replace(/^.*?\(|^\s*at /, '')).replace(/branch$/, '') // unless it is bundled, this file is in a subfolder
+  const folder = dirname(firstFrame.replace(/^.*?\(|^\s*at /, '')).replace(/(?<=[\\/])branch$/, '') // unless it is bundled, this file is in a subfolder
   return callers.find((line) => !line.includes(folder))?.trim()
 }

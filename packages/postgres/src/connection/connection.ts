@@ -72,9 +72,7 @@ const keepAliveDelayMs = 10_000 // detects a peer that vanished while the connec
 
 const positionUnavailable = '55000' // SQLSTATE: the server does not report its position in the log, which is true of every standby
 
-/**
- * Applies the settings of a session, and reads its properties. Returns no row, and changes nothing, if the session is not the client's own.
- */
+/** Applies the settings of a session, and reads its properties. Returns no row, and changes nothing, if the session is not the client's own. */
 function greeting(timeline: string): string {
   return `
   select (select count(set_config(key, value, false)) from jsonb_each_text($1::jsonb)),
@@ -386,9 +384,7 @@ export class Connection implements PooledConnection {
     return this.#running
   }
 
-  /**
-   * Sends a statement of Verdict's own. With an `operation` it gets a span. Errors are those of `pg`, and `isStoreError` recognises them.
-   */
+  /** Sends a statement of Verdict's own. With an `operation` it gets a span. Errors are those of `pg`, and `isStoreError` recognises them. */
   query<Row extends object>(statement: Statement, operation?: TracedStatement): Promise<QueryResult<Row>> {
     return this.#execute({ ...statement, types: internalTypes }, (send) => this.#sendInternal(operation, send))
   }

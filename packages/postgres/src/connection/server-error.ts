@@ -1,9 +1,7 @@
 import { missingTable, replacedJournal } from '@verdict/sql'
 import type pg from 'pg'
 
-/**
- * Whether the server sent this error. The service, its library and this package may each have their own copy of `pg`, with its own classes.
- */
+/** Whether the server sent this error. The service, its library and this package may each have their own copy of `pg`, with its own classes. */
 export function isServerError(error: unknown): error is pg.DatabaseError {
   return error instanceof Error && 'severity' in error && 'code' in error
 }

@@ -79,9 +79,7 @@ async function bringUpToDate(connection: Connection, { hasSchema, version, needs
   })
 }
 
-/**
- * Replaces the trigger's function. The tables and their version stay. Rows of every version of Verdict are checked by the present function.
- */
+/** Replaces the trigger's function. The tables and their version stay. Rows of every version of Verdict are checked by the present function. */
 async function replaceCheck(connection: Connection): Promise<void> {
   await lockMigrations(connection)
   await connection.command(checkFloor)

@@ -1,4 +1,4 @@
-import type { Finish, Finished } from '../messages/finish.ts'
+import type { EndReadOnly, ReadOnlyEnded } from '../messages/end-read-only.ts'
 import type { Operation } from '../model/branch-list.ts'
 import type { ParticipantName } from '../model/names.ts'
 import type { Payload } from '../model/payload.ts'
@@ -21,7 +21,7 @@ export interface LocalBranch {
    */
   readonly keep?: (calls: readonly OutboxCall[]) => Promise<Reason | undefined>
   /** Ends the branch if it has only read, as the message does. */
-  finish(request: Pick<Finish, 'token' | 'calls'>): Promise<Finished['answer']>
+  finish(request: Pick<EndReadOnly, 'token' | 'calls'>): Promise<ReadOnlyEnded['answer']>
   /** The reason that its database knows for an error, such as a lock time-out. Undefined if it is none of its errors. */
   explain(error: unknown): Reason | undefined
   /** Reports an error that changes no outcome to the service. */

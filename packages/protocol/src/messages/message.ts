@@ -4,7 +4,7 @@ import { boundedText, label, type Members, type MessageSchema, objectOf } from '
 import { type Call, type CallResult, call, callResult, type Release, release } from './call.ts'
 import { type Abort, abort, type Commit, commit, type Decided, decided } from './commit.ts'
 import { type CallEnded, callEnded, type EndCall, endCall } from './end-call.ts'
-import { endReadOnly, type Finish, type Finished, readOnlyEnded } from './finish.ts'
+import { type EndReadOnly, endReadOnly, type ReadOnlyEnded, readOnlyEnded } from './end-read-only.ts'
 import { type Inquiry, type InquiryAnswer, inquiry, inquiryAnswer } from './inquiry.ts'
 import { type InstanceReport, instanceReport } from './instance-report.ts'
 import {
@@ -198,7 +198,7 @@ export type Request =
   | Hello
   | Call
   | Release
-  | Finish
+  | EndReadOnly
   | Alone
   | Commit
   | Abort
@@ -221,7 +221,7 @@ export type Request =
 export type Answer =
   | Welcome
   | CallResult
-  | Finished
+  | ReadOnlyEnded
   | LoneDecided
   | Decided
   | Looked

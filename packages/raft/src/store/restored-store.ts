@@ -1,5 +1,4 @@
-import type { Entry, ReplicaId, Term } from '../core/log/entry.ts'
-import { plus } from '../core/log/entry.ts'
+import { type Entry, plus, type ReplicaId, type Term } from '../core/log/entry.ts'
 import { encodeMembership } from '../core/log/membership.ts'
 import { EngineLogStore } from './engine-log-store.ts'
 import { decodeBlock, encodeBlock } from './log-blocks.ts'

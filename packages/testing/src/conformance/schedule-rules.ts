@@ -64,32 +64,16 @@ export const scheduleRules: readonly Rule[] = [
   ),
   rule('a schedule moves together with its call, and both outlive a crash', async (scheduled, crash) => {
     const { group, call, schedules, due } = scheduled
-    assert.equal(
-      await schedules().move({
-        group,
-        name,
-        from: newRow,
-        to: movedRow,
-        due: { atMs: movedRow.lastMs, call, maxFailed: 1 },
-      }),
-      true,
-    )
+    const first = { atMs: movedRow.lastMs, call, maxFailed: 1 }
+    assert.equal(await schedules().move({ group, name, from: newRow, to: movedRow, due: first }), true)
     await crash()
     assert.deepEqual([...(await schedules().read(group)).rows], [[name, movedRow]])
     assert.equal(await due(), 1)
   }),
   rule('a call that is there already is left as it is when its schedule moves', async (scheduled) => {
     const { group, call, schedules, due } = scheduled
-    assert.equal(
-      await schedules().move({
-        group,
-        name,
-        from: newRow,
-        to: movedRow,
-        due: { atMs: movedRow.lastMs, call, maxFailed: 1 },
-      }),
-      true,
-    )
+    const first = { atMs: movedRow.lastMs, call, maxFailed: 1 }
+    assert.equal(await schedules().move({ group, name, from: newRow, to: movedRow, due: first }), true)
     const changed = { atMs: movedRow.lastMs + 1, call: { ...call, operation: 'another' }, maxFailed: 1 }
     assert.equal(await schedules().move({ group, name, from: movedRow, to: newRow, due: changed }), true)
     assert.equal(await due(), 1)

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import {
   describeError,
-  type Finished,
   type LoneDecided,
   type Outcome,
   type Payload,
+  type ReadOnlyEnded,
   type Reason,
   reasonCodes,
   type Vote,
@@ -197,7 +197,7 @@ class Script {
   }
 
   /** Requests that the branch ends if it has only read. The client commits nothing if the instance crashes meanwhile (rule R9). */
-  async #endReadOnly(): Promise<Finished['answer']['kind']> {
+  async #endReadOnly(): Promise<ReadOnlyEnded['answer']['kind']> {
     this.#tx.endReadOnly()
     const reply = await this.#environment.orHeld((signal) => this.#tx.endReadOnlyReply(patienceMs, signal))
     if (reply === undefined) throw noReply('answer')

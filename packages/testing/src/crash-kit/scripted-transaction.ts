@@ -6,7 +6,6 @@ import {
   type Digest,
   digestOf,
   type Epoch,
-  type Finished,
   type GroupMessage,
   type IdParts,
   type Inquiry,
@@ -22,6 +21,7 @@ import {
   operationsHash,
   type ParticipantName,
   participantName,
+  type ReadOnlyEnded,
   type Subjects,
   sealList,
   type Token,
@@ -97,8 +97,8 @@ export class ScriptedTransaction {
     this.#context.sendAsClient(this.#subjectOf(instance), { type: 'finish', id: this.#id, token, calls: 1 })
   }
 
-  endReadOnlyReply(withinMs: number, signal?: AbortSignal): Promise<Finished | undefined> {
-    const fits = (message: Message): message is Finished => message.type === 'finished' && message.id === this.#id
+  endReadOnlyReply(withinMs: number, signal?: AbortSignal): Promise<ReadOnlyEnded | undefined> {
+    const fits = (message: Message): message is ReadOnlyEnded => message.type === 'finished' && message.id === this.#id
     return this.#context.clientInbox.take(fits, withinMs, signal)
   }
 

@@ -25,9 +25,7 @@ import type { BranchName, JournalRow, PreparedTransaction } from './tables.ts'
 
 /** The options of `simulatedResource`. */
 export interface SimulatedResourceOptions {
-  /**
-   * The clock of the instance's simulated process. Replies from the database are lost once that process has stopped.
-   */
+  /** The clock of the instance's simulated process. Replies from the database are lost once that process has stopped. */
   readonly clock: Clock
   /** The name of the process, for `disconnect`. It must be unique among the instances of this database. */
   readonly instance: string

@@ -10,7 +10,7 @@ import { type TraceContext, trace } from '../model/trace.ts'
  * Ends a read-only branch before another branch of the transaction commits (rule R9). It is sent to the instance that holds the branch, and only if
  * that instance's call results included the field `written`.
  */
-export interface Finish {
+export interface EndReadOnly {
   readonly type: 'finish'
   readonly id: TransactionId
   /** The token that identifies this opening of the branch. */
@@ -20,7 +20,7 @@ export interface Finish {
   readonly trace?: TraceContext
 }
 
-export const endReadOnly: MessageSchema<Finish> = objectOf<Finish>()({
+export const endReadOnly: MessageSchema<EndReadOnly> = objectOf<EndReadOnly>()({
   type: z.literal('finish'),
   id,
   token,
@@ -28,8 +28,8 @@ export const endReadOnly: MessageSchema<Finish> = objectOf<Finish>()({
   trace: z.exactOptional(trace),
 })
 
-/** The reply to `finish`. None of its kinds is an outcome, and none requires a disk flush. */
-export interface Finished {
+/** The reply to `endReadOnly`. None of its kinds is an outcome, and none requires a disk flush. */
+export interface ReadOnlyEnded {
   readonly type: 'finished'
   readonly id: TransactionId
   readonly token: Token
@@ -43,13 +43,13 @@ export interface Finished {
     | { readonly kind: 'refused'; readonly reason: Reason }
 }
 
-export const readOnlyEnded: MessageSchema<Finished> = objectOf<Finished>()({
+export const readOnlyEnded: MessageSchema<ReadOnlyEnded> = objectOf<ReadOnlyEnded>()({
   type: z.literal('finished'),
   id,
   token,
   instance,
   answer: z.discriminatedUnion('kind', [
-    objectOf<Kind<Finished['answer'], 'written'>>()({ kind: z.enum(['read-only', 'written']) }),
-    objectOf<Kind<Finished['answer'], 'refused'>>()({ kind: z.literal('refused'), reason }),
+    objectOf<Kind<ReadOnlyEnded['answer'], 'written'>>()({ kind: z.enum(['read-only', 'written']) }),
+    objectOf<Kind<ReadOnlyEnded['answer'], 'refused'>>()({ kind: z.literal('refused'), reason }),
   ]),
 })

@@ -1,4 +1,5 @@
-import { schemaSql } from '@verdict/postgres/internal'
+import { schemaSql as mysqlSchema } from '@verdict/mysql/internal'
+import { schemaSql as postgresSchema } from '@verdict/postgres/internal'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { CommandContext } from '../command-context.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
@@ -24,12 +25,27 @@ export function addPostgresCommand(program: Command, { terminal }: CommandContex
     )
     .action((options: SchemaOptions) => {
       try {
-        terminal.out(schemaSql(options))
+        terminal.out(postgresSchema(options))
       } catch (cause) {
         if (cause instanceof RangeError) throw new CommandError('usage', cause.message, { cause })
         throw cause
       }
     })
+}
+
+/** Adds `verdict mysql schema`. */
+export function addMysqlCommand(program: Command, { terminal }: CommandContext): void {
+  program
+    .command('mysql')
+    .description('set up MySQL or MariaDB for Verdict')
+    .command('schema')
+    .description("print the SQL that creates Verdict's tables, for services whose user may not create tables")
+    .option('--user <name>', 'also grant the required privileges to this user (a name, with or without a host)')
+    .addHelpText(
+      'after',
+      '\nRun it in the database of the service.\n\nExample:\n  verdict mysql schema --user payments > migrations/0007_verdict.sql',
+    )
+    .action((options: { readonly user?: string }) => terminal.out(mysqlSchema(options)))
 }
 
 function versionNumber(text: string): number {
