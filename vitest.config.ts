@@ -24,7 +24,7 @@ const others = ['{packages,services}/*/test/**/*.test.ts', 'test/{lab,mutants,pr
 const installed = 'test/processes/install/project/**'
 
 /**
- * Tests that replace a module, load it twice, or have decorators: Vite transforms their sources. Each needs a process of its own: others would find the
+ * Tests that replace a module, load it twice, or have decorators: Vite transforms their sources. Each needs a separate process: others would find the
  * module loaded already, or the wrong one.
  */
 const transformed = globSync(['{packages,services}/*/test/**/*.test.ts', 'test/processes/**/*.test.ts'], {
@@ -45,7 +45,7 @@ const native = {
 
 interface PartOptions {
   readonly exclude?: readonly string[]
-  /** Whether each file gets a process of its own. Otherwise files share processes, each of which loads the modules once. */
+  /** Whether each file gets a separate process. Otherwise files share processes, each of which loads the modules once. */
   readonly isolate?: boolean
   /** Whether its files only compute, in simulated time. */
   readonly simulated?: boolean

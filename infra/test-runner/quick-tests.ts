@@ -2,7 +2,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
 const root = join(import.meta.dirname, '..', '..')
-/** What a test, or a helper of its own, has if it starts processes or servers, or replaces a module, which needs a process of its own. */
+/** Matches the code of a test or its helpers that starts processes or servers, or mocks a module. Such a test needs a separate process. */
 const processes =
   /vi\.mock\(|from '(?:node:child_process|[./]*infra\/(?:mysql|nats|postgres|process|shop\/[\w-]+)\.ts)'/
 

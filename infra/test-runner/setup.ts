@@ -3,9 +3,8 @@ import { postgresPrograms } from '../servers/postgres.ts'
 import { compiledSources } from '../servers/process.ts'
 
 /**
- * Fetches the servers that tests start, before the first test, so that no test's time limit pays for a download. What cannot be had is said here in
- * one sentence: without the real NATS server the small broker takes its place, and tests that need the real one are skipped with the same
- * sentence; without PostgreSQL those that need it fail with it.
+ * Downloads the servers before the first test, so that a download does not count against a test's timeout. Without nats-server, the small broker
+ * replaces it, and tests that need the real one are skipped. Without PostgreSQL, the tests that need it fail. Both cases are reported here.
  */
 export default function setup(): void {
   process.env['NODE_COMPILE_CACHE'] ??= compiledSources

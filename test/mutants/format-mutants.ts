@@ -44,7 +44,7 @@ export const formatMutants: readonly Mutant[] = [
     package: 'coordinator',
     code: 'if (to > newestFormat) {',
     replacement: 'if (to < 0) {',
-    caughtBy: [test('coordinator/upgrade', 'what the leader itself does not read is not raised to')],
+    caughtBy: [test('coordinator/upgrade', 'the format is not raised beyond what the leader reads')],
   },
   {
     fault: 'a leader writes the first format for ever',
@@ -54,7 +54,7 @@ export const formatMutants: readonly Mutant[] = [
     caughtBy: [
       attack(
         'upgrade',
-        'a group is rolled one by one under load, back and forth: all is committed, nobody stops, and the new forms come last',
+        'a rolling upgrade and downgrade under load commits everything, stops no replica, and uses the new format last',
       ),
     ],
   },
@@ -66,7 +66,7 @@ export const formatMutants: readonly Mutant[] = [
     caughtBy: [
       attack(
         'upgrade',
-        'a group is rolled one by one under load, back and forth: all is committed, nobody stops, and the new forms come last',
+        'a rolling upgrade and downgrade under load commits everything, stops no replica, and uses the new format last',
       ),
     ],
   },

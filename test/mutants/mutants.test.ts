@@ -18,7 +18,7 @@ test('each rule of the protocol is taken out', () => {
   expect(new Set(protocolMutants.map(({ rule }) => rule))).toEqual(new Set(rules))
 })
 
-test('no two mutants are told apart by nothing', () => {
+test('each mutant has a different description', () => {
   const names = mutants.map(({ fault }) => fault)
   expect(names).toEqual([...new Set(names)])
 })

@@ -2,21 +2,21 @@ import { type Mutant, test } from './mutant.ts'
 
 const caught = (name: string): Mutant['caughtBy'] => [test('testing/own-branch', name)]
 
-/** What the function of a transaction writes to its own database is a part of the transaction, and nothing else is. */
+/** What a transaction callback writes to its own database is a part of the transaction, and nothing else is. */
 export const ownBranchMutants: readonly Mutant[] = [
   {
-    fault: 'the function goes on alone after its transaction has given up',
+    fault: 'the callback goes on alone after its transaction has given up',
     package: 'client',
-    code: 'return this.#isOver || this.#context.world.clock.nowMs() >= this.#leftUntilMs',
-    replacement: 'return this.#isOver || this.branches.rollbackReason !== undefined',
-    caughtBy: caught('what the function does then is refused'),
+    code: 'return this.#state.context.world.clock.nowMs() >= this.#leftUntilMs',
+    replacement: 'return this.#state.branches.rollbackReason !== undefined',
+    caughtBy: caught('if the budget is spent, and later queries of the callback are refused'),
   },
   {
     fault: 'what an aborted function left behind commits by itself',
     package: 'client',
-    code: '#leftUntilMs = Math.max(this.#context.world.clock.nowMs(), this.#endsAtMs) + leftBehindMs',
-    replacement: '#leftUntilMs = this.#context.world.clock.nowMs()',
-    caughtBy: caught('is refused after an abort, and lives on after a commit'),
+    code: '#leftUntilMs = Math.max(context.world.clock.nowMs(), plan.endsAtMs) + leftBehindMs',
+    replacement: '#leftUntilMs = context.world.clock.nowMs()',
+    caughtBy: caught('is refused after an abort, and continues after a commit'),
   },
   {
     fault: 'what an operation left behind commits by itself while the outcome is open',
@@ -28,53 +28,58 @@ export const ownBranchMutants: readonly Mutant[] = [
     ),
   },
   {
-    fault: 'the own branch votes before the function has ended',
+    fault: 'the own branch votes before the callback has ended',
     package: 'client',
-    code: '      await this.#functionEnd.promise\n',
+    code: `      await this.#callbackEnd.promise
+`,
     replacement: '',
-    caughtBy: caught('aborts it while a statement has no answer'),
+    caughtBy: caught('aborts the transaction while a statement has no reply'),
   },
   {
     fault: 'a commit does not wait for the end of the own branch',
     package: 'client',
-    code: 'await this.#own.end()',
-    replacement: 'void this.#own.end()',
-    caughtBy: caught('what the function writes is committed with what it calls'),
+    code: 'await this.#calls.own.end()',
+    replacement: 'void this.#calls.own.end()',
+    caughtBy: caught('the writes of a transaction callback commit together with its calls'),
   },
   {
-    fault: 'a query that nobody awaits is left out of the commit',
+    fault: 'a query that is not awaited is left out of the commit',
     package: 'client',
     code: 'if (hasAmbientDatabase()) await new Promise(',
     replacement: 'if (hasAmbientDatabase()) void new Promise(',
-    caughtBy: caught('though a library asks for its connection only after some promises'),
+    caughtBy: caught(
+      'is not left out of a commit, even if a library requests its connection only after several promises',
+    ),
   },
   {
-    fault: 'a call of the own service waits for the end of the function',
+    fault: 'a call of the own service waits for the end of the callback',
     package: 'client',
     code: 'return this.#hasEnded ? undefined : this.#branches.get(participant)?.branch',
     replacement: 'return this.#branches.get(participant)?.branch && undefined',
     caughtBy: caught('with a call of the own service after'),
   },
   {
-    fault: 'a call of the own service goes to a process in which the function cannot work',
+    fault: 'a call of the own service goes to a process in which the callback cannot work',
     package: 'client',
-    code: 'beginCall(this.branches, participant, here ?? own?.instance)',
-    replacement: 'beginCall(this.branches, participant, here)',
+    code: 'beginCall(branches, participant, here ?? own?.instance)',
+    replacement: 'beginCall(branches, participant, here)',
     caughtBy: caught('with a call of the own service before'),
   },
   {
-    fault: 'a lock that the function waited for in vain is not retried',
+    fault: 'a lock that the callback waited for in vain is not retried',
     package: 'client',
-    code: 'thrown?.reason ?? this.#own.explain(error) ?? reasonOf(error)',
+    code: 'thrown?.reason ?? this.#calls.own.explain(error) ?? reasonOf(error)',
     replacement: 'thrown?.reason ?? reasonOf(error)',
-    caughtBy: caught('a lock that the function waits for in vain is told as in an operation, and retried'),
+    caughtBy: caught('a lock timeout in the transaction callback is reported as in an operation, and retried'),
   },
   {
-    fault: 'the function writes into another transaction through a session that was kept',
+    fault: 'the callback writes into another transaction through a saved session',
     package: 'participant',
     code: 'const mayBeQueue = work.operation ? work.operation.hasReturned : !hasAmbientDatabase()',
     replacement: 'const mayBeQueue = work.operation?.hasReturned ?? true',
-    caughtBy: caught('a session that was kept from another transaction writes nothing for the function, which aborts'),
+    caughtBy: caught(
+      'a session that was retained from another transaction writes nothing for the callback, whose transaction aborts',
+    ),
   },
   {
     fault: 'a transaction that an operation left behind writes into the branch of that operation',
@@ -88,7 +93,7 @@ export const ownBranchMutants: readonly Mutant[] = [
     package: 'participant',
     code: '  work.refuse(message)\n  return new NoSessionError(message)',
     replacement: '  return new NoSessionError(message)',
-    caughtBy: caught('an error where this process serves nobody on it'),
+    caughtBy: caught('an error if this process serves no participant on that database'),
   },
   {
     fault: 'a silent service takes the whole database of its callers',
@@ -98,12 +103,12 @@ export const ownBranchMutants: readonly Mutant[] = [
     caughtBy: [test('client/silent-participant-limit', 'keeps a quarter of the branches, and the youngest give up')],
   },
   {
-    fault: 'a branch that only read is not told that its callbacks may run',
+    fault: 'a branch that only read is not notified that its callbacks may run',
     package: 'participant',
     code: 'this.branch.serializable || !this.callbacks.isEmpty',
     replacement: 'this.branch.serializable',
     caughtBy: [
-      test('testing/after-commit', 'the callbacks of a reading one beside other branches run after its commit'),
+      test('testing/after-commit', 'the callbacks of a reading operation beside other branches run after its commit'),
     ],
   },
   {
@@ -111,13 +116,20 @@ export const ownBranchMutants: readonly Mutant[] = [
     package: 'client',
     code: 'const around = surroundingDatabaseTransaction()',
     replacement: 'const around = undefined',
-    caughtBy: caught('that a library has begun, whose writes would stay or go without it'),
+    caughtBy: caught(
+      'the own branch is refused inside a transaction of a library, whose writes would commit or roll back independently',
+    ),
   },
   {
     fault: 'callbacks run before the own database shows the commit',
     package: 'client',
-    code: 'this.#own.ended().then(() =>',
+    code: 'own.ended().then(() =>',
     replacement: 'Promise.resolve().then(() =>',
-    caughtBy: [test('testing/after-commit', 'run once its own database shows the commit, before the caller goes on')],
+    caughtBy: [
+      test(
+        'testing/after-commit',
+        'afterCommit in a transaction callback runs once the own database shows the commit, before the caller continues',
+      ),
+    ],
   },
 ]

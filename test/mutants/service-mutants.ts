@@ -53,7 +53,7 @@ export const serviceMutants: readonly Mutant[] = [
     caughtBy: session('a hook for each connection'),
   },
   {
-    fault: 'a branch works for the tenant of another one, since no listener is told of its clients',
+    fault: 'a branch works for the tenant of another one, since no listener is notified of its clients',
     package: 'sql',
     code: "this.#listenersOf('acquire').length > 0 || ",
     replacement: '',
@@ -80,14 +80,14 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'values arrive in another form than from the pool',
     package: 'postgres',
-    code: 'const client = new Client(withOptions(own, options))',
-    replacement: 'const client = new Client(withOptions({ ...own, types: pg.types }, options))',
+    code: 'const client = new Client(withOptions(base, options))',
+    replacement: 'const client = new Client(withOptions({ ...base, types: pg.types }, options))',
     caughtBy: session('a superuser'),
   },
   {
     fault: 'a branch of another role is reported as busy, so that the leader sends its outcome for ever',
     package: 'sql',
-    code: 'if (!isStoreError(error) || !this.#options.errors.isPassing(error)) throw error',
+    code: 'if (!isStoreError(error) || !this.#options.errors.isTransient(error)) throw error',
     replacement: 'if (!(error instanceof Error)) throw error',
     caughtBy: [conformance('postgres', ofAnotherRole)],
   },
@@ -101,7 +101,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'how a service reads its numbers decides how the journal is read',
     package: 'mysql',
-    code: '{ ...ownTypes, sql: format',
+    code: '{ ...internalTypes, sql: format',
     replacement: '{ sql: format',
     caughtBy: [
       test('mysql/branches', 'how a service has rows read and values written does not change what the journal says'),
@@ -154,7 +154,8 @@ export const serviceMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'the gap of a call that another branch has taken along is locked until the outcome: nobody can defer calls',
+    fault:
+      'the gap of a call that another branch has taken along is locked until the outcome: no branch can defer calls',
     package: 'mysql',
     code: 'isolation, `xa start',
     replacement: '`xa start',
@@ -182,8 +183,8 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'instances work side by side that cannot end the branches of each other',
     package: 'participant',
-    code: 'if (owner === undefined || mine.owner === undefined || owner === cutText(mine.owner))',
-    replacement: `if (owner !== 'nobody')`,
+    code: 'if (owner === undefined || ownStore.owner === undefined || owner === cutText(ownStore.owner))',
+    replacement: `if (owner !== 'none')`,
     caughtBy: [histories('instances that log in as different roles')],
   },
   {
@@ -209,7 +210,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'a query that is sent after its operation has returned never settles',
     package: 'participant',
-    code: 'run.intercept(what, () => run.late(what))',
+    code: 'run.intercept(what, () => run.rejectLateRequest(what))',
     replacement: 'run.intercept(what, () => new Promise<never>(() => undefined))',
     caughtBy: [
       test(

@@ -80,7 +80,7 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a call to another service in a savepoint that is rolled back goes unnoticed',
     package: 'client',
-    code: 'this.callbacks.noteCall()',
+    code: 'this.#state.callbacks.noteCall()',
     replacement: 'void 0',
     caughtBy: shared(
       'PostgreSQL',
@@ -90,8 +90,8 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a rollback drops the afterCommit callbacks of parallel code',
     package: 'protocol',
-    code: 'isInside() !== false && this.#kept.delete(kept)',
-    replacement: 'this.#kept.delete(kept)',
+    code: 'isInside() !== false && this.#callbacks.delete(callback)',
+    replacement: 'this.#callbacks.delete(callback)',
     caughtBy: shared(
       'PostgreSQL',
       'a rollback drops the afterCommit callbacks of its own code, and keeps those of parallel code',

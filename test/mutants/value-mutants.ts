@@ -1,6 +1,6 @@
 import { conformance, type Mutant, test } from './mutant.ts'
 
-const arrives = test('protocol/value-codec', 'arrives as its type promises, or is refused by its place')
+const arrives = test('protocol/value-codec', 'arrives as its type promises, or is refused with its path')
 
 const sharesNothing = test('protocol/value-codec', 'shares no memory with what it was read from')
 
@@ -10,14 +10,14 @@ const staysInStore = conformance(
   'bytes are copied as a session writes and reads them: who changes them later does not change the store',
 )
 
-const overNats = (what: string) => test('testing/values', `over NATS, what comes > ${what}`)
+const overNats = (what: string) => test('testing/values', `over NATS, a value that arrives > ${what}`)
 
 const careless = test(
   'raft/replica',
   'callers may change bytes after proposing them, and state machines the bytes they were given',
 )
 
-const asPromised = 'is what the types promise, or refused by its place'
+const asPromised = 'matches its type, or is refused with its path'
 
 /** Values of programs are copied whole, or refused (docs/reference/options.md, "Values that travel"). */
 export const valueMutants: readonly Mutant[] = [
@@ -54,7 +54,7 @@ export const valueMutants: readonly Mutant[] = [
     package: 'protocol',
     code: `typeof author === 'function' && privateField.test(Function.prototype.toString.call(author))`,
     replacement: `typeof author === 'function' && author !== Object`,
-    caughtBy: [test('protocol/value-codec', 'an instance without data > arrives as its type says')],
+    caughtBy: [test('protocol/value-codec', 'an instance without data > arrives as its type promises')],
   },
   {
     fault: 'a stream travels as its inner state',
@@ -73,11 +73,11 @@ export const valueMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'what many places share is written at each, however large that is',
+    fault: 'a shared value is written for each reference, however large it is',
     package: 'protocol',
     code: 'if (this.#at + bytes > this.#maxBytes)',
     replacement: 'if (this.#at < 0)',
-    caughtBy: [test('protocol/value-codec', 'what many places share is refused before it fills the memory')],
+    caughtBy: [test('protocol/value-codec', 'an object with many references is refused before it fills the memory')],
   },
   {
     fault: 'a setting is sent as its owner has changed it since',
@@ -93,10 +93,10 @@ export const valueMutants: readonly Mutant[] = [
     package: 'client',
     code: 'const copy = this.#copyOf(value)',
     replacement: 'const copy = value',
-    caughtBy: [overNats('as a setting whose schema takes longer is what was given')],
+    caughtBy: [overNats('as a setting with a slow schema equals the value that was set')],
   },
   {
-    fault: 'a transaction sets what its owner has changed while it waited for earlier steps',
+    fault: 'a transaction sets what its owner has changed while it waited for earlier log operations',
     package: 'client',
     code: 'this.logOperations.change(...(await change))',
     replacement: 'this.logOperations.change(...(await read()))',
@@ -107,14 +107,14 @@ export const valueMutants: readonly Mutant[] = [
     package: 'client',
     code: 'return [...calls] as readonly PlannedCall[] as C',
     replacement: 'return calls',
-    caughtBy: [overNats('in one shot is what was in the list of calls')],
+    caughtBy: [overNats('in a one-shot transaction equals the value in the list of calls')],
   },
   {
     fault: 'hiding a part of a reason for one recipient changes it for all',
     package: 'client',
     code: 'this.reason = structuredClone(reason)',
     replacement: 'this.reason = reason',
-    caughtBy: [overNats('as a reason is told alike to everybody')],
+    caughtBy: [overNats('as a reason is the same for every recipient')],
   },
   {
     fault: 'a log has the memory of a command that its caller uses again',

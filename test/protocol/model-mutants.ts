@@ -3,30 +3,30 @@ import { type Mutant, search } from '../mutants/mutant.ts'
 /** Rules that the search sees the want of. */
 export const modelMutants: readonly Mutant[] = [
   {
-    fault: 'a later decision takes the place of the first one (R1)',
+    fault: 'a later decision replaces the first one (R1)',
     package: 'coordinator',
-    code: `if (standing !== undefined) return { kind: 'recorded', record: standing }`,
+    code: "if (existing !== undefined) return { kind: 'recorded', record: existing }",
     replacement: '',
     caughtBy: [search('commit')],
   },
   {
     fault: 'a commit without the vote of every branch (R1, R2)',
     package: 'coordinator',
-    code: `if (commit.branches.some(({ vote }) => vote === 'awaited') || lacksSteps(commit)) return undefined`,
+    code: "if (commit.branches.some(({ vote }) => vote === 'awaited') || lacksLogOperations(commit)) return undefined",
     replacement: '',
     caughtBy: [search('commit')],
   },
   {
     fault: 'a commit under a lock that has passed on (R20)',
     package: 'coordinator',
-    code: `if (step.kind !== 'hold') continue`,
+    code: "if (operation.kind !== 'hold') continue",
     replacement: 'continue',
     caughtBy: [search('under a lease')],
   },
   {
-    fault: 'whoever does not know the steps commits without them (R20)',
+    fault: 'a leader that lacks the log operations commits without them (R20)',
     package: 'coordinator',
-    code: `if (commit.branches.some(({ vote }) => vote === 'awaited') || lacksSteps(commit)) return undefined`,
+    code: "if (commit.branches.some(({ vote }) => vote === 'awaited') || lacksLogOperations(commit)) return undefined",
     replacement: `if (commit.branches.some(({ vote }) => vote === 'awaited')) return undefined`,
     caughtBy: [search('under a lease')],
   },
@@ -52,7 +52,7 @@ export const modelMutants: readonly Mutant[] = [
     caughtBy: [search('two lists, two instances')],
   },
   {
-    fault: 'another list than the recorded one is told the outcome too (R4)',
+    fault: 'a list other than the recorded one also receives the outcome (R4)',
     package: 'coordinator',
     code: `if (!isRecordOf(record, digest)) return { kind: 'conflict', recorded: record.digest, outcome }`,
     replacement: '',
@@ -73,7 +73,7 @@ export const modelMutants: readonly Mutant[] = [
     caughtBy: [search('reruns')],
   },
   {
-    fault: 'what is in doubt is never asked about (R6)',
+    fault: 'a branch in doubt never sends an inquiry (R6)',
     package: 'participant',
     code: 'if (entry === undefined) continue',
     replacement: 'continue',
@@ -101,14 +101,14 @@ export const modelMutants: readonly Mutant[] = [
     caughtBy: [search('commit')],
   },
   {
-    fault: 'a holder is told committed whatever its branch voted (R8, R10)',
+    fault: 'a holder is sent the commit whatever its branch voted (R8, R10)',
     package: 'coordinator',
     code: `return branch?.vote === 'prepared' ?`,
     replacement: 'return branch !== undefined ?',
     caughtBy: [search('read or written')],
   },
   {
-    fault: 'branches that only read are told the outcome (R8, R10)',
+    fault: 'branches that only read are sent the outcome (R8, R10)',
     package: 'coordinator',
     code: `return vote === 'prepared' ||`,
     replacement: `return vote === 'prepared' || vote === 'read-only' ||`,
@@ -122,7 +122,7 @@ export const modelMutants: readonly Mutant[] = [
     caughtBy: [search('read or written')],
   },
   {
-    fault: 'a run whose list lost is told aborted, whatever the other one came to (R17)',
+    fault: 'a run whose list lost is reported as aborted, whatever the other one came to (R17)',
     package: 'client',
     code: `return final({ kind: 'conflict' })
     case 'pending':`,

@@ -116,13 +116,13 @@ function documentedIn(operations: Source): ReadonlyMap<string, string> {
   )
 }
 
-test('the alarms ask for metrics and labels that the product has', () => {
+test('the alerts query only metrics and labels that exist', () => {
   const strange = alarmsOf(rules).flatMap(({ name, query }) => strangersIn(query).map((word) => `${name}: ${word}`))
   expect(strange).toEqual([])
   for (const { name, summary } of alarmsOf(rules)) expect(summary, name).toMatch(/^\S.*\.$/)
 })
 
-test('the dashboard asks for metrics, labels and variables that there are', () => {
+test('the dashboard queries only metrics, labels and variables that exist', () => {
   const strange = targets.flatMap(({ title, expr, legendFormat }) => {
     const shown = [...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = '']) => label)
     const known = namedIn(expr).metrics.flatMap((metric) => [...(series.get(metric) ?? [])])
@@ -186,7 +186,7 @@ describe('Prometheus itself', { timeout: 300_000 }, () => {
     }
   }, 300_000)
 
-  test('has the rules do what their tests say', async (context) => {
+  test('passes the tests of the alert rules', async (context) => {
     if (promtool instanceof Error) return context.skip(promtool.message)
     const { stdout } = await run(promtool, ['test', 'rules', 'rules.test.yaml'], { cwd: folder })
     expect(stdout).toContain('SUCCESS')

@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { importsOf, type Source, sources } from './sources.ts'
 
-// Who may know whom. An arrow that is not here is a decision to be taken, not a line to be added in passing.
+// The packages that each package may import. Adding an entry is a design decision.
 const mayKnow: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   protocol: [],
@@ -78,12 +78,12 @@ function forbiddenImports(name: string, manifest: Manifest, files: readonly Sour
   )
 }
 
-test('every package has its place in the order', () => {
+test('the table lists every package', () => {
   expect([...manifests.keys()].toSorted()).toEqual(Object.keys(mayKnow).toSorted())
 })
 
 describe.each([...manifests])('%s', (name, manifest) => {
-  test('depends only on packages below it, and says so to the compiler', () => {
+  test('depends only on packages below it, and declares them to the compiler', () => {
     const siblings = siblingsIn(dependenciesOf(manifest))
     expect(mayKnow[name]).toEqual(expect.arrayContaining([...siblings]))
     const [config] = sources(`packages/${name}/tsconfig.json`)

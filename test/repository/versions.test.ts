@@ -22,7 +22,7 @@ describe.each(names)('%s', (name) => {
     expect(withoutComments(constant?.text ?? '').trim()).toBe(`export const version = '${version}'`)
   })
 
-  test('asks for tracers and meters by its own name and version', () => {
+  test('requests tracers and meters by its own name and version', () => {
     for (const { path, text } of instrumented.filter((source) => source.path.startsWith(`packages/${name}/`))) {
       expect(
         importsOf(text).some((from) => from.endsWith('/version.ts')),

@@ -33,7 +33,7 @@ export const biases = {
     from: 100_000,
     seeds: 2 * seeds,
   },
-  'participants that are away while somebody ends by hand what they had prepared': {
+  'participants that are away while their prepared branches are ended by hand': {
     given: [forgetful, ['away', 0.6], ['endByHand', 0.3], ['lone', 0], ['oneShots', 0.2]],
     from: 10,
     seeds: 2 * seeds,

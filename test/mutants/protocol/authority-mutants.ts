@@ -1,7 +1,7 @@
 import { attack, histories, test } from '../mutant.ts'
 import type { ProtocolMutant } from './rule.ts'
 
-/** Who may say what, and what operators order (rules R15, R16). */
+/** Which sender may send which message, and the commands of operators (rules R15, R16). */
 export const authorityMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R15',
@@ -20,7 +20,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/coordinator',
-        'is answered only if it allows that: clients of earlier releases take every answer for a leader',
+        'is answered only if it allows that, because clients of earlier releases assume that every reply is from a leader',
       ),
     ],
   },
@@ -38,7 +38,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     package: 'protocol',
     code: 'o === owner &&',
     replacement: 'o !== undefined &&',
-    caughtBy: [attack('answers', "R15: nobody is made to speak into another's inbox")],
+    caughtBy: [attack('answers', 'R15: a request whose reply subject belongs to another client gets no reply')],
   },
   {
     rule: 'R15',
@@ -64,9 +64,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'for (const subscription of this.#subscriptions) subscription.unsubscribe()',
     replacement: '',
-    caughtBy: [
-      attack('answers', 'R15: a replica that leads no more says nothing to anybody: "not leader" is no answer'),
-    ],
+    caughtBy: [attack('answers', 'R15: a deposed leader sends no reply, not even "not leader"')],
   },
   {
     rule: 'R15',
@@ -74,7 +72,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     package: 'client',
     code: `by.kind === 'replica' && by.group === this.id`,
     replacement: `by.kind === 'replica' && parseGroupId(by.group).name === parseGroupId(this.id).name`,
-    caughtBy: [attack('answers', 'R15: an answer counts only when it comes from the one that was asked')],
+    caughtBy: [attack('answers', 'R15: a reply counts only if it comes from the recipient of the request')],
   },
   {
     rule: 'R15',
@@ -86,37 +84,44 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     replacement: `from: (by) => by.kind === 'participant' || by.kind === 'replica',
     read: (answer) => {
       const taken = readAnswer(`,
-    caughtBy: [attack('lone', 'R15: a lone outcome is believed of its participant alone')],
+    caughtBy: [
+      attack('lone', 'R15: a client accepts a one-phase outcome only from the participant of that transaction'),
+    ],
   },
   {
     rule: 'R15',
-    fault: 'a change of the members is told to be done before it is committed',
+    fault: 'a change of the members is reported as done before it is committed',
     package: 'coordinator',
     code: "= ['alreadyMember', 'alreadyVoter', 'notMember']",
     replacement: "= ['alreadyMember', 'alreadyVoter', 'notMember', 'changeUnderWay']",
     caughtBy: [
-      test('coordinator/members', 'is done before it is committed'),
+      test('coordinator/members', 'is not reported as done before %s of %s is committed'),
       histories('operators who change the members of the group'),
     ],
   },
   {
     rule: 'R16',
-    fault: 'what operators order is taken where clients ask',
+    fault: 'an operator command is accepted on the subject for clients',
     package: 'coordinator',
     code: `      case 'look':
-        instrumentation.arrived(asker, message)
-        this.#inquiries.look(subject, message, asker)
+        instrumentation.arrived(replyTo, message)
+        this.#inquiries.look(subject, message, replyTo)
         break
 `,
     replacement: `      case 'look':
-        instrumentation.arrived(asker, message)
-        this.#inquiries.look(subject, message, asker)
+        instrumentation.arrived(replyTo, message)
+        this.#inquiries.look(subject, message, replyTo)
         break
       case 'operate':
-        this.#operatorCommands.take(message, owner, asker)
+        this.#operatorCommands.take(message, owner, replyTo)
         break
 `,
-    caughtBy: [test('coordinator/operator-commands', 'is heard on its own subject only: who may commit may not force')],
+    caughtBy: [
+      test(
+        'coordinator/operator-commands',
+        'is accepted only on the subject for operators, not from a client that may commit',
+      ),
+    ],
   },
   {
     rule: 'R16',
@@ -130,7 +135,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R16',
-    fault: 'a commit with an open hazard is told as success',
+    fault: 'a commit with an open hazard is reported as success',
     package: 'client',
     code: `if (answer.hazards.some(isOpen)) return final({ kind: 'hazards', hazards: answer.hazards })`,
     replacement: '',
@@ -151,13 +156,11 @@ export const authorityMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R16',
-    fault: 'an order that is heard again resolves what was reported since',
+    fault: 'an order that is received again resolves what was reported since',
     package: 'coordinator',
     code: 'open.filter(({ kind }) => kinds?.includes(kind) ?? true)',
     replacement: 'open.filter(({ kind }) => kind !== undefined || kinds === undefined)',
-    caughtBy: [
-      test('coordinator/acknowledgements', 'leaves open what was reported after it, however often it is heard'),
-    ],
+    caughtBy: [test('coordinator/acknowledgements', 'leaves later hazards open, however often it is received')],
   },
   {
     rule: 'R16',
@@ -168,7 +171,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/decisions',
-        'what is lost after all have acknowledged is a hazard: no row of a recorded commit is ever deleted',
+        'effects that are lost after all have acknowledged are a hazard, because no row of a recorded commit is deleted',
       ),
     ],
   },
@@ -197,12 +200,12 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     rule: 'R8',
     fault: 'a late copy stays prepared though an operator has done its work',
     package: 'coordinator',
-    code: `if (copy !== undefined && isResolved(record, asker)) return { ...withoutOutcome('discard'), token: copy }`,
+    code: "if (copy !== undefined && isResolved(record, requester)) return { ...withoutOutcome('discard'), token: copy }",
     replacement: '',
     caughtBy: [
       test(
         'coordinator/acknowledgements',
-        'that a late copy has opened again is rolled back: an operator has done its work',
+        'is rolled back if a late copy has opened it again, because an operator has done its work',
       ),
     ],
   },
@@ -215,7 +218,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'operators',
-        'R8, R16: that a late copy is let go of says nothing of the branch that it is a copy of, and that is back by then',
+        'R8, R16: discarding a late copy does not discard the original branch, which has returned by then',
       ),
     ],
   },
@@ -234,10 +237,10 @@ export const authorityMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R15',
-    fault: 'a vote that came and could not be read is told as silence',
+    fault: 'a vote that came and could not be read is reported as silence',
     package: 'coordinator',
-    code: 'garbled ?? spentReason(commit, nowMs)',
-    replacement: 'spentReason(commit, nowMs)',
+    code: 'undecodable ?? timeoutReason(commit, nowMs)',
+    replacement: 'timeoutReason(commit, nowMs)',
     caughtBy: [test('coordinator/misbehaving', 'names the participant: of a later version')],
   },
   {
@@ -246,17 +249,17 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'if (pending !== undefined) return awaitedBy(pending.delivery)',
     replacement: '',
-    caughtBy: [test('coordinator/waiting-for', 'those who have not acknowledged, once it is decided')],
+    caughtBy: [test('coordinator/waiting-for', 'participants that have not acknowledged, once it is decided')],
   },
   {
     rule: 'R16',
-    fault: 'an operator is told what it ordered',
+    fault: 'an operator receives the requested outcome instead of the recorded one',
     package: 'coordinator',
-    code: 'pending.operator = told\n',
-    replacement: `told({ kind: 'recorded', record: { outcome: 'aborted' } as never })\n`,
-    caughtBy: [
-      test('coordinator/operator-commands', 'that meets a decision on its way to the log is told that decision'),
-    ],
+    code: `pending.operator = onApplied
+`,
+    replacement: `onApplied({ kind: 'recorded', record: { outcome: 'aborted' } as never })
+`,
+    caughtBy: [test('coordinator/operator-commands', 'returns the decision that is already being logged')],
   },
   {
     rule: 'R16',
@@ -303,12 +306,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'if (isNoted ?? (parseId(id).epoch <= horizon && !isUnaccounted(space, id))) {',
     replacement: 'if (isNoted !== null) {',
-    caughtBy: [
-      test(
-        'coordinator/deliveries',
-        'a report is noted where it came from once it is on record, each time that it comes',
-      ),
-    ],
+    caughtBy: [test('coordinator/deliveries', 'each report is confirmed to its sender once it is recorded')],
   },
   {
     rule: 'R10',
@@ -319,7 +317,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/commits',
-        'R10: a late copy of a commit that only read is answered as the first one was, and nothing is asked or recorded',
+        'R10: a late copy of a read-only commit gets the same reply as the first, without prepares or a record',
       ),
     ],
   },
@@ -358,15 +356,15 @@ export const authorityMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R16',
-    fault: 'who asks is not told of hazards',
+    fault: 'the reply to a commit omits hazards',
     package: 'coordinator',
-    code: `return { kind: 'committed', applied, hazards, ...asked }`,
-    replacement: `return { kind: 'committed', applied, hazards: [], ...asked }`,
-    caughtBy: [test('coordinator/waiter', 'hazards with committed: it is no success (R16)')],
+    code: "return { kind: 'committed', applied, hazards, ...details }",
+    replacement: "return { kind: 'committed', applied, hazards: [], ...details }",
+    caughtBy: [test('coordinator/waiter', 'has the hazards of a commit, which is then not a success (R16)')],
   },
   {
     rule: 'R16',
-    fault: 'a hazard that was mended is one for ever',
+    fault: 'a repaired hazard stays open forever',
     package: 'client',
     code: 'if (answer.hazards.some(isOpen)) return final',
     replacement: 'if (answer.hazards.length > 0) return final',
@@ -374,7 +372,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R16',
-    fault: 'who aborted by hand is not recorded',
+    fault: 'the operator of a manual abort is not recorded',
     package: 'coordinator',
     code: `case 'forced':
       commit.actor = event.actor
@@ -384,7 +382,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'operators',
-        'R16: an operator aborts what waits for a participant that is silent, and its owner is told who did and why',
+        "R16: an operator aborts a transaction that waits for a silent participant, and its client gets the operator's name and reason",
       ),
     ],
   },
@@ -394,7 +392,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: `return digest === list || (branches.length === 0 && outcome === 'aborted')`,
     replacement: 'return digest === list',
-    caughtBy: [test('coordinator/inquiry', 'an abort of every list is the answer to any holder of a branch')],
+    caughtBy: [test('coordinator/inquiry', 'is aborted for every holder if the abort covers every list')],
   },
   {
     rule: 'R16',

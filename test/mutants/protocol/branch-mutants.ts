@@ -9,11 +9,11 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'if (commit.sealed?.digest !== digest) return []\n  const branch',
     replacement: 'if (commit.sealed === undefined) return []\n  const branch',
-    caughtBy: [test('coordinator/commit', 'a vote with another digest is nothing, be it good or bad')],
+    caughtBy: [test('coordinator/commit', 'a vote with another digest is ignored, whether it is prepared or refused')],
   },
   {
     rule: 'R4',
-    fault: 'who asked with another list is told the outcome as its own',
+    fault: 'a request with another list receives the recorded outcome',
     package: 'coordinator',
     code: `if (!isRecordOf(record, digest)) return { kind: 'conflict', recorded: record.digest, outcome }`,
     replacement: '',
@@ -55,7 +55,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R5',
-    fault: 'every copy of a first call may meet the instance that stands still',
+    fault: 'every copy of a first call may reach the suspended instance',
     package: 'protocol',
     code: 'setIdle(copies, including(idleOf(copies), instance))',
     replacement: '',
@@ -67,7 +67,9 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: `return listed.kind === 'called' && named && listed.token === token`,
     replacement: `return listed.kind === 'called' && (named || listed.token === token)`,
-    caughtBy: [test('participant/branch', 'a list with another token is answered by the row, and the branch stays')],
+    caughtBy: [
+      test('participant/branch', 'a list with another token gets a vote from the journal, and the branch stays open'),
+    ],
   },
   {
     rule: 'R5',
@@ -89,8 +91,8 @@ export const branchMutants: readonly ProtocolMutant[] = [
     rule: 'R5',
     fault: 'a doubled first call is executed again',
     package: 'participant',
-    code: `return branch.stage === 'over' && branch.nonce !== nonce`,
-    replacement: `return branch.stage === 'over' || branch.nonce === nonce`,
+    code: "return branch.stage === 'rolled-back' && branch.nonce !== nonce",
+    replacement: "return branch.stage === 'rolled-back' || branch.nonce === nonce",
     caughtBy: [test('participant/calls', 'that is repeated runs once, and gets a reply each time')],
   },
   {
@@ -98,7 +100,8 @@ export const branchMutants: readonly ProtocolMutant[] = [
     fault: 'a call that failed leaves its branch as it is',
     package: 'participant',
     code: `if (result.kind === 'refused') return fail(branch, result.reason)`,
-    replacement: `if (result.kind === 'refused') return [...takeAskers(call).map((asker): BranchEffect => ({ kind: 'answer', asker, n, result })), ...proceed(branch, nowMs)]`,
+    replacement:
+      "if (result.kind === 'refused') return [...takeWaiters(call).map((replyTo): BranchEffect => ({ kind: 'answer', replyTo, n, result })), ...proceed(branch, nowMs)]",
     caughtBy: [
       test(
         'participant/branch',
@@ -112,7 +115,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'client',
     code: 'if (!branches.sealed) branches.rollbackReason ??= reason',
     replacement: '',
-    caughtBy: [test('client/transaction', 'can only roll back although its function catches the refusal')],
+    caughtBy: [test('client/transaction', 'can only roll back although its callback catches the refusal')],
   },
   {
     rule: 'R5',
@@ -131,7 +134,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/commit',
-        'not before the named instance was seen to be gone: it is asked at once, and that changes no pause',
+        'is not given up before the named instance is known to be absent, which an immediate prepare checks',
       ),
     ],
   },
@@ -141,7 +144,9 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: `branch.namedGone = absentMs >= timing.goneAfterMs`,
     replacement: `branch.namedGone = true`,
-    caughtBy: [test('coordinator/commit', 'not while the named instance may be on its way to another NATS server')],
+    caughtBy: [
+      test('coordinator/commit', 'is not given up while the named instance may be switching to another NATS server'),
+    ],
   },
   {
     rule: 'R5',
@@ -183,20 +188,19 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: '!isHeldByOthers(id, reason) && mayWaitForAnotherCopy(copies, instance, mayBeOwn)',
     replacement: 'false',
-    caughtBy: [test('coordinator/commit', 'a copy that waited in vain for the locks of another copy is no refusal')],
+    caughtBy: [test('coordinator/commit', 'is not a refusal if the copy may have waited for another copy')],
   },
   {
     rule: 'R5',
     fault: 'a one-shot that takes its time is run by one instance after another',
     package: 'participant',
-    code: 'ofAll ? reply(busyAtWork) : []',
+    code: 'isBroadcast ? reply(busyAtWork) : []',
     replacement: '[]',
-    caughtBy: [attack('copies', 'one runs it, though that takes time')],
+    caughtBy: [attack('copies', 'only one runs it, although it is slow')],
   },
   {
     rule: 'R5',
-    fault:
-      'a one-shot is sent again to whichever instance hears it first, and may meet the one that stands still once more',
+    fault: 'a one-shot is sent again to whichever instance receives it first, which may be the suspended one again',
     package: 'coordinator',
     code: `found === 'nothing' && copies.isAsking`,
     replacement: 'false',
@@ -208,7 +212,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: `return stage === 'opening' || reason`,
     replacement: 'return reason',
-    caughtBy: [attack('copies', 'one may have no answer from its database: another one takes them')],
+    caughtBy: [attack('copies', 'another one takes over if one gets no reply from its database')],
   },
   {
     rule: 'R5',
@@ -216,11 +220,11 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'protocol',
     code: '(isAnswered && !isLate)',
     replacement: 'isAnswered',
-    caughtBy: [attack('copies', 'one may come to no end: another one is tried in time')],
+    caughtBy: [attack('copies', 'another one is tried in time if one hangs')],
   },
   {
     rule: 'R9',
-    fault: 'a lone one-shot that waited in vain for the lock of its own copy buries that one',
+    fault: 'a lone one-shot that waited in vain for the lock of its own copy writes a tombstone for that copy',
     package: 'participant',
     code: '(again || waitedForItself(branch.id, reason))',
     replacement: 'again',
@@ -240,7 +244,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: '(!isSame || defersToOthers(branch))',
     replacement: 'defersToOthers(branch)',
-    caughtBy: [test('participant/taken', 'under another list none answers')],
+    caughtBy: [test('participant/locate', 'no instance replies for another list')],
   },
   {
     rule: 'R7',
@@ -270,7 +274,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R7',
-    fault: 'an ordered one-shot asks for all votes at once',
+    fault: 'an ordered one-shot requests all votes at once',
     package: 'coordinator',
     code: 'sealed?.ordered ? awaited.slice(0, 1) : awaited',
     replacement: 'sealed?.ordered ? awaited.slice(0) : awaited',
@@ -309,7 +313,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R7',
-    fault: 'a participant does not say that the other branches of a one-shot may still take locks',
+    fault: 'a participant does not report that the other branches of a one-shot may still take locks',
     package: 'participant',
     code: 'nonce === undefined && list.length > 1',
     replacement: 'nonce === undefined && list.length < 1',

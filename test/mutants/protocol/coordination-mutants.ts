@@ -7,7 +7,7 @@ const once = test(
 )
 const frozen = attack(
   'coordination',
-  'a holder that stands still with all prepared commits nothing once another one has its lock',
+  'R20: a paused holder with all branches prepared commits nothing once another client has its lock',
 )
 
 /** Locks, elections, settings and services (rules R18 to R22). */
@@ -22,7 +22,7 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R18',
-    fault: 'a late copy of an earlier request is heard',
+    fault: 'a late copy of an earlier request is applied',
     package: 'coordinator',
     code: "if (n < session.last) return { kind: 'late' }",
     replacement: '',
@@ -32,9 +32,9 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     rule: 'R18',
     fault: 'a client counts a request without a reply',
     package: 'client',
-    code: `if (asked.kind !== 'answered') return undefined
+    code: `if (response.kind !== 'answered') return undefined
     this.#last = n`,
-    replacement: `if (asked.kind !== 'answered') return undefined
+    replacement: `if (response.kind !== 'answered') return undefined
     this.#last = n + 1`,
     caughtBy: [test('testing/coordination', 'instances are found as long as they are registered')],
   },
@@ -47,7 +47,7 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/coordination',
-        'tokens grow though the clock of the proposer goes back, and also where a group is made anew',
+        'tokens grow even if the clock of the proposer goes back or the group is recreated',
       ),
     ],
   },
@@ -55,8 +55,8 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     rule: 'R19',
     fault: 'any client that knows a token releases the claim',
     package: 'coordinator',
-    code: 'if (standing?.session !== session.id) return { result: {} }',
-    replacement: 'if (standing === undefined) return { result: {} }',
+    code: 'if (existing?.session !== session.id) return { result: {} }',
+    replacement: 'if (existing === undefined) return { result: {} }',
     caughtBy: [
       test(
         'coordinator/coordination',
@@ -68,13 +68,13 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     rule: 'R19',
     fault: 'any client that knows a token releases the claim in its own session',
     package: 'coordinator',
-    code: 'claimOf(space, place, token)?.session === session',
-    replacement: 'claimOf(space, place, token) !== undefined',
+    code: 'claimOf(space, key, token)?.session === session',
+    replacement: 'claimOf(space, key, token) !== undefined',
     caughtBy: [test('coordinator/sessions', 'ends once, and by its own session alone')],
   },
   {
     rule: 'R19',
-    fault: 'who claims a lock stands before the release that came first',
+    fault: 'a claim overtakes an earlier release',
     package: 'coordinator',
     code: `    this.#releases.record()
     propose(`,
@@ -95,29 +95,32 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R19',
-    fault: 'who could not be heard is judged as who was silent',
+    fault: 'a client whose messages could not arrive counts as silent',
     package: 'coordinator',
     code: 'for (const timeout of this.#timeouts.values()) timeout.silentMs = 0',
     replacement: '',
-    caughtBy: [test('coordinator/sessions', 'silence begins anew when NATS is there again')],
+    caughtBy: [test('coordinator/sessions', 'R19: silence is measured anew when NATS is back')],
   },
   {
     rule: 'R19',
-    fault: 'a client is told that its session lives while that is being ended',
+    fault: 'a session is reported as alive while it is being ended',
     package: 'coordinator',
     code: 'if (this.#ending.has(session)) return',
     replacement: '',
     caughtBy: [
-      test('coordinator/sessions', 'while its end is on its way into the log no client is told that a session lives'),
+      test(
+        'coordinator/sessions',
+        'R19: no client gets the reply that a session is alive while its end is being logged',
+      ),
     ],
   },
   {
     rule: 'R19',
-    fault: 'one question that is not heard ends a claim',
+    fault: 'one probe without responders ends a claim',
     package: 'coordinator',
-    code: 'reachability.unheard < goneAfterTicks',
-    replacement: 'reachability.unheard < 1',
-    caughtBy: [test('coordinator/sessions', 'who is not connected for a moment loses nothing')],
+    code: 'reachability.missedProbes < goneAfterTicks',
+    replacement: 'reachability.missedProbes < 1',
+    caughtBy: [test('coordinator/sessions', 'R19: a client that is disconnected for a moment loses nothing')],
   },
   {
     rule: 'R19',
@@ -133,13 +136,13 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'if (under !== undefined) this.#coordination.recordReleases()',
     replacement: '',
-    caughtBy: [test('coordinator/sessions', 'keeps no transaction from being refused that needs it from then on')],
+    caughtBy: [test('coordinator/sessions', 'no longer satisfies a later transaction that requires it')],
   },
   {
     rule: 'R20',
     fault: 'no check whether the lease is valid',
     package: 'coordinator',
-    code: "if (step.kind !== 'hold') continue",
+    code: "if (operation.kind !== 'hold') continue",
     replacement: 'continue',
     caughtBy: [frozen],
   },
@@ -147,16 +150,16 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     rule: 'R20',
     fault: "another owner's lease counts",
     package: 'coordinator',
-    code: 'if (holder !== owner) return leaseOfAnother(step.place, holder)',
+    code: 'if (holder !== owner) return leaseOfAnother(operation.place, holder)',
     replacement: '',
-    caughtBy: [test('coordinator/coordination', 'a lease of another owner is no lease')],
+    caughtBy: [test('coordinator/coordination', 'a lease of another owner does not count')],
   },
   {
     rule: 'R20',
     fault: 'no check whether a setting is as it was read',
     package: 'coordinator',
-    code: "if (step.kind === 'expect' && (settingAt",
-    replacement: "if (step.kind === 'expect' && space === undefined && (settingAt",
+    code: "if (operation.kind === 'expect' && (settingAt",
+    replacement: "if (operation.kind === 'expect' && space === undefined && (settingAt",
     caughtBy: [
       histories('clients that add to a setting that they have read'),
       attack(
@@ -169,46 +172,44 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     rule: 'R20',
     fault: 'a leader that knows the list alone commits',
     package: 'coordinator',
-    code: 'return sealed?.steps === undefined && branches.some(({ listed }) => isLogBranch(listed))',
+    code: 'return sealed?.logOperations === undefined && branches.some(({ listed }) => isLogBranch(listed))',
     replacement: 'return sealed === undefined && branches.some(({ listed }) => isLogBranch(listed))',
     caughtBy: [
       test(
         'coordinator/commit',
-        'is known to the owner alone: a leader that has the list from a holder waits for it, and aborts at the end',
+        'is known only to the owner, so a leader that has the list from an inquiry waits for it and finally aborts',
       ),
     ],
   },
   {
     rule: 'R20',
-    fault: 'the log commits without the steps that the list binds',
+    fault: 'the log commits without the log operations that the list binds',
     package: 'coordinator',
-    code: 'branches.some(isLogBranch) !== hasSteps',
-    replacement: 'branches.some(isLogBranch) && hasSteps && branches.length === 0',
-    caughtBy: [
-      test('coordinator/coordination', 'who commits such a list and has not looked at its steps commits nothing'),
-    ],
+    code: 'branches.some(isLogBranch) !== hasLogOperations',
+    replacement: 'branches.some(isLogBranch) && hasLogOperations && branches.length === 0',
+    caughtBy: [test('coordinator/coordination', 'a commit of such a list without its log operations commits nothing')],
   },
   {
     rule: 'R20',
-    fault: 'other steps than those of the list are taken',
+    fault: 'log operations that the list does not bind are accepted',
     package: 'protocol',
-    code: "if (!bindsLogOperations(list, steps)) refuse(context, 'steps', 'expected those that the list binds')",
+    code: "if (!bindsLogOperations(list, logOperations)) refuse(context, 'steps', 'expected those that the list binds')",
     replacement: '',
-    caughtBy: [test('coordinator/sessions', 'a commit with other steps than its list binds is refused')],
+    caughtBy: [test('coordinator/sessions', 'R20: a commit with other log operations than its list binds is refused')],
   },
   {
     rule: 'R21',
     fault: 'the next holder starts before all can be read',
     package: 'coordinator',
-    code: 'claim.permits === 1 && !isEarly ? unsettledUnder(space, place) : undefined',
-    replacement: 'claim.permits === 0 && !isEarly ? unsettledUnder(space, place) : undefined',
+    code: 'claim.permits === 1 && !isEarly ? unsettledUnder(space, key) : undefined',
+    replacement: 'claim.permits === 0 && !isEarly ? unsettledUnder(space, key) : undefined',
     caughtBy: [attack('coordination', 'the next holder starts when all have applied what the last one committed')],
   },
   {
     rule: 'R21',
     fault: 'a client that finds the queue empty starts before all committed data can be read',
     package: 'coordinator',
-    code: 'claims < permits && (permits > 1 || unsettledUnder(space, place) === undefined)',
+    code: 'claims < permits && (permits > 1 || unsettledUnder(space, key) === undefined)',
     replacement: 'claims < permits',
     caughtBy: [attack('coordination', 'the next holder starts when all have applied what the last one committed')],
   },
@@ -226,6 +227,6 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     package: 'client',
     code: 'this.#ageMs >= trustedShare * this.#ttlMs',
     replacement: 'this.#ageMs >= 2 * this.#ttlMs',
-    caughtBy: [attack('coordination', 'nobody believes in a lease any more that another one has')],
+    caughtBy: [attack('coordination', 'R22: a client no longer considers a lease valid once another client has it')],
   },
 ]

@@ -1,15 +1,15 @@
 import { attack, test } from '../mutant.ts'
 import type { ProtocolMutant } from './rule.ts'
 
-/** What is decided, by whom, and who is told (rules R1 to R3, R6). */
+/** How outcomes are decided and reported (rules R1 to R3, R6). */
 export const decisionMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R1',
-    fault: 'a later decision takes the place of the first',
+    fault: 'a later decision replaces the first',
     package: 'coordinator',
-    code: `if (standing !== undefined) return { kind: 'recorded', record: standing }`,
+    code: "if (existing !== undefined) return { kind: 'recorded', record: existing }",
     replacement: '',
-    caughtBy: [test('coordinator/decisions', 'a record that is there stands, even behind the horizon')],
+    caughtBy: [test('coordinator/decisions', 'an existing record stands, even behind the horizon')],
   },
   {
     rule: 'R1',
@@ -39,7 +39,7 @@ export const decisionMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R1',
-    fault: 'the owner is told what is proposed, before it is committed',
+    fault: 'the owner receives the proposed outcome before it is committed',
     package: 'coordinator',
     code: 'pending.collectedAtMs = this.#context.clock.nowMs()',
     replacement: `pending.collectedAtMs = this.#context.clock.nowMs()
@@ -48,7 +48,7 @@ export const decisionMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'decisions',
-        'R1: what a leader proposes is not told before it is committed: a deposed leader with all votes tells nothing, and loses',
+        'R1: a proposal is not sent as an outcome before it is committed, so a deposed leader with all votes sends nothing and loses',
       ),
     ],
   },
@@ -62,7 +62,7 @@ export const decisionMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R1',
-    fault: 'the proposer tells what it proposed, not what the log made of it',
+    fault: 'the proposer reports its proposal instead of the applied outcome',
     package: 'coordinator',
     code: '(applied) => this.#context.stuck.isolateResult(id, () => this.#applied(id, pending, applied)),',
     replacement: `(applied) => {
@@ -73,7 +73,7 @@ export const decisionMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/agreement.property',
-        'however two leaders of one log overlap, all outcomes that they tell are those of the records',
+        'all outcomes that two overlapping leaders of one log send match the records',
       ),
     ],
   },
@@ -87,12 +87,12 @@ export const decisionMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R2',
-    fault: 'participants are told to abort before the record is there',
+    fault: 'an abort is sent to participants before it is recorded',
     package: 'coordinator',
     code: 'pending.collectedAtMs = this.#context.clock.nowMs()',
     replacement: `pending.collectedAtMs = this.#context.clock.nowMs()
     if (decision.outcome === 'aborted') this.#deliveries.begin({ ...decision, settled: false, hazards: [] })`,
-    caughtBy: [test('coordinator/commits', 'no participant hears of an abort before its record is there (R2)')],
+    caughtBy: [test('coordinator/commits', 'sends an abort to no participant before its record exists (R2)')],
   },
   {
     rule: 'R2',
@@ -106,40 +106,37 @@ export const decisionMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R2',
-    fault: 'what the log did not take is told aborted',
+    fault: 'a decision that the log did not accept is reported as aborted',
     package: 'coordinator',
     code: `for (const waiter of waiters) this.#reply(id, waiter, { kind: 'pending' })`,
     replacement: `const reason = { code: reasonCodes.overloaded, message: 'The log did not take it.', retryable: true }
     for (const waiter of waiters) this.#reply(id, waiter, { kind: 'aborted', reason })`,
     caughtBy: [
-      test('coordinator/commits', 'leaves nothing behind: waiting clients are asked to retry, and a retry works'),
+      test('coordinator/commits', 'leaves nothing behind: waiting clients get the reply pending, and a retry works'),
     ],
   },
   {
     rule: 'R3',
-    fault: 'a look decides: what it meets under way is aborted',
+    fault: 'a look aborts a transaction in progress',
     package: 'coordinator',
-    code: 'this.#inquiries.look(subject, message, asker)',
+    code: 'this.#inquiries.look(subject, message, replyTo)',
     replacement: `for (const id of message.ids) {
-          const reason = { code: 'given-up', message: 'Somebody has looked.', retryable: true }
+          const reason = { code: 'given-up', message: 'A look has ended it.', retryable: true }
           this.commits.force(id, { kind: 'owner' }, reason, () => {})
         }
-        this.#inquiries.look(subject, message, asker)`,
+        this.#inquiries.look(subject, message, replyTo)`,
     caughtBy: [
-      attack('decisions', 'R3: a look never decides: a transaction that it meets under way commits all the same'),
+      attack('decisions', 'R3: a lookup never decides, so a transaction that it finds in progress still commits'),
     ],
   },
   {
     rule: 'R3',
-    fault: 'a leader that may be deposed tells that nothing is recorded',
+    fault: 'a leader that may be deposed reports that nothing is recorded',
     package: 'coordinator',
-    code: 'else afterLeadershipCheck(() => this.#tellFound(asker, find(), notes), asker)',
-    replacement: 'else this.#tellFound(asker, found, notes)',
+    code: 'else afterLeadershipCheck(() => this.#replyFound(replyTo, find(), notes), replyTo)',
+    replacement: 'else this.#replyFound(replyTo, found, notes)',
     caughtBy: [
-      test(
-        'coordinator/leader',
-        'that nothing is recorded is told only once leadership is confirmed, as it stands then',
-      ),
+      test('coordinator/leader', 'reports a missing record only after a leadership check, from the state at that time'),
     ],
   },
   {
@@ -160,31 +157,28 @@ export const decisionMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R3',
-    fault: 'a confirmed look tells what it found before it was confirmed',
+    fault: 'a confirmed look reports what it found before it was confirmed',
     package: 'coordinator',
-    code: 'afterLeadershipCheck(() => this.#tellFound(asker, find(), notes), asker)',
-    replacement: 'afterLeadershipCheck(() => this.#tellFound(asker, found, notes), asker)',
+    code: 'afterLeadershipCheck(() => this.#replyFound(replyTo, find(), notes), replyTo)',
+    replacement: 'afterLeadershipCheck(() => this.#replyFound(replyTo, found, notes), replyTo)',
     caughtBy: [
-      test(
-        'coordinator/leader',
-        'that nothing is recorded is told only once leadership is confirmed, as it stands then',
-      ),
+      test('coordinator/leader', 'reports a missing record only after a leadership check, from the state at that time'),
     ],
   },
   {
     rule: 'R3',
-    fault: 'a leader that may be deposed tells a holder that its time is forgotten',
+    fault: 'a leader that may be deposed reports an expired epoch to a holder',
     package: 'coordinator',
-    code: 'else afterLeadershipCheck(tell)',
-    replacement: 'else tell()',
-    caughtBy: [test('coordinator/leader', 'expired and pending are told only once leadership is confirmed')],
+    code: 'else afterLeadershipCheck(reply)',
+    replacement: 'else reply()',
+    caughtBy: [test('coordinator/leader', 'gets the answers expired and pending only after a leadership check')],
   },
   {
     rule: 'R3',
     fault: 'a client that gives up leaves its branches open',
     package: 'client',
-    code: 'for (const { participant, opening } of openings(this.branches)) {',
-    replacement: 'for (const { participant, opening } of openings(this.branches).slice(1)) {',
+    code: 'for (const { participant, opening } of openings(branches)) {',
+    replacement: 'for (const { participant, opening } of openings(branches).slice(1)) {',
     caughtBy: [
       test(
         'client/transaction',
@@ -197,17 +191,18 @@ export const decisionMutants: readonly ProtocolMutant[] = [
     fault: 'a new leader aborts what it does not know',
     package: 'coordinator',
     code: 'if (event.list === undefined) return []\n',
-    replacement: `if (event.list === undefined) return [propose(commit, 'aborted', spentReason(commit))]\n`,
+    replacement: `if (event.list === undefined) return [propose(commit, 'aborted', timeoutReason(commit))]
+`,
     caughtBy: [
       test(
         'coordinator/commit',
-        'without a list: no prepare is sent and nothing is proposed until the budget is spent',
+        'no prepare is sent without a list, and nothing is proposed until the budget is spent',
       ),
     ],
   },
   {
     rule: 'R6',
-    fault: 'a holder that asks again puts the end off',
+    fault: 'a repeated inquiry postpones the deadline',
     package: 'coordinator',
     code: `commit.actor = { kind: 'holder', participant: event.holder.participant }
     commit.endsAtMs = event.endsAtMs
@@ -215,15 +210,15 @@ export const decisionMutants: readonly ProtocolMutant[] = [
     replacement: `commit.actor = { kind: 'holder', participant: event.holder.participant }
   }
   commit.endsAtMs = event.endsAtMs`,
-    caughtBy: [test('coordinator/commit', 'a holder that asks again does not put the end off')],
+    caughtBy: [test('coordinator/commit', 'a repeated inquiry does not extend the budget')],
   },
   {
     rule: 'R6',
     fault: 'the owner that comes back brings no operations',
     package: 'coordinator',
-    code: 'if (!bringsOperations && !bringsSteps) return []',
+    code: 'if (!bringsOperations && !bringsLogOperations) return []',
     replacement: 'return []',
-    caughtBy: [test('coordinator/commit', 'the owner that comes back brings its own budget, and the operations')],
+    caughtBy: [test('coordinator/commit', 'an owner that returns supplies its budget and the operations')],
   },
   {
     rule: 'R6',
@@ -239,11 +234,11 @@ export const decisionMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'stuck.isolate(record.id, () => this.#deliverStored(record, { waitingFor: recipientsOf(record), patient: false }))',
     replacement: '',
-    caughtBy: [test('coordinator/deliveries', 'of earlier leaders are told by a new one, in waves (R6)')],
+    caughtBy: [test('coordinator/deliveries', 'of earlier leaders are sent by a new leader, in waves (R6)')],
   },
   {
     rule: 'R6',
-    fault: 'participants ask about what their leader is at work on',
+    fault: 'participants inquire about a transaction that their leader is deciding',
     package: 'participant',
     code: 'nowMs, nowMs + limits.inquireAfterMs, nowMs + limits.inquireAfterMs)',
     replacement: 'nowMs, nowMs, nowMs)',
@@ -251,9 +246,9 @@ export const decisionMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R6',
-    fault: 'participants ask again without a longer pause',
+    fault: 'participants inquire again without a longer pause',
     package: 'participant',
-    code: 'backoffMs(limits.inquiryPauseMs, entry.asked, limits.maxInquiryPauseMs)',
+    code: 'backoffMs(limits.inquiryPauseMs, entry.inquiryCount, limits.maxInquiryPauseMs)',
     replacement: 'limits.inquiryPauseMs',
     caughtBy: [
       test('participant/recovery', 'without an answer inquiries are repeated, with pauses that double up to a maximum'),
@@ -261,21 +256,24 @@ export const decisionMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R6',
-    fault: 'what a holder says of its list is not believed',
+    fault: 'the list that a holder reports is ignored',
     package: 'coordinator',
     code: `return branch.kind === 'called' && branch.token !== held.token ? undefined : held.list`,
     replacement: 'return undefined',
     caughtBy: [
-      test('coordinator/inquiry', 'when its digest binds the list and the list names the branch that it holds'),
+      test(
+        'coordinator/inquiry',
+        'is trusted if its digest matches and it names the branch that the participant holds',
+      ),
     ],
   },
   {
     rule: 'R6',
-    fault: 'each branch in doubt is asked about in a message of its own',
+    fault: 'each branch in doubt gets a separate inquiry',
     package: 'participant',
-    code: 'return [...asked].map(([group, branches]) => ({ group, branches }))',
+    code: 'return [...byGroup].map(([group, branches]) => ({ group, branches }))',
     replacement:
-      'return [...asked].flatMap(([group, branches]) => branches.map((branch) => ({ group, branches: [branch] })))',
-    caughtBy: [attack('load', 'R6: participants ask a new leader about many branches in few messages')],
+      'return [...byGroup].flatMap(([group, branches]) => branches.map((branch) => ({ group, branches: [branch] })))',
+    caughtBy: [attack('load', 'R6: participants inquire at a new leader about many branches in few messages')],
   },
 ]

@@ -25,7 +25,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: '!this.callbacks.isEmpty || this.deferred.length > 0',
     replacement: '!this.callbacks.isEmpty',
-    caughtBy: [test('testing/deferred-calls', 'is made though the transaction has only read')],
+    caughtBy: [test('testing/deferred-calls', 'runs although the transaction has only read')],
   },
   {
     rule: 'R29',
@@ -33,7 +33,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     package: 'protocol',
     code: 'this.ambiguous ??= this.deferred[deferred]',
     replacement: 'this.deferred.splice(deferred)',
-    caughtBy: [test('testing/deferred-calls', 'if it may belong to a nested transaction that was rolled back')],
+    caughtBy: [test('testing/deferred-calls', 'if the call may belong to a nested transaction that was rolled back')],
   },
   {
     rule: 'R29',
@@ -102,7 +102,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       conformance('lmdb', 'a try that failed decides nothing once another has begun'),
       conformance('simulated', 'a try that failed decides nothing once another has begun'),
-      test('testing/undone-calls', 'by a try that was refused, once another process has tried it again'),
+      test('testing/undone-calls', 'is never compensated by a refused attempt once another process has retried it'),
       search('deferred call'),
     ],
   },
@@ -112,7 +112,9 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     package: 'protocol',
     code: '(transactionOfCall(key), `undo ',
     replacement: '(transactionOfCall(key), `',
-    caughtBy: [test('protocol/deferred-call', 'an undo has keys of its own, which are the same each time')],
+    caughtBy: [
+      test('protocol/deferred-call', 'the calls of a compensation have unique keys, which are the same each time'),
+    ],
   },
   {
     rule: 'R34',
@@ -129,7 +131,10 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     code: `if (state !== (how === 'stopped' ? 'waiting' : 'failed')) return false`,
     replacement: `if (state === 'discarded') return false`,
     caughtBy: [
-      test('testing/undone-calls', 'ends no call that may be tried after the operator has looked for its effect'),
+      test(
+        'testing/undone-calls',
+        'cannot end a call that may be retried after the operator has checked for its effect',
+      ),
     ],
   },
   {
@@ -141,7 +146,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'testing/passing-permission',
-        'a service that may not begin transactions says so where it would keep a call for another one',
+        'a service that may not begin transactions reports that when it would store a call for another service',
       ),
     ],
   },
@@ -211,7 +216,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     replacement: '',
     caughtBy: [
       conformance('lmdb', 'an operator discards a call once, and it is never made'),
-      test('testing/undone-calls', 'discards a call, which neither an undo nor a retry begins again'),
+      test('testing/undone-calls', 'discards a call, which neither a compensation nor a retry starts again'),
     ],
   },
   {
@@ -250,12 +255,10 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R31',
-    fault: 'a client says who has refused a call that it undoes',
+    fault: 'a client can name the participant that refused a compensated call',
     package: 'participant',
     code: '...(call.undo && { undo: receivedNote(call.undo, by) }),',
     replacement: '',
-    caughtBy: [
-      test('testing/undone-calls', 'names the client that has sent it, though it says that cards has refused'),
-    ],
+    caughtBy: [test('testing/undone-calls', 'that claims a refusal by cards names the client that sent it')],
   },
 ]

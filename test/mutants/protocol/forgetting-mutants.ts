@@ -23,7 +23,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     code: 'return settled && hazards.every(',
     replacement: 'return hazards.every(',
     caughtBy: [
-      test('coordinator/retention', 'an unsettled commit stays, alone, and goes once it is settled'),
+      test('coordinator/retention', 'only an unsettled commit remains, and is deleted once it is settled'),
       attack(
         'forgetting',
         'R11: a commit that a participant has not applied outlives the horizon, and is applied when it comes back',
@@ -36,7 +36,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: '  if (hazards.some(isOpen)) return false\n',
     replacement: '',
-    caughtBy: [test('coordinator/retention', 'a hazard keeps an abort, too, that waits for no other participant')],
+    caughtBy: [test('coordinator/retention', 'a hazard also retains an abort that waits for no other participant')],
   },
   {
     rule: 'R11',
@@ -54,7 +54,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R11',
-    fault: 'an abort is forgotten before those have heard of it that had voted',
+    fault: 'an abort is forgotten before the participants that voted have received it',
     package: 'coordinator',
     code: 'return settled || heard || !record.branches.some(',
     replacement: 'return record.branches.length > 0 || !record.branches.some(',
@@ -65,21 +65,21 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
       ),
       attack(
         'forgetting',
-        'R11, R16: an abort is kept for whoever has voted, so that a branch which was committed by hand meanwhile is found out',
+        'R11, R16: an abort is retained for every participant that has voted, so that a branch committed by hand meanwhile is detected',
       ),
-      histories('participants that are away while somebody ends by hand what they had prepared'),
+      histories('participants that are away while their prepared branches are ended by hand'),
     ],
   },
   {
     rule: 'R11',
-    fault: 'an abort is forgotten before one has heard of it that never voted, but has committed before',
+    fault: 'an abort is forgotten before a participant with earlier commits and no vote has received it',
     package: 'coordinator',
     code: 'token === undefined && forgottenUpTo(space, participant) > 0',
     replacement: 'token === undefined && forgottenUpTo(space, participant) < 0',
     caughtBy: [
       attack(
         'forgetting',
-        'R11, R13: who was away for longer than anything is kept, with a branch that it never voted for, rolls it back by itself',
+        'R11, R13: a participant that was down for longer than the retention rolls back by itself a branch for which it never voted',
       ),
     ],
   },
@@ -92,7 +92,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'forgetting',
-        'R11, R17: what is under way with a kept id is aborted before that expires, and nobody is left in doubt',
+        'R11, R17: a running transaction is aborted before its idempotency key expires, so its client is not left in doubt',
       ),
     ],
   },
@@ -102,13 +102,11 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'return token !== undefined && receivesOutcome(decision, vote)',
     replacement: 'return receivesOutcome(decision, vote) || token !== undefined',
-    caughtBy: [
-      test('coordinator/retention', 'a decision that comes late makes no second record of what was forgotten'),
-    ],
+    caughtBy: [test('coordinator/retention', 'a late decision creates no second record of a deleted transaction')],
   },
   {
     rule: 'R11',
-    fault: 'a commit is kept from the epoch of its id on',
+    fault: 'a commit is retained from the epoch of its id on',
     package: 'coordinator',
     code: 'const late = epoch + epochsOfFreshIds >= now ||',
     replacement: 'const late = epoch <= now ||',
@@ -116,20 +114,20 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
       test('coordinator/retention', 'however old its id is'),
       attack(
         'forgetting',
-        'R11, R17: a kept id that is run when the horizon is about to pass it is decided, and told for the whole retention',
+        'R11, R17: an idempotency key that is run just before the horizon passes it is decided, and its outcome is available for the whole retention',
       ),
     ],
   },
   {
     rule: 'R11',
-    fault: 'a run that is committed and forgotten is told aborted',
+    fault: 'a run that is committed and forgotten is reported as aborted',
     package: 'client',
     code: '&& keptSince <= before.inEpoch',
     replacement: '',
     caughtBy: [
       attack(
         'forgetting',
-        'R11, R17: a run that is committed, and forgotten by a racing clock before it hears so, is never told aborted',
+        'R11, R17: a committed run whose record a racing clock deletes before the reply arrives never gets aborted',
       ),
     ],
   },
@@ -140,10 +138,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     code: 'return formatOf(space) < 2 ? {} :',
     replacement: 'return',
     caughtBy: [
-      test(
-        'coordinator/retention',
-        'so that all which was decided since an epoch is there, and the group says which one',
-      ),
+      test('coordinator/retention', 'so that all decisions since an epoch exist, and the group reports that epoch'),
       attack(
         'forgetting',
         'R11, R17: a group of the first format keeps no record for its decision: a run whose id expires is in doubt for good',
@@ -152,15 +147,12 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R11',
-    fault: 'a group says that it keeps what it has just forgotten',
+    fault: 'a group reports that it retains what it has just forgotten',
     package: 'coordinator',
     code: 'horizonOf(space) + epochsOfFreshIds + 1',
     replacement: 'horizonOf(space) + 1',
     caughtBy: [
-      test(
-        'coordinator/retention',
-        'so that all which was decided since an epoch is there, and the group says which one',
-      ),
+      test('coordinator/retention', 'so that all decisions since an epoch exist, and the group reports that epoch'),
     ],
   },
   {
@@ -169,7 +161,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'const end = byEpoch(prefix, upTo + 1)',
     replacement: 'const end = byEpoch(prefix, unsettledCount(space, 1) > 0 ? 0 : upTo + 1)',
-    caughtBy: [test('coordinator/retention', 'an unsettled commit stays, alone, and goes once it is settled')],
+    caughtBy: [test('coordinator/retention', 'only an unsettled commit remains, and is deleted once it is settled')],
   },
   {
     rule: 'R11',
@@ -193,7 +185,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/retention',
-        'one entry forgets a bounded number, the oldest epochs first; later ones forget the rest',
+        'one entry deletes a bounded number of records, the oldest epochs first, and later entries delete the rest',
       ),
     ],
   },
@@ -265,19 +257,19 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R12',
-    fault: 'a group says forgotten of what it may still record',
+    fault: 'a group replies forgotten for an id that it may still record',
     package: 'coordinator',
     code: 'isDone && parseId(id).epoch <= horizon ?',
     replacement: 'isDone ?',
-    caughtBy: [test('coordinator/sweeps', 'keeps what has a record, and what lies before the horizon')],
+    caughtBy: [test('coordinator/sweeps', 'retains rows that have a record, and rows that the horizon has not passed')],
   },
   {
     rule: 'R12',
-    fault: 'a group says forgotten of what it has a record of',
+    fault: 'a group replies forgotten for an id that has a record',
     package: 'coordinator',
     code: 'isDone && parseId(id).epoch <= horizon ?',
     replacement: 'parseId(id).epoch <= horizon ?',
-    caughtBy: [test('coordinator/sweeps', 'keeps what has a record, and what lies before the horizon')],
+    caughtBy: [test('coordinator/sweeps', 'retains rows that have a record, and rows that the horizon has not passed')],
   },
   {
     rule: 'R12',
@@ -286,20 +278,22 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     code: 'stuck.isolate(row.id, () => this.#acknowledgements.swept(participant, instance, row))',
     replacement: 'void row',
     caughtBy: [
-      test('coordinator/sweeps', 'acknowledges what is kept, so that it settles and is forgotten'),
+      test('coordinator/sweeps', 'acknowledges a recorded commit, so that it is settled and deleted'),
       attack(
         'forgetting',
-        'R12: a sweep is an acknowledgement: what all others were lost of settles, and is forgotten',
+        'R12: a sweep counts as an acknowledgement, so a transaction whose acknowledgements were all lost is settled and deleted',
       ),
     ],
   },
   {
     rule: 'R12',
-    fault: 'rows go that the group was not asked about',
+    fault: 'rows are deleted without a sweep request',
     package: 'participant',
-    code: 'event.answers.filter(({ id }) => memory.asked.delete(id))',
-    replacement: 'event.answers.filter(({ id }) => memory.asked.delete(id) || memory.floor > 0)',
-    caughtBy: [test('participant/journal-cleanup', 'are never deleted by an answer for rows that were not asked for')],
+    code: 'event.answers.filter(({ id }) => cleanup.unanswered.delete(id))',
+    replacement: 'event.answers.filter(({ id }) => cleanup.unanswered.delete(id) || cleanup.floor > 0)',
+    caughtBy: [
+      test('participant/journal-cleanup', 'are never deleted by an answer about rows that were not in the request'),
+    ],
   },
   {
     rule: 'R12',
@@ -318,7 +312,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     rule: 'R12',
     fault: 'the answer of another group forgets rows',
     package: 'participant',
-    code: `return speaksForItself(group, message) ? { kind: 'sweep-answer',`,
+    code: "return hasOnlyOwnTransactions(group, message) ? { kind: 'sweep-answer',",
     replacement: `return group !== undefined ? { kind: 'sweep-answer',`,
     caughtBy: [test('participant/floors', 'the answer of another group deletes nothing')],
   },
@@ -341,7 +335,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/epochs',
-        'moves until the horizon has passed what an earlier leader may have told, is announced each time, and rests',
+        'advances until the horizon has passed every epoch that an earlier leader may have sent, and is announced each time',
       ),
     ],
   },
@@ -354,16 +348,16 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/retention',
-        'an abort a little longer: services look at their old rows once the horizon has moved',
+        'a little longer if it is an abort, because services sweep their old rows once the horizon has moved',
       ),
     ],
   },
   {
     rule: 'R12',
-    fault: 'each old row is asked about in a message of its own',
+    fault: 'each old row gets a separate sweep request',
     package: 'participant',
-    code: `return [{ kind: 'sweep', group, rows: [...memory.asked.values()] }]`,
-    replacement: `return [...memory.asked.values()].map((row) => ({ kind: 'sweep', group, rows: [row] }))`,
+    code: "return [{ kind: 'sweep', group, rows: [...cleanup.unanswered.values()] }]",
+    replacement: "return [...cleanup.unanswered.values()].map((row) => ({ kind: 'sweep', group, rows: [row] }))",
     caughtBy: [
       attack('forgetting', 'R12: many rows are swept in few messages, and sweeping writes nothing to the log'),
     ],
@@ -372,7 +366,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     rule: 'R12',
     fault: 'rows below a floor stay',
     package: 'participant',
-    code: `if (event.came === 'raised') return go('collect')`,
+    code: "if (event.result === 'raised') return startStep('collect')",
     replacement: '',
     caughtBy: [test('participant/journal-cleanup', 'are read page by page, until there are no more')],
   },
@@ -380,20 +374,22 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     rule: 'R12',
     fault: 'every instance goes through the rows below a floor',
     package: 'participant',
-    code: `if (event.came === 'raised') return go('collect')`,
-    replacement: `return go('collect')`,
-    caughtBy: [test('participant/journal-cleanup', 'that another instance has raised leaves the rows to that one')],
+    code: "if (event.result === 'raised') return startStep('collect')",
+    replacement: "return startStep('collect')",
+    caughtBy: [
+      test('participant/journal-cleanup', 'that another instance has raised leaves the deletion to that instance'),
+    ],
   },
   {
     rule: 'R12',
     fault: 'rows that their group still needed are never gone through again',
     package: 'participant',
-    code: 'memory.leaves ||= memory.forgotten.length < answers.length',
+    code: 'cleanup.retainsRows ||= cleanup.forgotten.length < answers.length',
     replacement: '',
     caughtBy: [
       test(
         'participant/journal-cleanup',
-        'that are kept do not stop the round, and are checked again more and more rarely',
+        'that the group still needs do not stop the round, and are checked again more and more rarely',
       ),
     ],
   },

@@ -31,10 +31,10 @@ export const jobQueueMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R32',
-    fault: 'job queues: a handler is always told that this is its first attempt',
+    fault: 'job queues: a handler always receives attempt 1',
     package: 'participant',
-    code: 'key: of.key, attempt: this.#number },',
-    replacement: 'key: of.key, attempt: 1 },',
+    code: 'key: claim.key, attempt: this.#number },',
+    replacement: 'key: claim.key, attempt: 1 },',
     caughtBy,
   },
 ]

@@ -5,25 +5,25 @@ import type { ProtocolMutant } from './rule.ts'
 export const loneMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R9',
-    fault: 'a lone transaction is told aborted before it is buried',
+    fault: 'a one-phase commit is reported as aborted before its tombstone is written',
     package: 'participant',
-    code: 'const buried = await resource.tombstone(id, digest)',
-    replacement: `const buried: string = 'done'`,
+    code: 'const written = await resource.tombstone(id, digest)',
+    replacement: "const written: string = 'done'",
     caughtBy: [
       attack(
         'lone',
-        'R9: what was told aborted stays so, though an earlier copy of the request arrives when it would succeed',
+        'R9: a transaction that was reported as aborted stays aborted, although an earlier copy of the request arrives when it would succeed',
       ),
     ],
   },
   {
     rule: 'R9',
-    fault: 'a COMMIT whose answer is lost is told aborted',
+    fault: 'a COMMIT whose answer is lost is reported as aborted',
     package: 'participant',
     code: `branch.reason = result.kind === 'exists' ? unknownBranch : uncertain
-      return [settle(sealed, onePhase, branch.reason)]`,
+      return [abortWithTombstone(sealed, onePhase, branch.reason)]`,
     replacement: `branch.reason = result.kind === 'exists' ? unknownBranch : uncertain
-      return [{ kind: 'tell', asker: onePhase.asker, digest, answer: { kind: 'aborted', reason: branch.reason } }]`,
+      return [{ kind: 'reply-one-phase', replyTo: onePhase.replyTo, digest, answer: { kind: 'aborted', reason: branch.reason } }]`,
     caughtBy: [
       test('participant/one-phase', 'is committed when the tombstone finds its row, and its callbacks run'),
       search('lone'),
@@ -35,9 +35,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'if (branch.running || earlier !== branch.started || earlier !== branch.calls.length)',
     replacement: 'if (branch.running || earlier > branch.started)',
-    caughtBy: [
-      attack('lone', 'R5, R9: exactly the calls of the list: one that was executed and is not in it commits nothing'),
-    ],
+    caughtBy: [attack('lone', 'R5, R9: a branch that has executed a call which is not in the list commits nothing')],
   },
   {
     rule: 'R9',
@@ -54,9 +52,9 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R9',
     fault: 'a branch takes one more call while its last one runs',
     package: 'participant',
-    code: '!mayBeDropped(branch) || branch.sealed !== undefined || branch.finishing',
-    replacement: '!mayBeDropped(branch) || branch.finishing',
-    caughtBy: [test('participant/one-phase', 'is the last one: while it runs, the branch takes no other')],
+    code: '!mayBeDropped(branch) || branch.sealed !== undefined || branch.endReadOnly',
+    replacement: '!mayBeDropped(branch) || branch.endReadOnly',
+    caughtBy: [test('participant/one-phase', 'closes the branch to further calls while it runs')],
   },
   {
     rule: 'R9',
@@ -94,21 +92,24 @@ export const loneMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R9',
-    fault: 'silence of a participant is told as an abort',
+    fault: 'silence of a participant is reported as an abort',
     package: 'client',
-    code: 'throw new InDoubt(id, whyUnanswered(asked, participant, endsAtMs - begunAtMs), { list, cause })',
+    code: 'throw new InDoubt(id, whyUnanswered(response, participant, endsAtMs - begunAtMs), { list, cause })',
     replacement: `if (cause !== undefined) throw new InDoubt(id, 'cancelled', { list, cause })
   return { kind: 'aborted', reason: { code: 'unreachable', message: 'No answer.', retryable: true } }`,
     caughtBy: [
-      test('client/one-phase-commit', 'without a reply is in doubt, never aborted, and has the doubt to ask with'),
+      test(
+        'client/one-phase-commit',
+        'without a reply is in doubt, never aborted, and has a doubt for verdict.outcome',
+      ),
     ],
   },
   {
     rule: 'R9',
     fault: 'another instance buries what the slow one still runs',
     package: 'client',
-    code: 'const others = this.#heard >= patientSendings && this.#heard % 2 === 0',
-    replacement: 'const others = this.#heard > 0',
+    code: 'const others = this.#deliveredAttempts >= attemptsAtHolder && this.#deliveredAttempts % 2 === 0',
+    replacement: 'const others = this.#deliveredAttempts > 0',
     caughtBy: [
       test(
         'client/one-phase-commit',
@@ -136,7 +137,10 @@ export const loneMutants: readonly ProtocolMutant[] = [
     code: 'if (isAlone && !isRecovered) return',
     replacement: 'if (isAlone && branches.length > 1 && !isRecovered) return',
     caughtBy: [
-      test('coordinator/decisions', 'one branch is malformed from any proposer, but under an idempotency key (R9)'),
+      test(
+        'coordinator/decisions',
+        'a decision with one branch is malformed from any proposer, except under an idempotency key (R9)',
+      ),
     ],
   },
   {
@@ -148,28 +152,31 @@ export const loneMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'protocol/codec',
-        'for a group names two branches or more, but under an id that is kept, and one for a participant alone',
+        'has two or more branches or an idempotency key if it is for a group, and one branch if it is for a participant',
       ),
     ],
   },
   {
     rule: 'R17',
-    fault: 'one branch under a kept id is decided by its participant',
+    fault: 'one branch under an idempotency key is decided by its participant',
     package: 'protocol',
     code: `!isLogBranch(only) && parseId(id).mark === 'once'`,
     replacement: '!isLogBranch(only) && parseId(id).epoch > 0',
     caughtBy: [
-      attack('lone', 'R9, R17: under an id that the caller keeps one branch is logged, and no participant decides it'),
+      attack('lone', 'R9, R17: under an idempotency key a single branch is logged, and no participant decides it'),
     ],
   },
   {
     rule: 'R17',
-    fault: 'reads under a kept id are not logged',
+    fault: 'reads under an idempotency key are not logged',
     package: 'coordinator',
-    code: 'if (!onlyRead || commit.kept) return',
+    code: 'if (!onlyRead || commit.hasIdempotencyKey) return',
     replacement: 'if (!onlyRead) return',
     caughtBy: [
-      attack('reruns', 'R10, R17: reads under a kept id are logged, so that a run of it after them is not executed'),
+      attack(
+        'reruns',
+        'R10, R17: reads under an idempotency key are logged, so that a later run of the key is not executed',
+      ),
     ],
   },
   {
@@ -190,41 +197,44 @@ export const loneMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R17',
-    fault: 'a run that met another one is told aborted',
+    fault: 'a run that found another one is reported as aborted',
     package: 'client',
     code: 'if (!busy) throw failure',
     replacement: 'if (!found.replayed) throw failure',
     caughtBy: [
       test(
         'client/idempotency-key',
-        'whose call meets another run that stays undecided is in doubt, and never aborted',
+        'whose call finds another run that stays undecided is in doubt, and never aborted',
       ),
     ],
   },
   {
     rule: 'R17',
-    fault: 'a run whose list lost is told aborted',
+    fault: 'a run whose list lost is reported as aborted',
     package: 'client',
     code: "if (parseId(id).mark !== 'kept') throw new TransactionAborted(id, otherList, true)",
     replacement: 'if (list.length > 0) throw new TransactionAborted(id, otherList, true)',
     caughtBy: [
-      attack('reruns', 'R4, R17: a run whose list lost against that of another run is told what that one came to'),
+      attack('reruns', 'R4, R17: a run whose list lost against that of another run gets the outcome of the other run'),
     ],
   },
   {
     rule: 'R9',
-    fault: "one payment's branch is asked about another",
+    fault: 'the branch of one payment is queried for another payment',
     package: 'client',
     code: 'bound === undefined || bound === digest',
     replacement: 'bound === undefined || bound !== undefined',
     caughtBy: [
-      attack('lone', 'R9: the branch of one payment tells nothing of another, whoever mixed them'),
+      attack(
+        'lone',
+        'R9: a doubt that combines the id of one payment with the branch of another never returns that other outcome',
+      ),
       histories('clients that mix up what they are in doubt of'),
     ],
   },
   {
     rule: 'R9',
-    fault: 'what is committed under another list is told as a conflict, which clients of 0.1.0 take for an abort',
+    fault: 'what is committed under another list is reported as a conflict, which clients of 0.1.0 take for an abort',
     package: 'participant',
     code: 'message: isConflict ? otherList : message',
     replacement: 'message: isConflict ? message : message',
@@ -239,7 +249,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'decisions',
-        'R3, R4: a doubt comes to an end though nobody ever heard of the commit, which decides nothing when it arrives late',
+        'R3, R4: a doubt is resolved although the commit request never arrived, and a late arrival of that request decides nothing',
       ),
     ],
   },
@@ -247,10 +257,10 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R17',
     fault: 'a run without calls is not recorded',
     package: 'client',
-    code: 'if (called.length === 0 && steps.length === 0 && !kept) {',
-    replacement: 'if (called.length === 0 && steps.length === 0) {',
+    code: 'if (called.length === 0 && logOperations.length === 0 && !hasIdempotencyKey) {',
+    replacement: 'if (called.length === 0 && logOperations.length === 0) {',
     caughtBy: [
-      attack('reruns', 'R17: a run that called nobody is told committed, and so is every later one: none of them pays'),
+      attack('reruns', 'R17: a run without calls gets committed, and so does every later run, but none of them pays'),
     ],
   },
   {
@@ -262,13 +272,13 @@ export const loneMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'reruns',
-        'R4, R17: the commit of a run that called nobody is not that of another run, which has called and prepared',
+        'R4, R17: the commit of a run without calls does not commit another run that has made calls and prepared',
       ),
     ],
   },
   {
     rule: 'R17',
-    fault: 'who gives up while another run is under way is told that nothing took effect',
+    fault: 'a client that gives up during another run reports that nothing took effect',
     package: 'client',
     code: 'if (signal?.aborted && !busy) throw failure',
     replacement: 'if (signal?.aborted) throw failure',
@@ -283,8 +293,8 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R11',
     fault: 'what is known to be committed is in doubt again once its record is forgotten',
     package: 'client',
-    code: 'told : (known ?? told)',
-    replacement: 'told : told',
+    code: 'latest : (known ?? latest)',
+    replacement: 'latest : latest',
     caughtBy: [
       test(
         'client/commit',
@@ -304,7 +314,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R9',
-    fault: 'what ran at another store is told aborted, since it is not to be found here',
+    fault: 'what ran at another store is reported as aborted, since it is not to be found here',
     package: 'participant',
     code: 'usedOtherStore(ranAt, this.#context.facts.store)',
     replacement: 'usedOtherStore(ranAt, undefined)',
@@ -313,7 +323,10 @@ export const loneMutants: readonly ProtocolMutant[] = [
         'testing/other-database',
         'R9: a payment is in doubt, and not aborted, while its service is back on another database',
       ),
-      test('testing/other-database', 'R9: a one-shot whose answer was lost does not run again on another database'),
+      test(
+        'testing/other-database',
+        'R9: a one-shot transaction whose reply was lost does not run again on another database',
+      ),
     ],
   },
   {
@@ -325,7 +338,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/store-registry',
-        'R9: the first store that a participant is known to stand on is remembered until an operator says that it was left',
+        'R9: the first store of a participant is remembered until an operator declares that it was left',
       ),
     ],
   },
@@ -338,33 +351,33 @@ export const loneMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/store-registry',
-        'R16: an order that is heard late lets go of no store that took the place of the one it names',
+        'R16: a late command does not release a store that has replaced the one that it names',
       ),
     ],
   },
   {
     rule: 'R9',
-    fault: 'an instance does not ask a group that had no leader when it started',
+    fault: 'an instance does not query a group that had no leader when it started',
     package: 'participant',
     code: `if ((this.#terms.get(group) ?? 0) >= term) return`,
     replacement: `if (this.#terms.size >= 0 || term === 0) return`,
     caughtBy: [
       test(
         'participant/group-store-check',
-        "R9: a group without a leader at an instance's start is asked once it has one, and another store stops the instance then",
+        'R9: an instance queries a group again once it has a leader, and stops if the group has recorded another store',
       ),
     ],
   },
   {
     rule: 'R9',
-    fault: 'a group is asked to commit one branch',
+    fault: 'the commit of one branch is requested from the group',
     package: 'client',
     code: 'return isOnePhase(id, list) ? list[0] : undefined',
     replacement: 'return undefined',
     caughtBy: [
       attack(
         'lone',
-        'R9: a lone transaction is decided by its participant in two hops, and the group hears nothing of it',
+        'R9: a one-phase transaction is decided by its participant in two hops, without a message to the group',
       ),
     ],
   },
@@ -382,10 +395,15 @@ export const loneMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R17',
-    fault: 'who waits until all have applied a commit is answered at once',
+    fault: 'a client that waits until all have applied a commit is answered at once',
     package: 'coordinator',
     code: 'return settled || (pending !== undefined && deliveryWakeAtMs(pending.delivery) === undefined)',
     replacement: 'return true',
-    caughtBy: [attack('answers', `wait: 'applied' is answered when every branch has applied it, 'decided' before`)],
+    caughtBy: [
+      attack(
+        'answers',
+        "wait: 'applied' returns when every branch has applied the commit, and 'decided' returns earlier",
+      ),
+    ],
   },
 ]

@@ -9,7 +9,7 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
     package: 'testing',
     code: `backend.hasEffects() || backend.mustKeepLocks(false) ? 'written' : backend.commit()`,
     replacement: `backend.mustKeepLocks(false) ? 'written' : backend.commit()`,
-    caughtBy: [attack('one-writer', 'R9: what a branch did unseen by its replies is committed with the rest')],
+    caughtBy: [attack('one-writer', "R9: writes that a branch's replies did not report are committed with the rest")],
   },
   {
     rule: 'R9',
@@ -38,7 +38,7 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
     rule: 'R7',
     fault: 'PostgreSQL rolls back what a serializable branch has read, and never checks it',
     package: 'postgres',
-    code: `way === 'commit' || asked.isolation === 'serializable' ? 'commit' : 'rollback'`,
+    code: "way === 'commit' || state.isolation === 'serializable' ? 'commit' : 'rollback'",
     replacement: `way === 'commit' ? 'commit' : 'rollback'`,
     caughtBy: [
       test('postgres/preparing', 'reads of a serializable transaction count only once it has committed (prepare)'),
@@ -52,18 +52,21 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
     code: `if (end.kind === 'refused') throw new TransactionAborted(transaction.id, { ...end.reason, participant }, false)`,
     replacement: `if (end.kind === 'refused') return 'read-only'`,
     caughtBy: [
-      test('testing/local', 'nothing is committed on what it has read in a branch that ended before'),
+      test(
+        'testing/local',
+        'a transaction does not commit on data that local work read in a branch that has already ended',
+      ),
       attack('one-writer', 'R7, R9: nothing is committed on what was read in a branch whose locks were free meanwhile'),
     ],
   },
   {
     rule: 'R9',
-    fault: 'the writer is asked to commit before the readers have replied',
+    fault: `the writer's commit is requested before the readers have replied`,
     package: 'client',
-    code: `const ends = await endReaders(context, transaction, readers)
+    code: `const ends = await endReaders(state.context, transaction, readers)
     isAnswered = true
     return branchesLeft(called, ends)`,
-    replacement: `endReaders(context, transaction, readers).catch(() => undefined)
+    replacement: `endReaders(state.context, transaction, readers).catch(() => undefined)
     return called.filter(({ participant }) => !readers.some((reader) => reader.participant === participant))`,
     caughtBy: [
       attack('one-writer', 'R7, R9: nothing is committed on what was read in a branch whose locks were free meanwhile'),
@@ -88,20 +91,20 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
     replacement: 'const isThisOpening = calls > 0',
     caughtBy: [
       test(
-        'participant/finish',
+        'participant/end-read-only',
         'is refused under another token, with other calls, and at an instance that does not have it',
       ),
     ],
   },
   {
     rule: 'R5',
-    fault: 'an instance that has no branch says that it has only read',
+    fault: 'an instance that has no branch reports that it has only read',
     package: 'participant',
-    code: `this.#context.publisher.finished(asker, message, { kind: 'refused', reason: unknownBranch })`,
-    replacement: `this.#context.publisher.finished(asker, message, { kind: 'read-only' })`,
+    code: "this.#context.publisher.endReadOnlyAnswer(replyTo, message, { kind: 'refused', reason: unknownBranch })",
+    replacement: "this.#context.publisher.endReadOnlyAnswer(replyTo, message, { kind: 'read-only' })",
     caughtBy: [
       test(
-        'participant/finish',
+        'participant/end-read-only',
         'is refused under another token, with other calls, and at an instance that does not have it',
       ),
     ],
@@ -122,24 +125,21 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R17',
-    fault: 'one writer decides under a kept id',
+    fault: 'one writer decides under an idempotency key',
     package: 'client',
     code: `if (parseId(id).mark === 'kept') return 'its id is an idempotency key'`,
     replacement: `parseId(id)`,
     caughtBy: [
-      attack(
-        'one-writer',
-        'R9, R17: under an id that the caller keeps the log decides, and a second run pays no second time',
-      ),
+      attack('one-writer', 'R9, R17: under an idempotency key the log decides, and a second run does not pay again'),
     ],
   },
   {
     rule: 'R9',
-    fault: 'one writer decides, though the function knew the id, and only a record tells its outcome',
+    fault: 'one writer decides, although the callback has read the id and needs a record of the outcome',
     package: 'client',
     code: 'return hasReadId && byParticipant.size > 1 ?',
     replacement: 'return hasReadId && byParticipant.size > 9 ?',
-    caughtBy: [attack('one-writer', 'R9: of a transaction whose function has read the id there is a record')],
+    caughtBy: [attack('one-writer', 'R9: a transaction whose callback has read the id gets a record')],
   },
   {
     rule: 'R9',
@@ -153,10 +153,12 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R9',
-    fault: 'a participant that does not say whether it has written is taken for one that has not',
+    fault: 'a participant that does not report whether it has written counts as read-only',
     package: 'client',
     code: 'all.filter(({ written }) => written === false)',
     replacement: 'all.filter(({ written }) => written !== true)',
-    caughtBy: [attack('one-writer', 'R9: a participant of an earlier release is asked nothing that it does not know')],
+    caughtBy: [
+      attack('one-writer', 'R9: a participant of an earlier release receives no request that it does not know'),
+    ],
   },
 ]

@@ -9,7 +9,7 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: `const waits = recipient.last === 'yes' && changesAreAwaited(delivery)`,
     replacement: 'const waits = false',
-    caughtBy: [test('coordinator/delivery', 'is told committed once those have acknowledged who changed something')],
+    caughtBy: [test('coordinator/delivery', 'receives the commit once the branches with changes have acknowledged')],
   },
   {
     rule: 'R8',
@@ -20,7 +20,7 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'databases',
-        'R8, R16: a failover that loses the prepare is a hazard: told, recorded, never acknowledged, never settled',
+        'R8, R16: a failover that loses the prepare is a hazard that is reported and recorded, and never acknowledged or settled',
       ),
     ],
   },
@@ -65,11 +65,11 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R8',
-    fault: 'what a committed branch is told aborted of is acknowledged',
+    fault: 'a committed branch acknowledges an abort',
     package: 'participant',
     code: `return { kind: 'hazard', hazard: 'aborted-met-committed' }`,
     replacement: `return { kind: 'acknowledge', applied: 'aborted' }`,
-    caughtBy: [attack('databases', 'R16: a branch that somebody committed by hand, though it is aborted, is a hazard')],
+    caughtBy: [attack('databases', 'R16: committing a branch of an aborted transaction by hand is a hazard')],
   },
   {
     rule: 'R8',
@@ -81,11 +81,11 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R8',
-    fault: 'a word that is no outcome takes the place of one',
+    fault: 'a message that is not an outcome replaces an outcome',
     package: 'participant',
     code: 'if (isOutcome(answer) && !isOutcome(before.answer)) this.#pending.set(id, pending)',
     replacement: 'if (before.answer.digest === answer.digest) this.#pending.set(id, pending)',
-    caughtBy: [test('participant/outcomes', 'stays an outcome, whatever other answers arrive')],
+    caughtBy: [test('participant/outcomes', 'is not replaced by a later answer without an outcome')],
   },
   {
     rule: 'R8',
@@ -99,7 +99,7 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R8',
-    fault: 'a branch that only read is told committed',
+    fault: 'a read-only branch is sent the commit',
     package: 'coordinator',
     code: `return branch?.vote === 'prepared' ?`,
     replacement: 'return branch !== undefined ?',
@@ -107,20 +107,20 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R8',
-    fault: 'who acknowledged is not told committed again',
+    fault: 'a participant that has acknowledged is not sent the commit again',
     package: 'coordinator',
     code: `return branch?.vote === 'prepared' ?`,
     replacement: `return branch?.vote === 'prepared' && !record.settled ?`,
     caughtBy: [
       attack(
         'databases',
-        'R8: a failover that loses COMMIT PREPARED is told committed again, though it had acknowledged',
+        'R8: a participant whose failover loses COMMIT PREPARED receives the commit again, although it had acknowledged it',
       ),
     ],
   },
   {
     rule: 'R8',
-    fault: 'a holder of another list is told the outcome of this one',
+    fault: 'a holder of another list is sent the outcome of this list',
     package: 'coordinator',
     code: `if (!isRecordOf(record, digest)) return withoutOutcome('discard')`,
     replacement: '',
@@ -128,7 +128,7 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R8',
-    fault: 'branches that have not voted hear nothing of the abort',
+    fault: 'branches that have not voted are not sent the abort',
     package: 'coordinator',
     code: `return vote === 'prepared' || (outcome === 'aborted' && vote === 'unknown')`,
     replacement: `return vote === 'prepared' && (outcome === 'aborted' || outcome === 'committed')`,
@@ -136,12 +136,15 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R8',
-    fault: 'outcomes are told again to the instance that voted alone',
+    fault: 'outcomes are resent only to the instance that voted',
     package: 'coordinator',
     code: 'const instance = recipient.sent % 2 === 0 ? recipient.instance : undefined',
     replacement: 'const instance = recipient.instance',
     caughtBy: [
-      test('coordinator/delivery', 'first the instance that voted, then any and that one in turn, with growing pauses'),
+      test(
+        'coordinator/delivery',
+        'the instance that voted comes first, then any instance and that one alternate, with growing pauses',
+      ),
     ],
   },
   {
@@ -158,14 +161,14 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: `(branch.listed.kind === 'called' || vote.declared === true)`,
     replacement: `(branch.listed.kind === 'called' || vote.kind === 'read-only')`,
-    caughtBy: [test('coordinator/commit', 'a one-shot is recorded: executed again it may write')],
+    caughtBy: [test('coordinator/commit', 'a one-shot is recorded, because it may write when it is executed again')],
   },
   {
     rule: 'R10',
     fault: 'what only read is written to the log',
     package: 'coordinator',
-    code: 'if (!onlyRead || commit.kept) return',
-    replacement: 'if (!onlyRead || commit.kept || commit.branches.length > 1) return',
+    code: 'if (!onlyRead || commit.hasIdempotencyKey) return',
+    replacement: 'if (!onlyRead || commit.hasIdempotencyKey || commit.branches.length > 1) return',
     caughtBy: [test('coordinator/commit', 'nothing is proposed when every called branch only read')],
   },
   {
@@ -177,17 +180,17 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/commits',
-        'read-only is told for the list that only read, and no other: the other has its own turn',
+        'only the list that read gets the reply read-only, and another list is processed separately',
       ),
     ],
   },
   {
     rule: 'R10',
-    fault: 'each transaction is settled by an entry of its own',
+    fault: 'each transaction is settled by a separate entry',
     package: 'coordinator',
     code: 'if (this.#settling.length === maxSettledIds) this.#flushSettled()',
     replacement: 'if (this.#settling.length > 0) this.#flushSettled()',
-    caughtBy: [test('coordinator/deliveries', 'one entry for many (R10)')],
+    caughtBy: [test('coordinator/deliveries', 'one entry settles many transactions (R10)')],
   },
   {
     rule: 'R10',

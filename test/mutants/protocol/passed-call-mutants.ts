@@ -5,12 +5,15 @@ import type { ProtocolMutant } from './rule.ts'
 export const passedCallMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R29',
-    fault: 'what a client asks a participant to keep may say more than this release knows, as for whom',
+    fault: 'a job that a client sends may have unknown fields, such as its target',
     package: 'protocol',
     code: '.strict() // as for deferred calls',
     replacement: '// as for deferred calls',
     caughtBy: [
-      test('testing/passed-calls', 'cannot have a participant keep a call for another one, nor take the key of a call'),
+      test(
+        'testing/passed-calls',
+        'a client can neither make a participant store a call for another participant, nor reuse the key of a call',
+      ),
     ],
   },
   {
@@ -20,7 +23,10 @@ export const passedCallMutants: readonly ProtocolMutant[] = [
     code: 'key: passedKey(call.key, by)',
     replacement: 'key: call.key',
     caughtBy: [
-      test('testing/passed-calls', 'cannot have a participant keep a call for another one, nor take the key of a call'),
+      test(
+        'testing/passed-calls',
+        'a client can neither make a participant store a call for another participant, nor reuse the key of a call',
+      ),
     ],
   },
   {
@@ -49,26 +55,29 @@ export const passedCallMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R31',
-    fault: 'a participant that does not reply is asked again at once',
+    fault: 'a participant that does not reply is queried again at once',
     package: 'participant',
-    code: 'line.notBeforeMs = nowMs + silentPauseMs',
-    replacement: 'line.notBeforeMs = nowMs + 100',
+    code: 'queue.notBeforeMs = nowMs + silentPauseMs',
+    replacement: 'queue.notBeforeMs = nowMs + 100',
     caughtBy: [
       attack('passed-calls', 'costs one message every 30 s, however many calls wait, and delays no other'),
-      test('participant/relay', 'whatever is kept for it meanwhile, and delays no other'),
+      test(
+        'participant/relay',
+        'probes a silent participant every 30 s, even if new jobs are stored for it, and delays no other participant',
+      ),
     ],
   },
   {
     rule: 'R31',
     fault: 'the calls for all participants are passed on one after another',
     package: 'participant',
-    code: 'const known = lines.get(nameOf(to))',
-    replacement: 'const [known] = lines.values()',
+    code: 'const existing = queues.get(nameOf(to))',
+    replacement: 'const [existing] = queues.values()',
     caughtBy: [attack('passed-calls', 'costs one message every 30 s, however many calls wait, and delays no other')],
   },
   {
     rule: 'R31',
-    fault: 'the keeper of a call for another participant makes it itself',
+    fault: 'a participant runs a job that it stores for another participant',
     package: 'lmdb',
     code: `    called === undefined &&
 `,

@@ -1,7 +1,7 @@
 import { attack, conformance, histories, test } from '../mutant.ts'
 import type { ProtocolMutant } from './rule.ts'
 
-/** Durability, and resources with a prepared state of their own (rules R13, R14). */
+/** Durability, and resources with a native prepared state (rules R13, R14). */
 export const resourceMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R13',
@@ -26,14 +26,14 @@ export const resourceMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'databases',
-        'R6, R13: what was rolled back by hand everywhere is aborted by the next leader, though its holders inquire',
+        'R6, R13: the next leader aborts a transaction that was rolled back by hand everywhere, although its holders inquire',
       ),
       test('participant/votes', 'whose prepared branch is lost runs again, and votes with the values of that run'),
     ],
   },
   {
     rule: 'R13',
-    fault: 'who was committed by hand does not vote, and the others are aborted',
+    fault: 'a branch that was committed by hand does not vote, and the others are aborted',
     package: 'participant',
     code: `    case 'committed':
       // A \`committed\` row`,
@@ -43,7 +43,7 @@ export const resourceMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'databases',
-        'R13, R16: what somebody commits by hand while no replica runs is committed everywhere when they are back',
+        'R13, R16: a transaction with a branch that was committed by hand while no replica ran is committed everywhere afterwards',
       ),
     ],
   },
@@ -51,7 +51,7 @@ export const resourceMutants: readonly ProtocolMutant[] = [
     rule: 'R13',
     fault: 'a promise is never taken back',
     package: 'participant',
-    code: 'youngUntilMs <= askedAtMs && !found.has(doubt.id)',
+    code: 'youngUntilMs <= listedAtMs && !found.has(doubt.id)',
     replacement: 'youngUntilMs < 0 && !found.has(doubt.id)',
     caughtBy: [
       attack(
@@ -66,15 +66,17 @@ export const resourceMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: `if (counted !== 'prepared') return undefined`,
     replacement: `if (counted !== 'refused') return undefined`,
-    caughtBy: [test('coordinator/commit', 'aborts while others are still awaited, and says whose it was')],
+    caughtBy: [
+      test('coordinator/commit', 'aborts the transaction while other votes are awaited, and names its participant'),
+    ],
   },
   {
     rule: 'R13',
     fault: 'an outcome is acknowledged before it is durable',
     package: 'participant',
-    code: 'const finished = await this.#context.resource.finish({ id, digest, token }, asked, (error) => {',
-    replacement: `if (asked !== 'discarded') this.#context.publisher.acknowledge(id, digest, asked, undefined)
-    const finished = await this.#context.resource.finish({ id, digest, token }, asked, (error) => {`,
+    code: 'const finished = await this.#context.resource.finish({ id, digest, token }, resourceEnding, (error) => {',
+    replacement: `if (resourceEnding !== 'discarded') this.#context.publisher.acknowledge(id, digest, resourceEnding, undefined)
+    const finished = await this.#context.resource.finish({ id, digest, token }, resourceEnding, (error) => {`,
     caughtBy: [
       test('participant/outcomes', 'makes the effects final, and is acknowledged once that is durable'),
       test('participant/outcomes', 'rolls the effects back, and is acknowledged once that is durable'),
@@ -82,10 +84,11 @@ export const resourceMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R13',
-    fault: 'a weak vote does not say so',
+    fault: 'a weak vote is not marked as weak',
     package: 'participant',
-    code: `return { kind: 'prepared', instance, token, durability, ...this.#fitting(results), ...known }`,
-    replacement: `return { kind: 'prepared', instance, token, durability: 'full', ...this.#fitting(results), ...known }`,
+    code: "return { kind: 'prepared', instance, token, durability, ...this.#fitting(results), ...optional }",
+    replacement:
+      "return { kind: 'prepared', instance, token, durability: 'full', ...this.#fitting(results), ...optional }",
     caughtBy: [test('participant/votes', 'reports weak durability when the resource does')],
   },
   {
@@ -112,7 +115,7 @@ export const resourceMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R13',
     fault: `trusted storage also waives synchronous_commit`,
-    package: 'postgres',
+    package: 'sql',
     code: `if (allowed === 'weak') return 'weak'`,
     replacement: `if (allowed !== 'full') return 'weak'`,
     caughtBy: [test('postgres/durability', `durability 'trust-storage' waives only fsync and full_page_writes`)],
@@ -179,7 +182,7 @@ export const resourceMutants: readonly ProtocolMutant[] = [
       test('participant/outcome-action', 'a row that is prepared, history changed > and a group that answers discard'),
       attack(
         'databases',
-        'R13: after a failover only an outcome ends a prepared branch, not the word that there is none',
+        'R13: after a failover only an outcome ends a prepared branch, and a reply that there is no outcome does not',
       ),
     ],
   },
@@ -187,12 +190,12 @@ export const resourceMutants: readonly ProtocolMutant[] = [
     rule: 'R16',
     fault: 'a forced rollback is sent as `discard`, which a store refuses for a branch of another timeline',
     package: 'participant',
-    code: `const asked = ending === 'released' ? 'aborted' : ending`,
-    replacement: `const asked = ending === 'released' ? 'discarded' : ending`,
+    code: "const resourceEnding = ending === 'released' ? 'aborted' : ending",
+    replacement: "const resourceEnding = ending === 'released' ? 'discarded' : ending",
     caughtBy: [
       attack(
         'operators',
-        'R13, R16: a quarantined branch is shown by status, and rolled back once an operator says so',
+        'R13, R16: a quarantined branch is shown by status, and is rolled back once an operator resolves it',
       ),
     ],
   },
@@ -209,7 +212,7 @@ export const resourceMutants: readonly ProtocolMutant[] = [
       ),
       attack(
         'databases',
-        'R13: a volume that is put back to before a commit, forgotten by now, looks like a restart, and is not believed',
+        'R13: a prepared branch from a volume restored to before a deleted commit is not trusted, although that looks like a restart',
       ),
       histories('databases that come back as a copy of their disk'),
     ],
@@ -226,8 +229,8 @@ export const resourceMutants: readonly ProtocolMutant[] = [
     rule: 'R14',
     fault: 'a PREPARE whose answer is lost is refused',
     package: 'participant',
-    code: `return [{ kind: 'consult', sealed, otherwise: busyUnderway }]`,
-    replacement: `return [{ kind: 'consult', sealed, otherwise: refusedVote(unknownBranch) }]`,
+    code: "return [{ kind: 'vote-from-journal', sealed, otherwise: busyUnderway }]",
+    replacement: "return [{ kind: 'vote-from-journal', sealed, otherwise: refusedVote(unknownBranch) }]",
     caughtBy: [
       attack('recovery', 'R14: a PREPARE whose answer is lost is neither refused nor rolled back: it may happen later'),
     ],
@@ -281,8 +284,8 @@ export const resourceMutants: readonly ProtocolMutant[] = [
     rule: 'R14',
     fault: 'an aborted branch leaves no row',
     package: 'postgres',
-    code: `return final === 'done' && ending === 'aborted' ? writeTombstone(connection, participant, key) : final`,
-    replacement: 'return final',
+    code: `if (final !== 'done' || ending !== 'aborted') return final`,
+    replacement: 'if (final) return final',
     caughtBy: [test('postgres/end-prepared', 'an aborted branch leaves a row, a discarded one leaves none')],
   },
   {
@@ -295,10 +298,12 @@ export const resourceMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R13',
-    fault: 'what a late copy has prepared takes the place of a promise that was counted',
+    fault: 'what a late copy has prepared replaces a promise that was counted',
     package: 'coordinator',
     code: `return listed.kind === 'oneShot' && vote.kind === 'prepared' && vote.token !== token ? replacedReason : undefined`,
     replacement: 'return undefined',
-    caughtBy: [test('coordinator/commit', 'is one that a late copy of the one-shot was prepared in place of')],
+    caughtBy: [
+      test('coordinator/commit', 'is detected when a late copy of the one-shot has replaced the prepared branch'),
+    ],
   },
 ]

@@ -1,7 +1,7 @@
 import { test } from '../mutant.ts'
 import type { ProtocolMutant } from './rule.ts'
 
-const told = (name: string) => test('coordinator/restore', name)
+const restoreTest = (name: string) => test('coordinator/restore', name)
 
 /** A group that was restored from a backup (rule R13). */
 export const restoringMutants: readonly ProtocolMutant[] = [
@@ -11,17 +11,15 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'record === undefined && isUnaccounted(space, held.id)',
     replacement: 'false',
-    caughtBy: [
-      told('tells a holder what the backup has, and nothing of what it may lack: any answer could be the wrong one'),
-    ],
+    caughtBy: [restoreTest('answers an inquiry from the backup, but gives no outcome that the backup may lack')],
   },
   {
     rule: 'R13',
-    fault: 'the rows that tell of a commit are deleted before the group has recorded it',
+    fault: 'the rows that prove a commit are deleted before the group has recorded it',
     package: 'coordinator',
-    code: 'if (news.length === 0) afterLeadershipCheck(answer)',
-    replacement: 'if (news.length >= 0) afterLeadershipCheck(answer)',
-    caughtBy: [told('lets no participant delete a row that proves a commit before that is recorded')],
+    code: 'if (newRows.length === 0) afterLeadershipCheck(answer)',
+    replacement: 'if (newRows.length >= 0) afterLeadershipCheck(answer)',
+    caughtBy: [restoreTest('lets no participant delete a row that proves a commit before that is recorded')],
   },
   {
     rule: 'R13',
@@ -29,7 +27,7 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: '...(inLog && { inLog }),',
     replacement: '',
-    caughtBy: [told('says what its old log has of a transaction, until there is an outcome')],
+    caughtBy: [restoreTest('shows the outcome in its old log, until the transaction has an outcome')],
   },
   {
     rule: 'R13',
@@ -38,8 +36,8 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     code: 'later: later.slice(0, maxSettledIds) })',
     replacement: 'later: [] })',
     caughtBy: [
-      told(
-        'R13: a group that goes on from the store of a killed replica shows what that had not applied, and has its settings',
+      restoreTest(
+        'R13: a group that is restored from the store of a killed replica shows its unapplied entries, and has its settings',
       ),
     ],
   },
@@ -50,8 +48,8 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     code: 'from < ofSessions.length',
     replacement: 'from < 0',
     caughtBy: [
-      told(
-        'R13: a group that goes on from the store of a killed replica shows what that had not applied, and has its settings',
+      restoreTest(
+        'R13: a group that is restored from the store of a killed replica shows its unapplied entries, and has its settings',
       ),
     ],
   },
@@ -59,23 +57,23 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     rule: 'R13',
     fault: 'a change of a setting that was refused is made after the group was restored',
     package: 'coordinator',
-    code: 'done[place]?.revision === undefined ? [] : [change]',
+    code: 'done[position]?.revision === undefined ? [] : [change]',
     replacement: '[change]',
     caughtBy: [
-      told(
-        'R13: a group that goes on from the store of a killed replica shows what that had not applied, and has its settings',
+      restoreTest(
+        'R13: a group that is restored from the store of a killed replica shows its unapplied entries, and has its settings',
       ),
     ],
   },
   {
     rule: 'R13',
-    fault: 'settings are done again under other marks than clients were told',
+    fault: 'settings are done again with other revisions than clients received',
     package: 'coordinator',
     code: 'Math.max(command.clockUs, nextRevision)',
     replacement: 'command.clockUs',
     caughtBy: [
-      told(
-        'R13: a group that goes on from the store of a killed replica shows what that had not applied, and has its settings',
+      restoreTest(
+        'R13: a group that is restored from the store of a killed replica shows its unapplied entries, and has its settings',
       ),
     ],
   },
@@ -85,16 +83,18 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'this.#quietMs(held) < this.#context.settings.evidenceMs',
     replacement: 'false',
-    caughtBy: [told('lets an operator commit what stays, once who has committed had time to say so')],
+    caughtBy: [restoreTest('lets an operator commit what stays, once who has committed had time to say so')],
   },
   {
     rule: 'R13',
-    fault: 'an operator decides while participants still tell of what they have committed',
+    fault: 'an operator decides while participants still report what they have committed',
     package: 'coordinator',
-    code: 'Math.max(sinceMs, ...news)',
+    code: 'Math.max(sinceMs, ...reportTimes)',
     replacement: 'sinceMs',
     caughtBy: [
-      told('leaves nothing to an operator while participants still tell of commits: this one may be among the next'),
+      restoreTest(
+        'lets no operator decide while participants still report commits, because this one may be among the next',
+      ),
     ],
   },
   {
@@ -106,7 +106,7 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/restore',
-        'R13: a group that is restored twice from one backup goes on behind all that its first new life could begin',
+        'R13: a group that is restored twice from one backup continues after every epoch that the first restore could use',
       ),
     ],
   },
@@ -117,42 +117,40 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     code: '  if (record.restored) return false\n',
     replacement: '',
     caughtBy: [
-      told(
+      restoreTest(
         'does not send again what was aborted before the backup, and has it for a participant that returns after any time',
       ),
     ],
   },
   {
     rule: 'R13',
-    fault: 'a restored group tells outcomes again to those whose rows may be gone',
+    fault: 'a restored group resends outcomes to participants whose rows may be gone',
     package: 'coordinator',
     code: 'record.settled || record.restored || this.#context.isStopped',
     replacement: 'record.settled || this.#context.isStopped',
     caughtBy: [
-      told(
-        'records a hazard of what it has from its backup, and sends it to no other participant again: their rows may be gone',
+      restoreTest(
+        'records a hazard of a restored record, but does not resend it to other participants, whose rows may be gone',
       ),
     ],
   },
   {
     rule: 'R13',
-    fault: 'a restored group does not ask for a branch that was lost with it',
+    fault: 'a restored group does not query a branch that was lost with it',
     package: 'coordinator',
     code: 'record.decidedAtMs < rowsSinceMs ?',
     replacement: 'record.decidedAtMs > 0 ?',
     caughtBy: [
-      told(
-        'tells again what was decided lately: a database may have lost its branch in the accident that took the group',
-      ),
+      restoreTest('resends recent outcomes, because a database may have lost its branch in the same accident'),
     ],
   },
   {
     rule: 'R13',
-    fault: 'a restored group takes it for a loss that a participant has deleted a row which it was told to delete',
+    fault: `a restored group takes it for a loss that a participant has deleted a row with the group's permission`,
     package: 'coordinator',
     code: "hazard === 'effects-lost' && mayLackRow(space, record, participant)",
     replacement: 'false as boolean',
-    caughtBy: [told('takes it for no loss that a participant has deleted the row which it was told to delete')],
+    caughtBy: [restoreTest('records no hazard for a row that it allowed the participant to delete')],
   },
   {
     rule: 'R13',
@@ -160,18 +158,16 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: "record.outcome === 'aborted' && record.hazards.length > 0 && isUnaccounted(space, record.id)",
     replacement: 'false as boolean',
-    caughtBy: [told('never takes for committed what was aborted, and committed by hand somewhere')],
+    caughtBy: [restoreTest('never treats an abort as a commit because a participant committed it by hand')],
   },
   {
     rule: 'R12',
-    fault: 'a row goes whose commit may be told once more',
+    fault: 'a row is deleted although its commit may be resent',
     package: 'coordinator',
     code: '(settled && !retold)',
     replacement: 'settled',
     caughtBy: [
-      told(
-        'tells again what was decided lately: a database may have lost its branch in the accident that took the group',
-      ),
+      restoreTest('resends recent outcomes, because a database may have lost its branch in the same accident'),
     ],
   },
   {
@@ -180,7 +176,7 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'parseId(id).epoch <= horizon && !isUnaccounted(space, id)',
     replacement: 'parseId(id).epoch <= horizon',
-    caughtBy: [told('takes a hazard for noted only once it has a record of the transaction')],
+    caughtBy: [restoreTest('confirms a hazard only once it has a record of the transaction')],
   },
   {
     rule: 'R13',
@@ -188,7 +184,7 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'parseId(id).epoch > horizonOf(space) || isUnaccounted(space, id)',
     replacement: 'parseId(id).epoch > horizonOf(space)',
-    caughtBy: [told('lets a branch go that an operator had released before, and releases none that may be committed')],
+    caughtBy: [restoreTest('releases a branch that an operator had released before, but none that may be committed')],
   },
   {
     rule: 'R15',
@@ -196,6 +192,6 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: "change === 'add' && manifest.replicas.includes(id)",
     replacement: 'false as boolean',
-    caughtBy: [test('coordinator/members', 'that would give an empty store the id of one which may have voted')],
+    caughtBy: [test('coordinator/members', 'if it would give an empty store the id of a replica that may have voted')],
   },
 ]

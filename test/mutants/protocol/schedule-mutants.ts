@@ -23,10 +23,10 @@ export const scheduleMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R33',
-    fault: 'a schedule moves in one transaction, and its call is kept in another',
+    fault: 'a schedule moves in one transaction, and its job is stored in another',
     package: 'testing',
-    code: 'if (!isMine) return false',
-    replacement: `if (!isMine) return false
+    code: 'if (!hasMoved) return false',
+    replacement: `if (!hasMoved) return false
         await connection.request((backend) => backend.commit())
         await connection.request((backend) => backend.begin(0))`,
     caughtBy: [attack('schedules', oneDies)],
@@ -92,7 +92,12 @@ export const scheduleMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'to = { text, lastMs: Math.max(lastMs,',
     replacement: 'to = { text: isNewText ? text : row.text, lastMs: Math.max(lastMs,',
-    caughtBy: [test('participant/schedules', 'though no instance was restarted then')],
+    caughtBy: [
+      test(
+        'participant/schedules',
+        'that was withdrawn neither repeats nor skips a time, even if no instance was restarted',
+      ),
+    ],
   },
   {
     rule: 'R33',
@@ -100,7 +105,9 @@ export const scheduleMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'Math.max(current.lastMs, doneMs ?? -Infinity)',
     replacement: 'current.lastMs',
-    caughtBy: [test('participant/schedules', 'at a start that goes by another group than before')],
+    caughtBy: [
+      test('participant/schedules', 'does not repeat a time if an instance starts with another group than before'),
+    ],
   },
   {
     rule: 'R33',
@@ -108,7 +115,7 @@ export const scheduleMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'isNewText ? parseStoredText(current.text) :',
     replacement: 'isNewText ? undefined :',
-    caughtBy: [test('participant/schedules', 'loses no time of the old one')],
+    caughtBy: [test('participant/schedules', 'loses no due time of the old expression')],
   },
   {
     rule: 'R33',
@@ -152,10 +159,10 @@ export const scheduleMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R33',
-    fault: 'an instance asks for its group only when it starts',
+    fault: 'an instance queries its group only when it starts',
     package: 'participant',
-    code: 'askGroups: () => storeCheck?.askGroups(),',
-    replacement: 'askGroups: () => {},',
+    code: 'queryGroups: () => storeCheck?.queryGroups(),',
+    replacement: 'queryGroups: () => {},',
     caughtBy: [test('testing/schedule-problems', 'and runs when an idle group becomes reachable')],
   },
 ]

@@ -31,7 +31,12 @@ export const unpreparedMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'if (store.receive === undefined) {',
     replacement: 'if (true) {',
-    caughtBy: [attack('passed-calls', 'though its keeper dies and passes it on again')],
+    caughtBy: [
+      attack(
+        'passed-calls',
+        'R31: a service that cannot prepare runs a call once, although the storing participant dies and relays the call again',
+      ),
+    ],
   },
   {
     rule: 'R31',

@@ -12,7 +12,7 @@ const counter: StateMachine<number> = {
   },
 }
 
-const members = ['a', 'b', 'c'] as ReplicaId[] // in production each on a machine of its own
+const members = ['a', 'b', 'c'] as ReplicaId[] // in production each on a separate machine
 const folder = mkdtempSync('counter-')
 await using bus = await connectNats({ servers: process.env['NATS_URL'] ?? 'nats://127.0.0.1:4222', name: 'counter' })
 const elected = Promise.withResolvers<ReplicaId>()

@@ -97,9 +97,9 @@ export const coreMutants: readonly Mutant[] = [
     caughtBy: [test('raft/transcripts', 'shutdown.txt'), histories],
   },
   {
-    fault: 'a follower that stops takes what it has heard before for all that is committed',
+    fault: 'a follower that stops takes an earlier commit index for the final one',
     package: 'raft',
-    code: ' && shutdown.hasHeardLeader)',
+    code: ' && shutdown.hasLeaderContact)',
     replacement: ')',
     caughtBy: [histories],
   },
@@ -111,7 +111,7 @@ export const coreMutants: readonly Mutant[] = [
     caughtBy: [test('raft/transcripts', 'shutdown.txt')],
   },
   {
-    fault: 'a leader that hands over does not say what is committed',
+    fault: 'a leader that hands over does not send its commit index',
     package: 'raft',
     code: 'sendHeartbeats(state, role, effects)\n  send(state, to',
     replacement: 'send(state, to',
@@ -198,7 +198,7 @@ export const coreMutants: readonly Mutant[] = [
     caughtBy: [test('raft/transcripts', 'crash-before-flush.txt')],
   },
   {
-    fault: 'a pre-vote against a leader that is heard',
+    fault: 'a pre-vote against a leader that is in contact',
     package: 'raft',
     code: '!hasLiveLeader(state) && mayLead',
     replacement: 'mayLead',
@@ -235,8 +235,8 @@ export const coreMutants: readonly Mutant[] = [
   {
     fault: 'a read without a round of heartbeats',
     package: 'raft',
-    code: 'asked !== undefined && asked.round <= round &&',
-    replacement: 'asked !== undefined &&',
+    code: 'check !== undefined && check.round <= round &&',
+    replacement: 'check !== undefined &&',
     caughtBy: [test('raft/transcripts', 'read-index.txt'), histories],
   },
   {
@@ -302,7 +302,7 @@ export const coreMutants: readonly Mutant[] = [
     caughtBy: [test('raft/slow-link', 'followers that notice a dead leader together do not split the vote')],
   },
   {
-    fault: 'a rival gives way until the other asks anew',
+    fault: 'a rival gives way until the other sends a new request',
     package: 'raft',
     code: `role.ballots.get(from) === 'pending' &&
     state.electionElapsedMs < settings.electionTimeoutMinMs / 2`,
@@ -334,7 +334,7 @@ export const coreMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'the flush of entries that were cut off counts for those that took their place',
+    fault: 'the flush of entries that were cut off counts for those that replaced them',
     package: 'raft',
     code: 'state.write.lastIndex = plus(entry.index, -1)',
     replacement: '{}',

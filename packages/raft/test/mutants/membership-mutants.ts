@@ -8,7 +8,7 @@ export const membershipMutants: readonly Mutant[] = [
     package: 'raft',
     code: `if (state.memberships.length > 1) return 'changeUnderWay'`,
     replacement: '',
-    caughtBy: [test('raft/administration', 'a refused change has a reason, and says whether a retry can help')],
+    caughtBy: [test('raft/administration', 'a refused change has a reason, and reports whether a retry can help')],
   },
   {
     fault: 'a change before an entry of the own term is committed (correction of 2015)',
@@ -48,7 +48,7 @@ export const membershipMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'return hasAnswered(progress) && progress.silentMs',
     replacement: 'return progress.silentMs',
-    caughtBy: [test('raft/transcripts', 'membership-unheard.txt')],
+    caughtBy: [test('raft/transcripts', 'membership-silent-member.txt')],
   },
   {
     fault: 'learners count for majorities',
@@ -90,7 +90,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     fault: 'the disk gets a membership beyond the applied index',
     package: 'raft',
-    code: 'takesApplied ? settledMembershipOf(state)',
+    code: 'takesApplied ? appliedMembershipOf(state)',
     replacement: 'takesApplied ? state.memberships.at(-1)',
     caughtBy: [
       test('raft/core', 'the disk gets the membership as of the applied index, not one that may be rolled back'),
@@ -108,7 +108,7 @@ export const membershipMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'if (!ballots.has(from) || ballots',
     replacement: 'if (ballots',
-    caughtBy: [test('raft/core', 'a learner and a stranger elect no leader')],
+    caughtBy: [test('raft/core', 'the votes of a learner and a non-member elect no leader')],
   },
   {
     fault: 'learners and removed replicas start elections',
@@ -122,14 +122,14 @@ export const membershipMutants: readonly Mutant[] = [
     package: 'raft',
     code: `if (message.kind === 'requestVote' && !message.isTransfer && hasLiveLeader(state)) return`,
     replacement: `if (message.kind === 'requestVote' && hasLiveLeader(state)) return`,
-    caughtBy: [test('raft/core', 'unless the leader itself requested the election')],
+    caughtBy: [test('raft/core', 'a replica does vote if the leader itself requested the election')],
   },
   {
     fault: 'a learner starts an election when a leader requests it',
     package: 'raft',
     code: `isVoter && shutdown === undefined && role.kind === 'follower' && role.leader === from && term === hardState.term`,
     replacement: `shutdown === undefined && role.kind === 'follower' && role.leader === from && term === hardState.term`,
-    caughtBy: [test('raft/core', 'is not for learners')],
+    caughtBy: [test('raft/core', 'is not started by a learner')],
   },
   {
     fault: 'any replica may request an election',
@@ -139,7 +139,7 @@ export const membershipMutants: readonly Mutant[] = [
     caughtBy: [test('raft/core', 'is started only for the present leader')],
   },
   {
-    fault: 'the target is asked to start an election before it has the log',
+    fault: 'the target is requested to start an election before it has the log',
     package: 'raft',
     code: '.filter(([, { matchIndex }]) => matchIndex === lastIndexOf(state.log))',
     replacement: '',
@@ -153,9 +153,9 @@ export const membershipMutants: readonly Mutant[] = [
     caughtBy: [test('raft/transcripts', 'leader-removed.txt')],
   },
   {
-    fault: 'a leader asks a replica that stops again, and no other one',
+    fault: 'a leader hands over to a stopping replica again, instead of another one',
     package: 'raft',
-    code: '.toSorted(([one], [other]) => timesAsked(one) - timesAsked(other))',
+    code: '.toSorted(([one], [other]) => timesTried(one) - timesTried(other))',
     replacement: '',
     caughtBy: [test('raft/transcripts', 'transfer-target-stops.txt')],
   },
@@ -224,7 +224,7 @@ export const membershipMutants: readonly Mutant[] = [
     caughtBy: [test('raft/codec', 'a membership without voters is refused')],
   },
   {
-    fault: 'a removed replica asks its leader for ever',
+    fault: 'a removed replica queries its leader forever',
     package: 'raft',
     code: '!isMember(membershipOf(state), state.id)',
     replacement: 'false',

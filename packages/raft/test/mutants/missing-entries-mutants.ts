@@ -29,7 +29,7 @@ export const missingEntriesMutants: readonly Mutant[] = [
     package: 'raft',
     code: ' || termAt(log, last.index) === last.term',
     replacement: '',
-    caughtBy: [rule('entries that it has already start no election')],
+    caughtBy: [rule('a replica starts no election for entries that it already has')],
   },
   {
     fault: 'missing entries: a follower takes them beside those of its leader',
@@ -59,7 +59,7 @@ export const missingEntriesMutants: readonly Mutant[] = [
     package: 'raft',
     code: ' || prevIndex < commitIndex) return',
     replacement: ') return',
-    caughtBy: [rule('committed entries stay, whatever comes')],
+    caughtBy: [rule('committed entries are never replaced by received ones')],
   },
   {
     fault: 'missing entries: they replace what the leader of the term counts on',

@@ -49,13 +49,13 @@ export const paxosMutants: readonly Mutant[] = [
     package: 'raft',
     code: "if (role.kind === 'preparing' && isHardStateDurable(state))",
     replacement: "if (role.kind === 'preparing' && isHardStateDurable !== undefined)",
-    caughtBy: [test('raft/paxos', 'the own promise counts only once it is on disk')],
+    caughtBy: [test('raft/paxos', 'the promise of a proposer to itself counts only once it is on disk')],
   },
   {
     fault: 'Paxos: the lowest number wins',
     package: 'raft',
-    code: '(told?.term ?? 0) > (own?.term ?? 0) ? told : own',
-    replacement: '(told?.term ?? 0) < (own?.term ?? 0) || own === undefined ? told : own',
+    code: '(reported?.term ?? 0) > (own?.term ?? 0) ? reported : own',
+    replacement: '(reported?.term ?? 0) < (own?.term ?? 0) || own === undefined ? reported : own',
     caughtBy: [scene('highest-number')],
   },
   {
@@ -101,14 +101,14 @@ export const paxosMutants: readonly Mutant[] = [
     caughtBy: [scene('half-takeover')],
   },
   {
-    fault: 'Paxos: an acceptor that has promised hears nothing more from its proposer',
+    fault: 'Paxos: an acceptor that has promised receives nothing more from its proposer',
     package: 'raft',
     code: "acceptor !== id && ballot !== 'refused'",
     replacement: "acceptor !== id && ballot === 'pending'",
     caughtBy: [
       test(
         'raft/paxos',
-        'an acceptor that has promised hears from its proposer while that collects the pages of others',
+        'an acceptor that has promised receives messages from its proposer while the proposer collects the pages of others',
       ),
     ],
   },
@@ -458,8 +458,9 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: a follower keeps the patience that it had as a proposer',
     package: 'raft',
-    code: 'state.patience = 1\n  hearLeaderInShutdown',
-    replacement: 'hearLeaderInShutdown',
+    code: `state.patience = 1
+  recordLeaderContactInShutdown`,
+    replacement: 'recordLeaderContactInShutdown',
     caughtBy: [takeover('a proposer waits for one timeout again after it has followed a leader')],
   },
   {
@@ -628,7 +629,7 @@ export const paxosMutants: readonly Mutant[] = [
     caughtBy: [takeover('a follower commits nothing while it installs a late snapshot, and continues afterwards')],
   },
   {
-    fault: 'Paxos: a proposer does not ask for entries that a newer leader may have replaced',
+    fault: 'Paxos: a proposer does not request entries that a newer leader may have replaced',
     package: 'raft',
     code: 'while (termAt(log, index) === hardState.term - 1)',
     replacement: 'while (termAt(log, index) !== undefined)',

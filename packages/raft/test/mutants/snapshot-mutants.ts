@@ -8,7 +8,7 @@ export const snapshotMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'Math.min(wanted, permitted, ',
     replacement: 'Math.min(wanted, ',
-    caughtBy: [test('raft/compaction', 'the log after a snapshot is kept while that is sent')],
+    caughtBy: [test('raft/compaction', 'the log after a snapshot is retained while the snapshot is sent')],
   },
   {
     fault: 'the log that follows a snapshot is compacted once that has arrived',
@@ -23,35 +23,39 @@ export const snapshotMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'the log is kept for a follower that stays as far behind as it is',
+    fault: 'the log is retained for a follower that stays as far behind as it is',
     package: 'raft',
     code: 'behind < catchUp.behind * (1 - leastGain)',
     replacement: 'behind <= catchUp.behind',
-    caughtBy: [test('raft/catch-up', 'no log is kept for a follower that has caught up')],
+    caughtBy: [test('raft/catch-up', 'no log is retained for a follower that has caught up')],
   },
   {
     fault: 'an entry in all that time counts as coming nearer',
     package: 'raft',
     code: 'behind < catchUp.behind * (1 - leastGain)',
     replacement: 'behind < catchUp.behind',
-    caughtBy: [test('raft/catch-up', 'a follower that makes up only a sixteenth in that time is given up')],
+    caughtBy: [
+      test('raft/catch-up', 'the leader gives up on a follower that closes only a sixteenth of its gap in that time'),
+    ],
   },
   {
     fault: 'a follower that makes up for what it fell back counts as coming nearer',
     package: 'raft',
-    code: '} else if (catchUp.sinceNearerMs',
-    replacement: '} else if (behind > catchUp.behind) { catchUp.behind = behind } else if (catchUp.sinceNearerMs',
+    code: '} else if (catchUp.sinceGainMs',
+    replacement: '} else if (behind > catchUp.behind) { catchUp.behind = behind } else if (catchUp.sinceGainMs',
     caughtBy: [test('raft/catch-up', 'a follower that falls back and makes up for it has made no progress')],
   },
   {
-    fault: 'the log is kept for the follower that is furthest on',
+    fault: 'the log is retained for the follower that is furthest on',
     package: 'raft',
     code: 'matchIndex < needed',
     replacement: 'matchIndex > needed',
-    caughtBy: [test('raft/catch-up', 'with two that catch up, the one that is further behind counts')],
+    caughtBy: [
+      test('raft/catch-up', 'if two followers catch up, the log is retained for the one that is further behind'),
+    ],
   },
   {
-    fault: 'the log is kept for a follower that gets another snapshot',
+    fault: 'the log is retained for a follower that gets another snapshot',
     package: 'raft',
     code: 'progress.catchUp = undefined\n  progress.outgoing',
     replacement: 'progress.outgoing',
@@ -62,7 +66,7 @@ export const snapshotMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'Math.max(needed, sizes.indexBehind(needs.bytes ?? Infinity))',
     replacement: 'needed',
-    caughtBy: [test('raft/compaction', 'at most as much log is kept for followers as a new snapshot has')],
+    caughtBy: [test('raft/compaction', 'at most as much log is retained for followers as a new snapshot has')],
   },
   {
     fault: 'one write forgets any number of entries',
@@ -142,7 +146,7 @@ export const snapshotMutants: readonly Mutant[] = [
     caughtBy: [test('raft/transcripts', 'snapshot-lost-chunk.txt')],
   },
   {
-    fault: 'a snapshot is kept open for ever',
+    fault: 'a snapshot stays open forever',
     package: 'raft',
     code: 'if (outgoing.sinceProgressMs < snapshotPatienceMs) continue',
     replacement: 'if (outgoing.sinceProgressMs >= 0) continue',
@@ -236,7 +240,7 @@ export const snapshotMutants: readonly Mutant[] = [
     caughtBy: [test('raft/transcripts', 'snapshot-carries-membership.txt')],
   },
   {
-    fault: 'entries are applied while a snapshot takes the place of the space',
+    fault: 'entries are applied while a snapshot replaces the space',
     package: 'raft',
     code: 'if (commitIndex > appliedIndex && !isInstalling(state)) {',
     replacement: 'if (commitIndex > appliedIndex) {',
@@ -303,7 +307,7 @@ export const snapshotMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'a snapshot of a log without entries has a term of its own',
+    fault: 'a snapshot of a log without entries has a different term',
     package: 'raft',
     code: 'if (index === base.index) return base.term',
     replacement: 'if (index === base.index) return 1 as Term',

@@ -7,7 +7,7 @@ const aging = test(
 )
 const oldCopy = test(
   'raft/outdated-store',
-  'is detected and refused, though only one running replica knows better, and lacks acknowledged entries',
+  'is detected and refused, though only one running replica knows its age, and that replica lacks acknowledged entries',
 )
 
 /** What is on disk, and what comes back from it. */
@@ -87,7 +87,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     fault: 'a store that is closed on a broken disk loses the contents of its redo log',
     package: 'raft',
-    code: 'if (isSettled) RedoLog.remove(this.path)',
+    code: 'if (isCheckpointed) RedoLog.remove(this.path)',
     replacement: 'RedoLog.remove(this.path)',
     caughtBy: [
       test(
@@ -124,14 +124,14 @@ export const storeMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'a store with commits beside its database looks to the release before like one of its own',
+    fault: 'a store with commits beside its database is opened by the previous release',
     package: 'raft',
     code: 'encodeIdentity(this.#identity, this.#engine.hasRedoLog)',
     replacement: 'encodeIdentity(this.#identity)',
     caughtBy: [
       test(
         'raft/redo-log',
-        'the version before refuses a store that is open or was not closed, but opens one that was',
+        'the previous version refuses a store that is open or was not closed, but opens one that was',
       ),
     ],
   },
@@ -317,7 +317,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     fault: 'received ages wait for a write that may never come',
     package: 'raft',
-    code: `if (storeAges.isBehind) this.#enqueue({ kind: 'heardNews' })`,
+    code: "if (storeAges.isBehind) this.#enqueue({ kind: 'storeAgesChanged' })",
     replacement: '',
     caughtBy: [oldCopy],
   },
@@ -342,7 +342,7 @@ export const storeMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'const bytes = verifyChecksum(sealed, key)',
     replacement: 'const bytes = sealed.subarray(4)',
-    caughtBy: [test('raft/lmdb-store', 'an entry that is not as written is detected, and the error says what to do')],
+    caughtBy: [test('raft/lmdb-store', 'a corrupted entry is detected, and the error explains what to do')],
   },
   {
     fault: 'a snapshot is read while it changes',
@@ -435,12 +435,14 @@ export const storeMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'if (own < known) {',
     replacement: 'if (own < 0) {',
-    caughtBy: [test('raft/outdated-store', 'a replica known at an age is refused at a lower one')],
+    caughtBy: [
+      test('raft/outdated-store', 'a replica is refused if its store age is lower than one that it reported earlier'),
+    ],
   },
   {
     fault: 'a store that was replaced by an older copy goes on',
     package: 'raft',
-    code: 'if (heard > starts) throw outdated(this.#id, starts, from, heard)',
+    code: 'if (seen > starts) throw outdated(this.#id, starts, from, seen)',
     replacement: '',
     caughtBy: [test('raft/outdated-store', 'a replica that others know at a higher age stops'), oldCopy],
   },

@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest'
+import { sources } from './sources.ts'
+
+/** Words that readers would not search for, each with what to write instead. They are also found inside camel-case names. */
+const replacements: readonly (readonly [word: RegExp, instead: string])[] = [
+  [/\baskers?\b/i, 'replyTo, or caller'],
+  [/\bgarbled\b/i, 'undecodable'],
+  [/\bunheard\b/i, 'no responders'],
+  [/\bkeepers?\b/i, 'storing participant'],
+  [/\bmend(s|ed|ing)?\b/i, 'fix, or repair'],
+  [/\b(judge[sd]?|consult(s|ed)?)\b/i, 'check, or diagnose'],
+  [/\boffice\b/i, 'leadership'],
+  [/\b(woke|blink)\b/i, 'timer, or grace period'],
+  [/\b(nobody|somebody|whoever)\b/i, 'the process or role that you mean'],
+  [/\b(is|are|was|were|be) told\b/i, 'receives, or is notified'],
+  [/\bfunction of (a|the) transaction\b/i, 'transaction callback'],
+]
+
+/** Text that keeps its spelling, because it is released, sent or stored. */
+const fixedText = [
+  "'function of the transaction'", // an argument of UnawaitedWorkError
+  "'Unheard'", // a NATS status header
+  /\bkeeper: |\.keeper\b/g, // a field of stored compensations
+  /'nobody'|`nobody`|T nobody/g, // the Unix user, and a kind of event in simulated traces
+  /as long as somebody claims it|or somebody ended its claim|Nobody has seen that/g, // replicas of all releases must store the same text
+  /an end is told from the others|ends as it is told/g, // titles of conformance rules, by which programs select them
+]
+
+/** Old public names, programs and data of earlier releases, and the lists above. */
+const fixedFiles = /\/old-names\.ts$|^test\/(released|processes\/upgrade)\/|^test\/repository\/(wording|public-names)\./
+
+function findings(text: string): readonly string[] {
+  const words = fixedText
+    .reduce<string>((rest, fixed) => rest.replaceAll(fixed, ''), text)
+    .replaceAll(/([a-z])([A-Z])/g, '$1 $2')
+  return replacements.flatMap(([word, instead]) => word.exec(words)?.[0].concat(`: write ${instead}`) ?? [])
+}
+
+test('a listed word is found inside a name', () => {
+  expect(findings('const isUnheard = true')).toEqual(['Unheard: write no responders'])
+})
+
+test('no name, string, comment or test title has a listed word', () => {
+  const files = sources('{packages,services,examples,infra,test}/**/*.ts').filter(({ path }) => !fixedFiles.test(path))
+  expect(files.flatMap(({ path, text }) => findings(text).map((finding) => `${path}: ${finding}`))).toEqual([])
+})
