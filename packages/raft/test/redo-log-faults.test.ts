@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SeededRandom } from '@verdict/runtime/simulated'
 import { expect, test, vi } from 'vitest'
@@ -10,7 +10,7 @@ import { batchOf, entryAt, identity } from './store-contract.ts'
 
 // Faults to inject: into the next flush of the redo log, the next write to it, or the next check of free space before a write to LMDB.
 const faults = vi.hoisted(() => ({ next: '', left: 0 }))
-function due(kind: string): boolean {
+function isDue(kind: string): boolean {
   if (faults.next !== kind || faults.left-- > 0) return false
   faults.next = ''
   return true
@@ -18,16 +18,16 @@ function due(kind: string): boolean {
 vi.mock('node:fs', async (original) => {
   const fs = await original<typeof import('node:fs')>()
   const fdatasync = (descriptor: number, done: (error: Error | null) => void): void =>
-    due('flush') ? void setImmediate(() => done(new Error('EIO'))) : fs.fdatasync(descriptor, done)
+    isDue('flush') ? void setImmediate(() => done(new Error('EIO'))) : fs.fdatasync(descriptor, done)
   return {
     ...fs,
     fdatasync,
     fdatasyncSync: (descriptor: number) => {
-      if (due('flush')) throw new Error('EIO')
+      if (isDue('flush')) throw new Error('EIO')
       fs.fdatasyncSync(descriptor)
     },
     writeSync: (descriptor: number, bytes: Buffer, offset: number, length: number, position: number) =>
-      due('write')
+      isDue('write')
         ? fs.writeSync(descriptor, bytes, offset, Math.floor(length / 2), position)
         : fs.writeSync(descriptor, bytes, offset, length, position),
   }
@@ -36,9 +36,9 @@ vi.mock('@verdict/runtime', async (original) => {
   const runtime = await original<typeof import('@verdict/runtime')>()
   return {
     ...runtime,
-    checkRoomForWrite: (...given: Parameters<typeof runtime.checkRoomForWrite>) => {
-      if (due('room')) throw new Error('the disk is full')
-      runtime.checkRoomForWrite(...given)
+    checkRoomForWrite: (...args: Parameters<typeof runtime.checkRoomForWrite>) => {
+      if (isDue('room')) throw new Error('the disk is full')
+      runtime.checkRoomForWrite(...args)
     },
   }
 })
@@ -52,29 +52,29 @@ interface Model {
   readonly space: Readonly<Record<string, string>>
 }
 
-function inFewWords({ index, term, command }: Entry): string {
+function formatEntry({ index, term, command }: Entry): string {
   return `${index} ${term} ${Buffer.from(command).toString().trim()}`
 }
 
-function shown(store: LogStore): unknown {
+function contentsOf(store: LogStore): unknown {
   const { base, state, lastIndex } = store
   const entries =
     lastIndex > base.index ? store.read((base.index + 1) as LogIndex, 99_999, Number.POSITIVE_INFINITY) : []
   return {
-    log: entries.map(inFewWords),
+    log: entries.map(formatEntry),
     ...{ base: base.index, applied: state.appliedIndex, term: state.hardState.term, vote: state.hardState.votedFor },
     space: Object.fromEntries(store.list('', 9_999).map(([key, value]) => [key, Buffer.from(value).toString()])),
   }
 }
 
-function expected({ log, base, space, ...others }: Model): unknown {
+function expectedContents({ log, base, space, ...others }: Model): unknown {
   const rest = {
     ...others,
-    space: Object.fromEntries(Object.entries(space).toSorted(([one], [other]) => (one < other ? -1 : 1))),
+    space: Object.fromEntries(Object.entries(space).toSorted(([a], [b]) => (a < b ? -1 : 1))),
   }
   const entries = log.filter(({ index }) => index > base)
   return {
-    log: entries.map(inFewWords),
+    log: entries.map(formatEntry),
     base,
     ...rest,
   }
@@ -82,19 +82,25 @@ function expected({ log, base, space, ...others }: Model): unknown {
 
 type Image = Readonly<Record<'data.mdb' | 'redo', Buffer | undefined>>
 
-/** The files after kill -9 at this moment. The thread is blocked meanwhile, so that no commit begins. */
+/** Returns the files as kill -9 would leave them at this moment. This thread is blocked meanwhile, so no commit begins, but a running one goes on. */
 function imageOf(path: string): Image {
-  const read = (name: string): Buffer | undefined => {
-    try {
-      return readFileSync(join(path, name))
-    } catch {
-      return undefined
-    }
-  }
-  return { 'data.mdb': read('data.mdb'), redo: read('redo') }
+  return { 'data.mdb': readWhenStable(join(path, 'data.mdb')), redo: readWhenStable(join(path, 'redo')) }
 }
 
-async function recovered(path: string, image: Image): Promise<unknown> {
+/**
+ * Reads a file until two reads are equal, because LMDB's thread may write during a read. A single read can combine the size before a commit with the meta
+ * page after it. No crash leaves such a file, and LMDB dies of SIGBUS when it reads the missing pages.
+ */
+function readWhenStable(file: string): Buffer | undefined {
+  if (!existsSync(file)) return undefined
+  for (let previous = readFileSync(file); ; ) {
+    const bytes = readFileSync(file)
+    if (bytes.equals(previous)) return bytes
+    previous = bytes
+  }
+}
+
+async function recover(path: string, image: Image): Promise<unknown> {
   const { next } = faults
   faults.next = ''
   mkdirSync(path, { recursive: true })
@@ -102,7 +108,7 @@ async function recovered(path: string, image: Image): Promise<unknown> {
   try {
     const store = await openLmdbStore({ ...identity, path })
     try {
-      return shown(store)
+      return contentsOf(store)
     } finally {
       await store.close()
     }
@@ -112,16 +118,17 @@ async function recovered(path: string, image: Image): Promise<unknown> {
   }
 }
 
-/** Checks that a state is the one before or the one after. */
-function either(found: unknown, before: Model, after: Model, where: string): void {
-  const texts = [expected(before), expected(after)].map((one) => JSON.stringify(one))
-  const place = texts.indexOf(JSON.stringify(found))
-  if (place >= 0) return
-  const brief = (one: unknown): string => {
-    const { log, ...rest } = one as { log: string[] }
+/** Checks that a store has the state from before a write, or the state from after it. */
+function expectBeforeOrAfter(found: unknown, before: Model, after: Model, where: string): void {
+  const texts = [expectedContents(before), expectedContents(after)].map((state) => JSON.stringify(state))
+  if (texts.includes(JSON.stringify(found))) return
+  const brief = (state: unknown): string => {
+    const { log, ...rest } = state as { log: string[] }
     return JSON.stringify({ ...rest, entries: log.length, first: log[0], last: log.at(-1) })
   }
-  throw new Error(`${where}: found ${brief(found)}\nbefore ${brief(expected(before))}\nafter ${brief(expected(after))}`)
+  throw new Error(
+    `${where}: found ${brief(found)}\nbefore ${brief(expectedContents(before))}\nafter ${brief(expectedContents(after))}`,
+  )
 }
 
 test.each([
@@ -153,9 +160,9 @@ test.each([
         ...entryAt(first + at, term),
         command: Buffer.from(`${step}.${at}`.padEnd(pick(9) === 0 ? 5_000 : 5)),
       }))
-      // With Paxos, entries behind those that are replaced stay: they may be committed.
-      const behind = consensus === 'paxos' ? model.log.slice(first - 1 + count) : []
-      const log = [...model.log.slice(0, first - 1), ...entries, ...behind]
+      // With Paxos, the entries after the replaced ones stay, because they may be committed.
+      const following = consensus === 'paxos' ? model.log.slice(first - 1 + count) : []
+      const log = [...model.log.slice(0, first - 1), ...entries, ...following]
       const applied = kind >= 3 && kind <= 5 ? model.applied + pick(last - model.applied + 1) : model.applied
       const changed = kind === 4 && applied > model.applied ? { [`k${pick(5)}`]: String(step) } : {}
       const compactTo =
@@ -189,13 +196,13 @@ test.each([
         .finally(() => (isDone = true))
       if (pick(6) === 0) {
         for (let turn = pick(4); turn > 0 && !isDone; turn--) await new Promise((resolve) => setImmediate(resolve))
-        const found = await recovered(`${path}.crash`, imageOf(path))
-        either(found, before, after, `crash at step ${step}, kind ${kind}`)
+        const found = await recover(`${path}.crash`, imageOf(path))
+        expectBeforeOrAfter(found, before, after, `crash at step ${step}, kind ${kind}`)
         counts.crashes++
       }
       if (await done) {
         model = after
-        expect(shown(store)).toEqual(expected(model))
+        expect(contentsOf(store)).toEqual(expectedContents(model))
         const now = imageOf(path)
         if (
           now.redo &&
@@ -206,21 +213,21 @@ test.each([
           // A power cut during this write: each sector is old or new.
           const redo = Buffer.from(imageBefore.redo)
           for (let at = 0; at < redo.length; at += 512) if (pick(3) > 0) now.redo.copy(redo, at, at, at + 512)
-          const found = await recovered(`${path}.cut`, { ...now, redo })
-          either(found, before, after, `cut at step ${step}, kind ${kind}`)
+          const found = await recover(`${path}.cut`, { ...now, redo })
+          expectBeforeOrAfter(found, before, after, `cut at step ${step}, kind ${kind}`)
           counts.cuts++
         }
       } else {
-        // The write may be on disk or not, and no other follows. The process is killed now, or the store closed.
+        // The write may be on disk or not, and no other write follows. The process is killed now, or the store is closed.
         counts.faults++
         faults.next = ''
-        const killed = await recovered(`${path}.crash`, imageOf(path))
-        either(killed, before, after, `killed after a fault at step ${step}, kind ${kind}`)
+        const killed = await recover(`${path}.crash`, imageOf(path))
+        expectBeforeOrAfter(killed, before, after, `killed after a fault at step ${step}, kind ${kind}`)
         await store.close()
         store = await openLmdbStore({ ...identity, path })
-        const found = shown(store)
-        either(found, before, after, `reopened after a fault at step ${step}, kind ${kind}`)
-        model = JSON.stringify(found) === JSON.stringify(expected(after)) ? after : before
+        const found = contentsOf(store)
+        expectBeforeOrAfter(found, before, after, `reopened after a fault at step ${step}, kind ${kind}`)
+        model = JSON.stringify(found) === JSON.stringify(expectedContents(after)) ? after : before
       }
       faults.next = ''
       if (pick(40) === 0) {
@@ -240,7 +247,7 @@ test.each([
         await closing
         faults.next = ''
         store = await openLmdbStore({ ...identity, path })
-        expect(shown(store)).toEqual(expected(model))
+        expect(contentsOf(store)).toEqual(expectedContents(model))
         counts.reopened++
       }
     }
