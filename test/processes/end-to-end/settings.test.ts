@@ -4,8 +4,9 @@ import { connect, SettingChanged, SettingInDoubt, type Verdict } from '@verdict/
 import { linearize, type ObservedOperation, type SequentialObject } from '@verdict/testing'
 import { expect, test, vi } from 'vitest'
 import { Machines } from '../members/machines.ts'
+import { until } from './until.ts'
 
-/** An operation on a setting. `expect` is a revision, 0 if it had no value. */
+/** An operation on a setting. `expect` is the expected revision, or 0 if the setting must have no value. */
 type Input = { readonly kind: 'get' } | { readonly kind: 'set'; readonly value: string; readonly expect?: number }
 
 /** `<revision> <value>`, `changed`, or the new revision. */
@@ -21,31 +22,31 @@ const setting: SequentialObject<Input, Output> = {
     const [revision = '', value = ''] = state.split(' ')
     const isKnown = revision !== '?'
     if (input.kind === 'get') {
-      const [found, seen] = output?.split(' ') ?? []
+      const [foundRevision, foundValue] = output?.split(' ') ?? []
       if (output === undefined) return state
-      return seen === value && (found === revision || !isKnown) ? output : undefined
+      return foundValue === value && (foundRevision === revision || !isKnown) ? output : undefined
     }
-    const mayFit = input.expect === undefined || !isKnown || String(input.expect) === revision
-    const mayNotFit = input.expect !== undefined && (!isKnown || String(input.expect) !== revision)
-    if (output === 'changed') return mayNotFit ? state : undefined
-    if (!mayFit || (isKnown && output !== undefined && Number(output) <= Number(revision))) return undefined
+    const mayMatch = input.expect === undefined || !isKnown || String(input.expect) === revision
+    const mayDiffer = input.expect !== undefined && (!isKnown || String(input.expect) !== revision)
+    if (output === 'changed') return mayDiffer ? state : undefined
+    if (!mayMatch || (isKnown && output !== undefined && Number(output) <= Number(revision))) return undefined
     return `${output ?? '?'} ${input.value}`
   },
   changesNothing: (input, output) => input.kind === 'get' || output === 'changed',
 }
 
 const history: ObservedOperation<Input, Output>[] = []
-let moments = 0
+let logicalTime = 0
 
 async function observe(input: Input, run: () => Promise<Output>): Promise<Output | undefined> {
-  const calledAt = ++moments
+  const calledAt = ++logicalTime
   try {
     const output = await run()
-    history.push({ input, output, calledAt, returnedAt: ++moments })
+    history.push({ input, output, calledAt, returnedAt: ++logicalTime })
     return output
   } catch (error) {
     if (error instanceof SettingChanged) {
-      history.push({ input, output: 'changed', calledAt, returnedAt: ++moments })
+      history.push({ input, output: 'changed', calledAt, returnedAt: ++logicalTime })
       return 'changed'
     }
     if (!(error instanceof SettingInDoubt)) throw error
@@ -54,15 +55,15 @@ async function observe(input: Input, run: () => Promise<Output>): Promise<Output
   }
 }
 
-async function use(verdict: Verdict, name: string, isOver: () => boolean): Promise<void> {
+async function readAndWrite(verdict: Verdict, name: string, isStopped: () => boolean): Promise<void> {
   const rate = verdict.setting<string>('rate')
-  for (let made = 0; !isOver(); made += 1) {
-    const seen = await observe({ kind: 'get' }, async () => {
+  for (let round = 0; !isStopped(); round += 1) {
+    const lastRead = await observe({ kind: 'get' }, async () => {
       const now = await rate.get()
       return `${now?.revision ?? 0} ${now?.value ?? ''}`
     })
-    const value = `${name}-${made}`
-    const expected = made % 2 === 0 ? undefined : Number(seen?.split(' ')[0])
+    const value = `${name}-${round}`
+    const expected = round % 2 === 0 ? undefined : Number(lastRead?.split(' ')[0])
     const input = { kind: 'set', value, ...(expected !== undefined && { expect: expected }) } as const
     await observe(input, async () => {
       const options = expected === undefined ? {} : { expect: expected === 0 ? ('absent' as const) : expected }
@@ -72,47 +73,60 @@ async function use(verdict: Verdict, name: string, isOver: () => boolean): Promi
   }
 }
 
-/** Takes a lock again and again, and writes down between which moments it was sure to have it. */
-async function hold(verdict: Verdict, held: { token: number; from: number; to: number }[], isOver: () => boolean) {
-  while (!isOver()) {
+/** An interval of logical time in which a client certainly held the lock. */
+interface Hold {
+  readonly token: number
+  readonly from: number
+  readonly to: number
+}
+
+async function lockRepeatedly(verdict: Verdict, holds: Hold[], isStopped: () => boolean): Promise<void> {
+  while (!isStopped()) {
     await using lease = await verdict.lock('desk')
-    const from = ++moments
+    const from = ++logicalTime
     await pause(5)
     lease.throwIfLost()
-    held.push({ token: lease.token, from, to: ++moments })
+    holds.push({ token: lease.token, from, to: ++logicalTime })
   }
 }
 
-test('a setting answers as one would that nobody kills, and a lock has one holder, while leaders die and stand still', async () => {
+test('a setting is linearizable and a lock has one holder at a time, while leaders are killed and frozen', async () => {
   await using site = await Machines.begin('n1', 'n2', 'n3')
   const clients = await Promise.all([1, 2, 3, 4].map(() => connect({ owner: 'desk', ...site.place })))
-  let isOver = false
-  const held: { token: number; from: number; to: number }[] = []
-  const working = clients.flatMap((verdict, place) => [
-    use(verdict, `c${place}`, () => isOver),
-    hold(verdict, held, () => isOver),
+  let isStopped = false
+  const holds: Hold[] = []
+  const working = clients.flatMap((verdict, index) => [
+    readAndWrite(verdict, `c${index}`, () => isStopped),
+    lockRepeatedly(verdict, holds, () => isStopped),
   ])
-  for (const fate of ['killed', 'frozen', 'killed', 'frozen']) {
-    await pause(700)
+  /** Waits for 26 more operations and 6 more holds, so that every leader serves some, however slow the machine is. */
+  const waitForProgress = async (): Promise<void> => {
+    const [operationsBefore, holdsBefore] = [history.length, holds.length]
+    const progress = until(() => history.length > operationsBefore + 25 && holds.length > holdsBefore + 5)
+    await Promise.race([progress, ...working]) // a client that fails ends the test with its error
+  }
+  for (const fault of ['killed', 'frozen', 'killed', 'frozen']) {
+    await Promise.all([pause(700), waitForProgress()])
     const leader = await vi.waitFor(async () => {
       const status = await site.command<GroupStatus>('status')
       expect(status.leader).not.toBeNull()
       return status.leader ?? ''
-    })
-    if (fate === 'frozen')
-      await site.freeze(leader, 2_000) // it wakes up behind the next leader, with all that it was asked before
+    }, 60_000)
+    if (fault === 'frozen')
+      await site.freeze(leader, 2_000) // it resumes after the next leader is elected, with old requests still in its queue
     else {
       await site.kill(leader)
       await pause(700)
       await site.start(leader)
     }
   }
-  isOver = true
+  await waitForProgress()
+  isStopped = true
   await Promise.all(working)
   await Promise.all(clients.map((verdict) => verdict.close()))
   expect(history.length).toBeGreaterThan(100)
   expect(linearize(setting, history).outcome).toBe('linearizable')
-  const byToken = held.toSorted((one, other) => one.token - other.token)
-  expect(byToken.filter(({ from }, place) => from < (byToken[place - 1]?.to ?? 0))).toEqual([])
-  expect(held.length).toBeGreaterThan(20)
+  const byToken = holds.toSorted((a, b) => a.token - b.token)
+  expect(byToken.filter(({ from }, index) => from < (byToken[index - 1]?.to ?? 0))).toEqual([])
+  expect(holds.length).toBeGreaterThan(20)
 })
