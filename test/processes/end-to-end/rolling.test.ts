@@ -6,32 +6,33 @@ import { Transfers } from './rolling/transfers.ts'
 import { until } from './until.ts'
 
 beforeEach(({ skip }) => {
-  const missing = whyNoNatsServer()
-  skip(missing !== undefined, missing)
+  const skipReason = whyNoNatsServer()
+  skip(skipReason !== undefined, skipReason)
 })
 
 test('a rolling restart of everything under load fails no transaction', async () => {
   await using system = await System.start()
   await using verdict = await connect({ servers: system.nats.url, owner: 'teller' })
   const transfers = new Transfers(verdict)
-  /** Nothing is restarted before transfers of all kinds have met what was restarted last. */
-  const goOn = async (): Promise<void> => {
+  /** Waits until transfers of every kind have committed since the last restart. */
+  const waitForTransfers = async (): Promise<void> => {
     const { least } = transfers
     await until(() => transfers.least > least + 1)
   }
-  await goOn()
+  await waitForTransfers()
   for (const restart of system.restarts) {
     await restart()
-    await goOn()
+    await waitForTransfers()
   }
   await transfers.stop()
 
   expect(transfers.failures).toEqual([])
+  // A caller waits only half a second for its commit to become visible, so the last transfers may still be prepared.
+  await until(async () => (await system.query('select gid from pg_prepared_xacts')).length === 0)
   const committed = [...transfers.committed.values()].flat()
   const entries = await system.query('select transfer, cents from entry')
   expect(entries).toHaveLength(2 * committed.length)
   expect(new Set(entries.map(({ transfer }) => transfer))).toEqual(new Set(committed))
   const accounts = await system.query('select cents from account')
   expect(accounts.reduce((sum, { cents }) => sum + Number(cents), 0)).toBe(0)
-  await until(async () => (await system.query('select gid from pg_prepared_xacts')).length === 0)
 })
