@@ -46,10 +46,10 @@ export const lookRules: readonly Rule[] = [
       for (let round = 0; round < 20; round += 1) {
         const note = await fixture.prepared(resource, 'a', `round ${round}`)
         let isDone = false
-        const seen = new Set<string>()
+        const states = new Set<string>()
         const look = async (): Promise<void> => {
           while (!isDone) {
-            seen.add((await resource.look(note.id)).state)
+            states.add((await resource.look(note.id)).state)
             await new Promise(timers.setImmediate) // an embedded store replies at once, and needs time for its other work
           }
         }
@@ -60,7 +60,7 @@ export const lookRules: readonly Rule[] = [
           isDone = true
           await looking
         }
-        assert.ok(!seen.has('nothing'), `look saw ${[...seen].join(', ')}`)
+        assert.ok(!states.has('nothing'), `look returned ${[...states].join(', ')}`)
       }
     },
   },
@@ -69,9 +69,9 @@ export const lookRules: readonly Rule[] = [
     async check(fixture, resource) {
       const notes = []
       for (const key of ['a', 'b', 'c']) notes.push(await fixture.prepared(resource, key, 'new'))
-      const held = await resource.inDoubt(0, 10)
+      const rows = await resource.inDoubt(0, 10)
       assert.deepEqual(
-        held.map(({ id, digest, token, history }) => ({ id, digest, token, history })),
+        rows.map(({ id, digest, token, history }) => ({ id, digest, token, history })),
         notes.map(({ id, digest, token }) => ({ id, digest, token, history: 'same' })),
       )
       assert.deepEqual(
