@@ -14,7 +14,7 @@ const citations = [
   ['append.ts', 'take', 'paper, section 5.3'],
   ['follower.ts', 'receiveHeartbeat', 'paper, figure 2'],
   ['quorum.ts', 'reachedByVoters', 'dissertation, section 4.2.2'],
-  ['membership-change.ts', 'settleMemberships', 'dissertation, section 4.2.2'],
+  ['membership-change.ts', 'advanceMemberships', 'dissertation, section 4.2.2'],
   ['election.ts', 'receiveRequestVote', 'paper, sections 5.2 and 5.4.1'],
   ['log.ts', 'isUpToDate', 'paper, section 5.4.1'],
   ['log.ts', 'lastPossibleMatch', 'paper, section 5.3'],

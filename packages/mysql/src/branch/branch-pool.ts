@@ -18,7 +18,7 @@ type BranchMethods = Readonly<
 >
 
 /** Takes a client of the branch. */
-export async function takeClient(session: OpeningSession): Promise<BranchClient> {
+async function takeClient(session: OpeningSession): Promise<BranchClient> {
   const opened = await session
   const client = clientOf(opened)
   await opened.acquire(client)

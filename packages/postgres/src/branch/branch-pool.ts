@@ -33,7 +33,7 @@ export function connectTo(session: OpeningSession, callback?: ConnectCallback): 
 }
 
 /** Takes a client of the branch. */
-export async function takeClient(session: OpeningSession): Promise<BranchClient> {
+async function takeClient(session: OpeningSession): Promise<BranchClient> {
   const opened = await session
   const client = clientOf(opened)
   await opened.acquire(client)

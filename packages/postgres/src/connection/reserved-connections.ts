@@ -1,25 +1,8 @@
 import { type ConnectionLimit, ScarceConnectionsError } from '@verdict/sql'
 import type pg from 'pg'
+import { selectLimits } from '../server/server-settings.ts'
 import { sqlState } from './server-error.ts'
 import { internalTypes } from './type-parsers.ts'
-
-/**
- * SQL: the limits of the server, the database and the role on sessions. It reads the function behind pg_stat_activity once: a new session needs
- * twice as long for the view.
- */
-export const selectLimits = `
-  select what, taken, most from (
-    select count(datid)::int as "atServer", count(*) filter (where datid = own.database)::int as "inDatabase",
-      count(*) filter (where usesysid = own.role)::int as "ofRole", datconnlimit, rolconnlimit
-    from pg_stat_get_activity(null), (
-      select pg_database.oid as database, datconnlimit, pg_roles.oid as role, rolconnlimit
-      from pg_database, pg_roles where datname = current_database() and rolname = session_user
-    ) own group by datconnlimit, rolconnlimit
-  ) sessions, lateral (values
-    ('max_connections', "atServer", current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int),
-    ('the connection limit of the database', "inDatabase", datconnlimit),
-    ('the connection limit of the role', "ofRole", rolconnlimit)
-  ) limits (what, taken, most) where most >= 0`
 
 // Instances share a server's connections without knowing of each other. An instance that has opened a connection for a branch counts all
 // sessions, and closes it again unless a fifth of the limit stays free. The last one to count sees all that stayed. So that fifth is always

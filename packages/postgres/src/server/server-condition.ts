@@ -9,12 +9,11 @@ import {
 } from '@verdict/sql'
 import { transactionOf } from '../branch/gid.ts'
 import type { Connection } from '../connection/connection.ts'
-import { selectLimits } from '../connection/reserved-connections.ts'
 import { readFound } from '../journal/found-tables.ts'
 import { version as newest } from '../journal/schema.ts'
 import { examineQueueIndex } from '../outbox/queue-index.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
-import { type Query, readSettings } from './server-settings.ts'
+import { type Query, readSettings, selectLimits } from './server-settings.ts'
 
 /** What a server shows of its present state, beside its settings. */
 export interface ServerState {

@@ -98,6 +98,6 @@ export function surroundingDatabaseTransaction(): string | undefined {
   return transaction === undefined || transaction.isOver ? undefined : transaction.what
 }
 
-export function outsideDatabaseTransactions<T>(work: () => T): T {
+function outsideDatabaseTransactions<T>(work: () => T): T {
   return surrounding.run(undefined, work)
 }

@@ -1,8 +1,9 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { type MysqlSession, mysql } from '@verdict/mysql'
 import type { Resource } from '@verdict/participant'
 import type { ResourceHarness } from '@verdict/testing'
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
-import { afterAll, beforeAll, describe, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type MysqlPrograms, type MysqlServer, startMysql } from '../../../../infra/servers/mysql.ts'
 import { Wire } from '../../../postgres/test/wire.ts'
 import { describeCrashKit } from '../crash-kit/mysql-bank.ts'
@@ -24,6 +25,23 @@ async function query<Row>(database: string, text: string, values: readonly strin
 
 async function value(database: string, text: string, key: string): Promise<string | undefined> {
   return (await query<{ value: string }>(database, text, [key]))[0]?.value
+}
+
+/** How long after the end of its session MariaDB lets another session end a transaction, as in `prepared-branches.ts`. */
+const detachMs = 250
+
+/**
+ * Rolls back the branches that a rule has left prepared. MariaDB answers XAER_NOTA until it has noticed that the session of a branch is closed. That session
+ * holds a lock with the name of the branch.
+ */
+async function rollBackPrepared(): Promise<void> {
+  const names = (await query<{ data: string }>('', 'xa recover')).map(({ data }) => String(data))
+  if (names.length > 0 && (await value('', 'select version() like ? as value', '%MariaDB%'))) {
+    for (const name of names)
+      await vi.waitFor(async () => expect(await value('', 'select is_used_lock(?) as value', name)).toBeNull(), 60_000)
+    await pause(detachMs)
+  }
+  for (const name of names) await query('', `xa rollback '${name}'`)
 }
 
 const select = 'select value from entry where name = ?'
@@ -84,7 +102,7 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
         await wire[Symbol.asyncDispose]()
         await query('', 'set global innodb_flush_log_at_trx_commit = 1')
         await query('', 'set global transaction isolation level repeatable read')
-        for (const { data } of await query<{ data: string }>('', 'xa recover')) await query('', `xa rollback '${data}'`)
+        await rollBackPrepared()
         await query('', `drop database ${database}`)
       },
     }
@@ -99,6 +117,20 @@ export function describeMysql(name: 'mysql' | 'mariadb', programs: MysqlPrograms
     })
     afterAll(() => server?.stop())
     describeTested(name, harness, { describe, test })
+    test('the cleanup after a rule rolls back a prepared branch whose session ends late', async () => {
+      const store = await harness.create()
+      const session = await createConnection({ uri: `${server.url}/conformance_${databases}` })
+      await session.query(`select get_lock('late', 0)`)
+      for (const text of [
+        `xa start 'late'`,
+        `insert into entry values ('a', 'b')`,
+        `xa end 'late'`,
+        `xa prepare 'late'`,
+      ])
+        await session.query(text)
+      await Promise.all([store.dispose(), pause(1_000).then(() => session.end())])
+      expect(await query('', 'xa recover')).toEqual([])
+    })
     describeCrashKit(name, () => server.url)
   })
 }
