@@ -1,6 +1,6 @@
 import { type ConnectionLimit, ScarceConnectionsError } from '@verdict/sql'
 import type pg from 'pg'
-import { selectLimits } from '../server/server-settings.ts'
+import { selectLimits } from '../server/connection-limits.ts'
 import { sqlState } from './server-error.ts'
 import { internalTypes } from './type-parsers.ts'
 

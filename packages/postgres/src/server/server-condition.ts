@@ -12,8 +12,9 @@ import type { Connection } from '../connection/connection.ts'
 import { readFound } from '../journal/found-tables.ts'
 import { version as newest } from '../journal/schema.ts'
 import { examineQueueIndex } from '../outbox/queue-index.ts'
+import { selectLimits } from './connection-limits.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
-import { type Query, readSettings, selectLimits } from './server-settings.ts'
+import { type Query, readSettings } from './server-settings.ts'
 
 /** What a server shows of its present state, beside its settings. */
 export interface ServerState {
