@@ -1,11 +1,11 @@
-import { globSync, readFileSync } from 'node:fs'
+import { globSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { configDefaults, type TestProjectConfiguration, type ViteUserConfig } from 'vitest/config'
 import { roomForNewObjects, startOptions } from './infra/servers/process.ts'
 import { OrderOfFiles } from './infra/test-runner/order-of-files.ts'
-import { quickTests, testsInMemory } from './infra/test-runner/quick-tests.ts'
+import { needsTransform, quickTests, testsInMemory } from './infra/test-runner/quick-tests.ts'
 
 /** After so long a test hangs. A busy machine, on which a server needs 10 s to start, must not fail one. */
 const testTimeout = 180_000
@@ -23,13 +23,10 @@ const others = ['{packages,services}/*/test/**/*.test.ts', 'test/{lab,mutants,pr
 /** Tests of a project that the test of installing makes, and runs there. */
 const installed = 'test/processes/install/project/**'
 
-/**
- * Tests that replace a module, load it twice, or have decorators: Vite transforms their sources. Each needs a separate process: others would find the
- * module loaded already, or the wrong one.
- */
+/** Each of these needs a separate process: in a shared one, the module would be loaded already, or be the wrong one. */
 const transformed = globSync(['{packages,services}/*/test/**/*.test.ts', 'test/processes/**/*.test.ts'], {
   cwd: import.meta.dirname,
-}).filter((file) => /vi\.(mock|resetModules)\(|^@\w+\(/m.test(readFileSync(join(import.meta.dirname, file), 'utf8')))
+}).filter(needsTransform)
 
 /** More than there are processors, since tests with servers wait for a third of their time. */
 const maxWorkers = Math.ceil(availableParallelism() * 1.5) + 1
@@ -110,7 +107,7 @@ const config: ViteUserConfig = {
   ssr: { resolve: { conditions: ['@verdict/source'] } },
   test: {
     globalSetup: './infra/test-runner/setup.ts',
-    setupFiles: './infra/test-runner/seeded-properties.ts',
+    setupFiles: './infra/test-runner/test-defaults.ts',
     reporters: [
       'default',
       './infra/test-runner/file-times.ts',
@@ -121,6 +118,7 @@ const config: ViteUserConfig = {
     allowOnly: false,
     testTimeout,
     hookTimeout: testTimeout,
+    expect: { poll: { timeout: 60_000 } },
     projects: chosen?.() ?? everything,
   },
 }

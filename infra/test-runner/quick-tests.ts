@@ -8,6 +8,11 @@ const processes = /vi\.mock\(|from 'node:child_process'/
 /** Tests that start no process, but take long: those of whole systems in memory. */
 const long = /node_modules|histories|linearizability|packages\/testing\/test/
 
+/** Whether a test mocks a module, loads it twice or has decorators, so that Vite must transform its sources. */
+export function needsTransform(file: string): boolean {
+  return /vi\.(mock|resetModules)\(|^@\w+\(/m.test(readFileSync(join(root, file), 'utf8'))
+}
+
 /** The tests of these patterns that start no process. */
 export function testsInMemory(patterns: readonly string[]): string[] {
   const known = new Map<string, boolean>()

@@ -25,3 +25,12 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   'outbox-table': outboxTableMutants,
   mysql: mysqlOutboxMutants,
 }
+
+/** A sample has one mutant for each so many of a list, and at least one. */
+const mutantsPerSample = 128
+
+/** Returns evenly spread mutants of a list. Consecutive seeds cover the whole list. */
+export function sampleOf(list: readonly Mutant[], seed: number): readonly Mutant[] {
+  const stride = Math.ceil(list.length / Math.ceil(list.length / mutantsPerSample))
+  return list.filter((_, index) => index % stride === seed % stride)
+}

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { takeOut } from './mutant.ts'
-import { lists } from './mutant-lists.ts'
+import { lists, sampleOf } from './mutant-lists.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { rules } from './protocol/rule.ts'
 
@@ -22,3 +22,12 @@ test('each mutant has a different description', () => {
   const names = mutants.map(({ fault }) => fault)
   expect(names).toEqual([...new Set(names)])
 })
+
+test.each(Object.entries(lists))(
+  'each sample of the list %s has a mutant, and the samples cover the list',
+  (_, list) => {
+    const samples = Array.from({ length: 128 }, (__, seed) => sampleOf(list, seed))
+    expect(samples.filter((sample) => sample.length === 0)).toEqual([])
+    expect(new Set(samples.flat()).size).toBe(list.length)
+  },
+)

@@ -1,67 +1,72 @@
 /**
- * Takes rules out of the sources, one at a time, and sees that each is missed: `npm run mutants`, or one list of them:
- * `npm run mutants -- protocol`, or some: `npm run mutants -- raft snapshot`, or one share of them: `npm run mutants -- raft --share 2/4`.
+ * Removes rules from the sources, one at a time, and checks that a test notices each. `npm run mutants` runs all lists, `npm run mutants -- protocol` one
+ * list, and `npm run mutants -- raft snapshot` the mutants with these words. `--share 2/4` runs every fourth one, and `--sample SEED` a few of each list.
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { type Catcher, describe, type Mutant } from './mutant.ts'
-import { lists } from './mutant-lists.ts'
+import { describe, type Mutant } from './mutant.ts'
+import { lists, sampleOf } from './mutant-lists.ts'
 import { MutantRunner } from './mutant-runner.ts'
 
 const { positionals, values } = parseArgs({
-  options: { share: { type: 'string', default: '1/1' } },
+  options: { share: { type: 'string', default: '1/1' }, sample: { type: 'string' } },
   allowPositionals: true,
 })
 const [first = '', ...others] = positionals
 const [share = 1, shares = 1] = values.share.split('/').map(Number)
 const chosen = lists[first]
 const words = chosen === undefined && first !== '' ? [first, ...others] : others
-const mutants = (chosen ?? Object.values(lists).flat())
+const mutants = (chosen === undefined ? Object.values(lists) : [chosen])
+  .flatMap((list) => (values.sample === undefined ? list : sampleOf(list, Number(values.sample))))
   .filter(({ fault, package: home }) => words.every((word) => `${home} ${fault}`.includes(word)))
   .filter((_, index) => index % shares === share - 1)
 const startedMs = performance.now()
-const problems = (await problemsWithoutMutants()) ?? (await catchAll())
+const problems = await run()
 for (const problem of problems) console.log(`\n${problem}`)
 const seconds = Math.round((performance.now() - startedMs) / 1_000)
 console.log(`\n${mutants.length} mutants, ${problems.length} problems, ${seconds} s`)
 process.exitCode = problems.length === 0 && mutants.length > 0 ? 0 : 1
 
-/**
- * A test that fails already before anything is taken out would catch everything. The histories, and the searches, are those that
- * `npm test` runs.
- */
-async function problemsWithoutMutants(): Promise<readonly string[] | undefined> {
+async function run(): Promise<readonly string[]> {
+  // A test that fails without a mutant would catch every mutant. The histories and the searches are not checked, because `npm test` runs them.
   const tests = mutants.flatMap(({ caughtBy }) => caughtBy).filter((catcher) => catcher.kind === 'test')
-  if (tests.length === 0) return undefined
-  await using bench = await MutantRunner.open()
-  const { failed, output } = await bench.runTests(tests)
-  return failed ? [`This fails without any mutant:\n${output}`] : undefined
-}
-
-async function catchAll(): Promise<readonly string[]> {
-  const waiting = [...mutants]
+  const checks = [...Map.groupBy(tests, ({ file }) => file)]
+  const tasks = [
+    ...checks.map(
+      ([file, named]) =>
+        (runner: MutantRunner) =>
+          runner.checkTests(file, named),
+    ),
+    ...mutants.map((mutant) => (runner: MutantRunner) => catchOne(runner, mutant)),
+  ]
   const found: string[] = []
   const work = async (): Promise<void> => {
-    await using bench = await MutantRunner.open()
-    for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
-      found.push(...(await catchOne(bench, mutant)))
-    }
+    await using runner = await MutantRunner.open()
+    for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) found.push(...(await task(runner)))
   }
   await Promise.all(Array.from({ length: Math.min(availableParallelism(), mutants.length) }, work))
   return found
 }
 
-async function catchOne(bench: MutantRunner, mutant: Mutant): Promise<readonly string[]> {
+async function catchOne(runner: MutantRunner, mutant: Mutant): Promise<readonly string[]> {
   const { fault, package: home, caughtBy } = mutant
   const begunMs = performance.now()
   try {
-    const missed: Catcher[] = []
-    await bench.without(mutant, async () => {
-      for (const catcher of caughtBy) if (!(await bench.run(catcher)).failed) missed.push(catcher)
+    const missed: string[] = []
+    let note = ''
+    await runner.without(mutant, async () => {
+      for (const catcher of caughtBy) {
+        const { failed, hasTimedOut, output } = await runner.run(catcher)
+        if (hasTimedOut) note = ' (by a timeout)'
+        // A replacement that uses an unknown name fails every test, and so proves nothing.
+        const unknownName = /ReferenceError: .*/.exec(output)?.[0]
+        if (unknownName !== undefined) missed.push(`is outdated: ${unknownName}`)
+        else if (!failed) missed.push(`is not noticed by ${describe(catcher)}`)
+      }
     })
     const seconds = ((performance.now() - begunMs) / 1_000).toFixed(1)
-    console.log(`${missed.length === 0 ? 'caught' : 'MISSED'} ${seconds.padStart(6)} s  ${home}: ${fault}`)
-    return missed.map((catcher) => `${home}: ${fault}\n  is not noticed by ${describe(catcher)}`)
+    console.log(`${missed.length === 0 ? 'caught' : 'MISSED'} ${seconds.padStart(6)} s  ${home}: ${fault}${note}`)
+    return missed.map((problem) => `${home}: ${fault}\n  ${problem}`)
   } catch (error) {
     console.log(`ERROR            ${home}: ${fault}`)
     return [`${fault}: ${error instanceof Error ? error.message : String(error)}`]

@@ -88,7 +88,7 @@ test('an instance that stops during a call leaves it to another one', async () =
   await serving.stop()
   expect(await published('3')).toEqual([])
   const other = await define('other', others).serve({ world, settings: { callLookMs: 50 } })
-  await vi.waitFor(async () => expect(await published('3')).toEqual([{ by: 'other', key }]), { timeout: 10_000 })
+  await vi.waitFor(async () => expect(await published('3')).toEqual([{ by: 'other', key }]))
   await client.close()
   await other.stop()
   await Promise.all([mine.end(), others.end()])

@@ -95,11 +95,11 @@ test('a test that was killed leaves neither locks nor deferred calls to the next
   const program = ['--conditions=@verdict/source', join(import.meta.dirname, 'killed-process.ts')]
   const killed = spawn(process.execPath, program, { env: process.env, stdio: 'inherit' })
   const prepared = async () => (await sql.query('select gid from pg_prepared_xacts')).rowCount
-  await expect.poll(prepared, { timeout: 20_000 }).toBe(1)
+  await expect.poll(prepared).toBe(1)
   killed.kill('SIGKILL')
   await ended(killed)
   const old = "select gid from pg_prepared_xacts where prepared < clock_timestamp() - interval '1 s'"
-  await expect.poll(async () => (await sql.query(old)).rowCount, { timeout: 5_000 }).toBe(1)
+  await expect.poll(async () => (await sql.query(old)).rowCount).toBe(1)
   await sql.query("begin; create table other (); prepare transaction 'another one'")
   const left = await sql.query("update verdict.call set due = clock_timestamp() - interval '1 minute' returning key")
   expect(left.rowCount).toBe(1)

@@ -127,10 +127,15 @@ test('what has an effect without a row keeps the branch until its outcome', asyn
 })
 
 test('cancelling a statement stops neither it nor anything else', async () => {
-  const slow = sql`select pg_sleep(0.1), ${'done'} as done`
+  const holder = await own.reserve()
+  await holder`select pg_advisory_lock(8)`
+  await sql`set local lock_timeout = 0`
+  const slow = sql`select pg_advisory_xact_lock(8), ${'done'} as done`
   void slow.execute()
-  await new Promise((resolve) => setTimeout(resolve, 50))
+  await expect.poll(() => own`select from pg_locks where locktype = 'advisory' and not granted`).toHaveLength(1)
   await slow.cancel()
+  await holder`select pg_advisory_unlock(8)`
+  holder.release()
   expect(await slow).toMatchObject([{ done: 'done' }])
   expect(await sql`select 1 as n`).toMatchObject([{ n: 1 }])
 })

@@ -146,6 +146,8 @@ test('R9: a transaction whose callback has read the id gets a record', async () 
   const looked = successor.begin((verdict) => verdict.look(noted ?? ''))
   await stage.until(() => looked.done)
   expect(looked.value).toMatchObject({ kind: 'recorded', outcome: 'committed' })
+  // The look would also find a one-phase commit, but only while its writer runs.
+  expect(noted && stage.group.record(noted)).toMatchObject({ outcome: 'committed' })
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
 })

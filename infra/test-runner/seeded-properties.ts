@@ -1,4 +1,0 @@
-/** Each run of the tests draws the same examples, so that a failure is of the change and not of chance. SEED draws others. */
-import fc from 'fast-check'
-
-fc.configureGlobal({ seed: Number(process.env['SEED'] ?? 1) })
