@@ -61,7 +61,7 @@ export class CallQueue {
   /** At most one for each participant. */
   readonly #pendingCalls = new Map<ParticipantName, PendingCall>()
   readonly #waits = new Set<WaitEdge>()
-  #callCount = 0
+  #enqueuedTasks = 0
 
   constructor(state: TransactionState) {
     this.#state = state
@@ -81,7 +81,7 @@ export class CallQueue {
    * transaction reports it as well, and Node would otherwise end the process if the caller did not await it.
    */
   enqueue<T>(participant: ParticipantName, task: (previous: Promise<unknown> | undefined) => Promise<T>): Promise<T> {
-    this.#callCount += 1
+    this.#enqueuedTasks += 1
     const ended = Promise.withResolvers<void>()
     const previous = this.#tails.get(participant)
     this.#tails.set(participant, ended.promise)
@@ -90,8 +90,8 @@ export class CallQueue {
 
   /** Resolves when all calls have ended, including those that code which was not awaited makes in the meantime. */
   async drained(): Promise<void> {
-    for (let count = -1; count !== this.#callCount; ) {
-      count = this.#callCount
+    for (let count = -1; count !== this.#enqueuedTasks; ) {
+      count = this.#enqueuedTasks
       await Promise.all(this.#tails.values())
     }
   }

@@ -10,4 +10,4 @@ export {
 } from './core/enlisted-branches.ts'
 export { type BranchEnd, branchesLeft, branchesToEnd, branchForLastCall } from './core/read-only-branches.ts'
 export { advanceResending, newResending, type Resending, type ResendTiming } from './core/resend.ts'
-export { connectCallPassing, type PassingOptions } from './outbox/relay.ts'
+export { connectCallPassing } from './outbox/relay.ts'

@@ -8,7 +8,7 @@ import {
   startStackAtCaller,
   type TransactionId,
 } from '@verdict/protocol'
-import { CommitCallbacks } from '@verdict/protocol/internal'
+import { CommitCallbacks, type TransactionScope } from '@verdict/protocol/internal'
 import type { CostCounter } from './core/cost.ts'
 import { type EnlistedBranches, newEnlistedBranches, setRollbackOnly } from './core/enlisted-branches.ts'
 import { appendToMessage, ClientError, TransactionAborted } from './core/errors.ts'
@@ -41,6 +41,10 @@ const caughtErrorAdvice =
 export class TransactionState {
   /** Only `InteractiveTransaction` changes it. */
   phase: Phase = 'running'
+  /** Undefined until this attempt has ended. */
+  outcome: TransactionScope['outcome'] = undefined
+  /** Whether the callback has read `tx.id`. The log may then have to decide the transaction (see `whyLogged`). */
+  hasReadId = false
   /** Whether a call found another attempt with the same id in progress. */
   hasFoundOtherAttempt = false
   readonly context: ClientContext

@@ -106,7 +106,7 @@ async function runPlanned<T>(
       return { outcome: 'committed', replayed: false, value, receipt: emptyReceipt(id, costs) }
     }
     const ending = { id, begunAtMs, endsAtMs, signal, costs, branchHere: interactive.branchHere }
-    const use = { hasLogOperations: logOperations.length > 0, hasReadId: interactive.hasReadId }
+    const use = { hasLogOperations: logOperations.length > 0, hasReadId: state.hasReadId }
     const branches = await withoutReaders(state, interactive, called, use, ending)
     const readers = called.filter((branch) => !branches.includes(branch)).map(({ participant }) => participant)
     if (readers.length > 0 && branches.length === 0) {
@@ -123,7 +123,7 @@ async function runPlanned<T>(
     const committed = await commitWithinLimit(context, group, sealed, leave).catch(async (error: unknown) => {
       if (wasNeverRequested(error)) throw interactive.giveUp(error)
       if (isCommittedWithHazards(error)) await interactive.committed()
-      if (isInDoubt(error)) interactive.outcome = 'in-doubt'
+      if (isInDoubt(error)) state.outcome = 'in-doubt'
       throw error
     })
     if (committed.replayed) return replayed(committed)

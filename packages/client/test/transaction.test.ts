@@ -93,6 +93,18 @@ describe('a transaction whose calls succeed', () => {
     expect(receipt).toMatchObject({ path: 'read-only', applied: true })
   })
 
+  test('reports the commit even if its callback has frozen tx', async () => {
+    const peers = new ScriptedPeers()
+    peers.participant('payments')
+    const result = await peers.run((verdict) =>
+      verdict.transaction(async (tx) => {
+        await Object.freeze(tx).on<Payments>('payments').audit()
+        return tx.id
+      }),
+    )
+    expect(result).toMatchObject({ outcome: 'committed', value: result.receipt.id })
+  })
+
   test('that made no call has nothing to commit', async () => {
     const peers = new ScriptedPeers()
     const { value, receipt } = await peers.run((verdict) => verdict.transaction(() => 7))

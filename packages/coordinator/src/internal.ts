@@ -16,7 +16,6 @@ export {
 export { answerHolder, lookUp, restsOnRecord, trustedList } from './core/inquiry.ts'
 export {
   type Command,
-  type CommandCodec,
   commandCodec,
   commandFormats,
   decodeCommand,
@@ -35,4 +34,4 @@ export { checkFormat, firstFormat, formatOf, newestFormat, raiseFormat } from '.
 export { recordOf, unsettled } from './core/machine/records.ts'
 export { epochOf, horizonOf } from './core/machine/retention.ts'
 export { replyFrom } from './core/waiter.ts'
-export { type Restoring, restoreIn } from './restore.ts'
+export { restoreIn } from './restore.ts'

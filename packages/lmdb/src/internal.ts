@@ -1,13 +1,4 @@
-export {
-  type HeldLock,
-  LockAbandonedError,
-  type LockClock,
-  type LockMode,
-  type LockOwner,
-  LockTable,
-  LockTimeoutError,
-  outlastsVote,
-} from './locks.ts'
+export { type LockMode, LockTable, LockTimeoutError, outlastsVote } from './locks.ts'
 export {
   beginTry,
   type CallOrigin,

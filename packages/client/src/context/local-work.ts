@@ -35,7 +35,7 @@ export class LocalBranches {
 
   /**
    * Returns the branch for a query of the transaction callback, and opens it on first use. After the callback has returned, a query still joins until
-   * the transaction has ended its own branches. A later query is rejected with `transaction-over`, and is not executed.
+   * the transaction has ended its own branches. A later query is rejected with `transaction-over`, until `isOver` sends it to the plain pool.
    */
   join(participant: LocalParticipant<object>): LocalBranch | Promise<LocalBranch> {
     try {

@@ -110,7 +110,8 @@ export function setRollbackOnly(branches: EnlistedBranches, reason: Reason): voi
 
 /** Returns every branch that a call was ever sent to, for the branch list (rule R4). */
 export function calledBranches(branches: EnlistedBranches): CalledBranch[] {
-  if (branches.rollbackReason !== undefined) throw new Error('Broken invariant: a poisoned transaction is sealed.')
+  if (branches.rollbackReason !== undefined)
+    throw new Error('Broken invariant: a transaction that must roll back is sealed.')
   branches.sealed = true
   const unsent = branches.lastCall === undefined ? 0 : 1
   return [...branches.byParticipant.values()].map(({ participant, opening, sent, answered }) => {
