@@ -59,7 +59,7 @@ async function catchOne(runner: MutantRunner, mutant: Mutant): Promise<readonly 
         const { failed, hasTimedOut, output } = await runner.run(catcher)
         if (hasTimedOut) note = ' (by a timeout)'
         // A replacement that uses an unknown name fails every test, and so proves nothing.
-        const unknownName = /ReferenceError: .*/.exec(output)?.[0]
+        const unknownName = /ReferenceError: .*|SyntaxError: Private field .*/.exec(output)?.[0]
         if (unknownName !== undefined) missed.push(`is outdated: ${unknownName}`)
         else if (!failed) missed.push(`is not noticed by ${describe(catcher)}`)
       }

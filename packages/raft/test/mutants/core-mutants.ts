@@ -320,7 +320,7 @@ export const coreMutants: readonly Mutant[] = [
     fault: 'a follower commits what the leader has, not what it has received of it',
     package: 'raft',
     code: 'Math.min(heartbeat.commitIndex, role.receivedIndex)',
-    replacement: 'Math.min(heartbeat.commitIndex, lastIndexOf(state.log))',
+    replacement: 'Math.min(heartbeat.commitIndex, heldIndex)',
     caughtBy: [test('raft/transcripts', 'restarted-follower.txt'), histories],
   },
   {

@@ -189,7 +189,7 @@ export const storeMutants: readonly Mutant[] = [
     fault: 'a snapshot forgets the membership, on disk',
     package: 'raft',
     code: 'const state: StoredState = { hardState, appliedIndex: index, membership }',
-    replacement: 'const state: StoredState = { hardState, appliedIndex: index, membership: this.#state.membership }',
+    replacement: 'const state: StoredState = { hardState, appliedIndex: index, membership: this.state.membership }',
     caughtBy: [
       test(
         'raft/simulated-store',
@@ -302,7 +302,7 @@ export const storeMutants: readonly Mutant[] = [
     fault: 'followers do not know how old each other is',
     package: 'raft',
     code: 'if (peer !== leader && (endsRound || !storeAges.isKnownTo(peer)))',
-    replacement: 'if (peer === this.#state.id)',
+    replacement: 'if (peer === this.state.id)',
     caughtBy: [oldCopy],
   },
   {
