@@ -1,4 +1,4 @@
-import { test } from '../mutant.ts'
+import { attack, test } from '../mutant.ts'
 import type { ProtocolMutant } from './rule.ts'
 
 const restoreTest = (name: string) => test('coordinator/restore', name)
@@ -193,5 +193,13 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     code: "change === 'add' && manifest.replicas.includes(id)",
     replacement: 'false as boolean',
     caughtBy: [test('coordinator/members', 'if it would give an empty store the id of a replica that may have voted')],
+  },
+  {
+    rule: 'R13',
+    fault: 'reconcile does not warn that another run of an idempotency key may have committed',
+    package: 'coordinator',
+    code: ' || mayHaveForgottenOtherRun(space, id)',
+    replacement: '',
+    caughtBy: [attack('restore', 'reconcile warns, and the losing run stays prepared until an operator aborts it')],
   },
 ]

@@ -67,12 +67,12 @@ test('R13, R17: a restored group that has the commit of an id rolls back the bra
   expect(stage.balances()).toEqual(paidOnce)
 })
 
-test('R13, R17: after a restored group has deleted that commit, the losing run stays prepared until an operator aborts it', async () => {
+test('R13, R17: after a restored group has deleted that commit, reconcile warns, and the losing run stays prepared until an operator aborts it', async () => {
   const { stage, id } = await restoreWithLosingRun('gamma', 'delta')
   await returnAfterRetention(stage, id)
   const verdict = commandLine(stage)
   const { unaccounted } = JSON.parse((await verdict('group', 'reconcile', '--json')).out) as UnaccountedTransactions
-  expect(unaccounted).toMatchObject([{ id, heldBy: ['delta', 'gamma'] }])
+  expect(unaccounted).toMatchObject([{ id, heldBy: ['delta', 'gamma'], mayBeForgotten: true }])
   expect([preparedCount(stage), stage.balances()]).toEqual([2, paidOnce])
   stage.allowSecondOutcome(id)
   expect((await verdict('txn', 'abort', id, ...signature)).code).toBe(exitCodes.ok)

@@ -15,7 +15,7 @@ import type { Applied } from '../core/machine/decisions.ts'
 import { mayHaveCommitted } from '../core/machine/forgotten-commits.ts'
 import type { StoredRecord } from '../core/machine/records.ts'
 import { logTailOutcomes } from '../core/machine/restore-commands.ts'
-import { horizonOf } from '../core/machine/retention.ts'
+import { horizonOf, mayHaveForgottenOtherRun } from '../core/machine/retention.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 /** Prepared branches with the same list of a transaction. */
@@ -53,7 +53,7 @@ export class Unaccounted {
     this.#held.set(id, lists.set(digest, held))
     held.holders.set(participant, token)
     held.listed ??= trustedList(participant, branch)?.map((listed) => listed.participant)
-    held.mayBeForgotten ||= mayHaveCommitted(space, participant, id)
+    held.mayBeForgotten ||= mayHaveCommitted(space, participant, id) || mayHaveForgottenOtherRun(space, id)
   }
 
   /**

@@ -173,7 +173,7 @@ export interface Unaccounted {
   readonly missing?: readonly ParticipantName[]
   /**
    * The transaction is as old as commits whose records were deleted before the backup. If a holder's store was restored, the other participants may
-   * have committed the transaction and deleted their rows.
+   * have committed the transaction and deleted their rows. Also set for an idempotency key so old that the commit of another attempt may have expired.
    */
   readonly mayBeForgotten?: true
   /**

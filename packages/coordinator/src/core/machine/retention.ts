@@ -74,6 +74,12 @@ export function isUnaccounted(space: ReadableSpace, id: TransactionId): boolean 
   return epoch !== undefined && parseId(id).epoch < epoch
 }
 
+/** Whether another run with this idempotency key may have committed at any participants, and its record has been deleted (rule R17). */
+export function mayHaveForgottenOtherRun(space: ReadableSpace, id: TransactionId): boolean {
+  const { mark, epoch } = parseId(id)
+  return mark === 'kept' && epoch <= forgettingFrom(space)
+}
+
 /** Records of this epoch and before may be deleted: the horizon, except for some time after a skip. */
 function forgettingFrom(space: ReadableSpace): Epoch {
   const skip = storedSkip.get(space)
