@@ -39,6 +39,9 @@ const copy = (from: Files, to: Files): void => {
   for (const each of Object.keys(files) as (keyof Files)[]) copyFileSync(from[each], to[each])
 }
 
+/** Seconds that the server allows for a TLS handshake and for a login. Its default of 2 is too short for a process that starts on a busy machine. */
+const timeout = 60
+
 /** Makes files for each user, and returns what the server has to know of them. */
 function issue(year: string): string {
   const made = join(folder.path, year)
@@ -52,8 +55,8 @@ function issue(year: string): string {
     copy({ nkey, ca, ...client }, filesIn(year, user))
     return { nkey: name, permissions: { publish, subscribe } }
   })
-  const tls = { cert_file: server.cert, key_file: server.key, ca_file: ca, verify: true }
-  return `tls: ${JSON.stringify(tls)}\nauthorization: ${JSON.stringify({ users: known })}`
+  const tls = { cert_file: server.cert, key_file: server.key, ca_file: ca, verify: true, timeout }
+  return `tls: ${JSON.stringify(tls)}\nauthorization: ${JSON.stringify({ users: known, timeout })}`
 }
 
 /** Puts what was issued where each part looks for it. */
@@ -118,9 +121,10 @@ test('certificates and logins of all parts are replaced under load, and no trans
   const servers = `tls://127.0.0.1:${nats.port}`
   const home = join(folder.path, 'group')
   await initGroup(manifest, home)
-  const starting = Promise.all(services.map((name) => startService(name, servers)))
-  const logs = await Promise.all(replicas.map((replica) => startReplica(replica, home, servers)))
-  await starting
+  const [logs] = await Promise.all([
+    Promise.all(replicas.map((replica) => startReplica(replica, home, servers))),
+    ...services.map((name) => startService(name, servers)),
+  ])
   const client = end.use(await connect({ owner, servers, ...accessWith(filesIn(owner)) }))
 
   const transfer = async (account: string, cents: number): Promise<readonly number[]> => {

@@ -129,6 +129,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     happen: ({ client }) => failed(client.submit([client.call<Payments>('payments').charge({ cents: 7_000 })])),
   },
   'lone commit sent again': {
+    settings: { hasRealTimeClient: true },
     happen: async (shop) => {
       shop.bus.lose({ type: 'loneDecided', times: 1 })
       await shop.client.transaction((tx) => tx.on<Payments>('payments').charge({ cents: 70 }))
@@ -171,6 +172,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     happen: ({ client }) => failed(client.transaction(() => Promise.reject(new RangeError('Too many cups.')))),
   },
   'budget spent': {
+    settings: { hasRealTimeClient: true },
     happen: async (shop) => {
       const id = shop.client.newId()
       shop.bus.lose({ type: 'vote', of: 'payments' })
@@ -187,6 +189,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
   },
   'outcome after a change of leader': {
+    settings: { hasRealTimeClient: true },
     happen: async (shop) => {
       shop.bus.lose({ type: 'outcome' })
       const { receipt } = await order(shop)
@@ -195,6 +198,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
   },
   'commit after a change of leader': {
+    settings: { hasRealTimeClient: true },
     happen: async (shop) => {
       shop.bus.lose({ type: 'vote' }, repeatedCommit)
       const ordered = order(shop)
@@ -204,7 +208,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
   },
   'prepare and commit sent again': {
-    settings: { coordinator: { resendMs: pauseMs } },
+    settings: { hasRealTimeClient: true, coordinator: { resendMs: pauseMs } },
     happen: async (shop) => {
       shop.bus.lose({ type: 'vote', of: 'payments', times: 1 })
       const { receipt } = await order(shop)
@@ -212,7 +216,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
   },
   'commit sent again after it was taken up': {
-    settings: { payments: inquiring, coordinator: { resendMs: 2_500 } },
+    settings: { hasRealTimeClient: true, payments: inquiring, coordinator: { resendMs: 2_500 } },
     happen: async (shop) => {
       shop.bus.lose({ type: 'vote' }, { type: 'inquiry' }, repeatedCommit)
       const ordered = order(shop)
@@ -238,7 +242,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       }),
   },
   hazard: {
-    settings: { coordinator: { resendMs: pauseMs } },
+    settings: { hasRealTimeClient: true, coordinator: { resendMs: pauseMs } },
     happen: async (shop) => {
       shop.bus.lose({ type: 'outcome', of: 'payments' })
       const ordered = failed(order(shop, 70, { wait: 'applied' }))
@@ -266,7 +270,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
   },
   'limits reached': {
-    settings: { coordinator: { maxUnderway: 0 } },
+    settings: { hasRealTimeClient: true, coordinator: { maxUnderway: 0 } },
     happen: async (shop) => {
       const { client } = shop
       await failed(client.transaction((tx) => tx.on('payments')['charge']?.('x'.repeat(70_000))))
@@ -276,7 +280,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     pictured: false,
   },
   'limits of the log reached': {
-    settings: { raft: { maxReadsWaiting: 1 } },
+    settings: { hasRealTimeClient: true, raft: { maxReadsWaiting: 1 } },
     happen: async ({ bus, client }) => {
       bus.double('look')
       await client.look(client.newId())

@@ -32,7 +32,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import type { RaftSettings, ReplicaId } from '@verdict/raft'
-import { systemClock, systemRandom, type World } from '@verdict/runtime'
+import { type Clock, systemClock, systemRandom, type World } from '@verdict/runtime'
 import pg from 'pg'
 import { z } from 'zod'
 import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
@@ -115,6 +115,8 @@ export type Inventory = ReturnType<typeof defineInventory>
 export type Payments = ReturnType<typeof definePayments>
 
 export interface ShopSettings {
+  /** Whether the client's clock runs at normal speed, for scenarios that wait for a resend or a timeout of the client. */
+  readonly hasRealTimeClient?: true
   readonly payments?: Partial<ParticipantSettings>
   readonly coordinator?: Partial<CoordinatorSettings>
   readonly raft?: Partial<RaftSettings>
@@ -122,6 +124,15 @@ export interface ShopSettings {
 
 // One replica is its own majority, so it need not wait for others before it leads.
 const raft = { heartbeatMs: 5, electionTimeoutMinMs: 10, electionTimeoutMaxMs: 20 }
+
+const slowdown = 20
+
+/** A client resends a request after about half a second, and has no setting for that. With this clock, a busy machine does not cause a resend. */
+const slowClock: Clock = {
+  nowMs: () => systemClock.nowMs() / slowdown,
+  wallMs: () => systemClock.wallMs(),
+  after: (delayMs, callback) => systemClock.after(delayMs * slowdown, callback),
+}
 
 /** The real thing in one process: a coordinator, a client, an LMDB store and a database of PostgreSQL. Only the bus may lose things. */
 export class Shop implements AsyncDisposable {
@@ -148,7 +159,8 @@ export class Shop implements AsyncDisposable {
     await shop.database((client) => client.query(schema))
     await shop.startCoordinator()
     await shop.startParticipants()
-    shop.#client = await connect({ world: shop.#world, owner })
+    const clock = settings.hasRealTimeClient ? systemClock : slowClock
+    shop.#client = await connect({ world: { ...shop.#world, clock }, owner })
     return shop
   }
 
