@@ -10,6 +10,7 @@ import { type PostgresServer, startPostgres } from '../../../infra/servers/postg
 import { query } from '../../../infra/servers/query.ts'
 import { outputOfExample } from './example.ts'
 import { root, startDev, startProgram } from './program.ts'
+import { typeErrorsIn } from './type-errors.ts'
 
 const run = promisify(execFile)
 const tool = (name: string): string => join(root, 'infra/node_modules/.bin', name)
@@ -112,14 +113,7 @@ test('the services have no type errors: as they are, before the email patch, wit
       import { postgres } from 'verdict/postgres'`
   writeFileSync(join(folder.path, 'orders/others.ts'), `${imports}\nexport const imported = [${nest}]\n`)
   cpSync(join(examples, 'swapped'), join(folder.path, 'swapped'), { recursive: true })
-  const compilerOptions = { emitDecoratorMetadata: true, erasableSyntaxOnly: false, incremental: false }
-  const settings = {
-    extends: join(root, 'tsconfig.json'),
-    compilerOptions,
-    include: ['*/*.ts', 'swapped/*/*.ts', 'earlier/*/*.ts'],
-  }
-  writeFileSync(join(folder.path, 'types.json'), JSON.stringify(settings))
-  await run(tool('tsc'), ['-p', join(folder.path, 'types.json')])
+  expect(await typeErrorsIn(folder.path, ['*/*.ts', 'swapped/*/*.ts', 'earlier/*/*.ts'])).toEqual([])
 })
 
 test('the page shows the services of the other frameworks, which sell as the patched ones do', async () => {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { cpSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempDisposableSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -7,6 +7,7 @@ import { expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
 import { order, startServers, writePrograms } from './nestjs-guide.ts'
 import { root, startProgram } from './program.ts'
+import { typeErrorsIn } from './type-errors.ts'
 
 const tsc = (...args: string[]) => promisify(execFile)(join(root, 'infra/node_modules/.bin/tsc'), args)
 
@@ -42,8 +43,5 @@ test('the services of the NestJS guide sell what is in stock, and keep no order 
 
 test('the programs of the NestJS guide have no type errors', async () => {
   using folder = newProject()
-  const compilerOptions = { emitDecoratorMetadata: true, erasableSyntaxOnly: false, incremental: false }
-  const settings = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*/*.ts'] }
-  writeFileSync(join(folder.path, 'types.json'), JSON.stringify(settings))
-  await expect(tsc('-p', join(folder.path, 'types.json'))).resolves.toMatchObject({ stdout: '' })
+  expect(await typeErrorsIn(folder.path, ['*/*.ts'])).toEqual([])
 })
