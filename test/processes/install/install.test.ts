@@ -111,9 +111,9 @@ test.each(['verdict', 'verdict/client', 'verdict/participant'])(
 )
 
 test('with the tools of a usual project, programs run, types are right, and tests in Vitest and Jest pass, those of NestJS, too', async () => {
-  const tools = ['pg', '@types/node@24', 'vitest', 'jest', 'typescript@7']
-  await user.run('npm', ...install, ...packed.tarballs.values(), ...tools)
-  user.linkNest()
+  await user.run('npm', ...install, ...packed.tarballs.values(), 'pg')
+  await user.addTools()
+  const tsc = (...args: string[]) => user.run('node', 'node_modules/typescript/bin/tsc', '--singleThreaded', ...args)
   expect(await user.run('node', 'common.cjs')).toBe('function function function function function\n')
   expect(await user.run('node', 'old-names.mts')).toBe('true true object\n')
   expect(await user.run('npx', 'verdict', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/)
@@ -122,12 +122,12 @@ test('with the tools of a usual project, programs run, types are right, and test
     ['esnext', 'bundler'],
   ]) {
     const settings = ['--module', `${module}`, '--moduleResolution', `${resolution}`, '--target', 'es2022']
-    await user.run('npx', 'tsc', '--noEmit', '--strict', '--types', 'node', ...settings, 'deposit.ts', 'typed.ts')
+    await tsc('--noEmit', '--strict', '--types', 'node', ...settings, 'deposit.ts', 'typed.ts')
   }
   const older = ['--strict', '--target', 'es2021', '--module', 'nodenext', '--types', 'node']
-  await user.run('npx', 'tsc', '--noEmit', ...older, 'cause.ts')
-  await user.run('npx', 'vitest', 'run', 'deposit.test.ts')
-  await user.run('npx', 'tsc', '--project', 'nest') // CommonJS with decorators
+  await tsc('--noEmit', ...older, 'cause.ts')
+  await user.run('node', 'node_modules/vitest/vitest.mjs', 'run', 'deposit.test.ts')
+  await tsc('--project', 'nest') // CommonJS with decorators
   // As the projects that Nest makes run it: Nest itself is of ES modules.
   await user.run('node', '--experimental-vm-modules', 'node_modules/jest/bin/jest.js', '--testRegex', 'spec.js$')
 })

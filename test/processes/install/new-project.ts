@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { copyFileSync, cpSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
+import { copyFileSync, cpSync, mkdirSync, mkdtempDisposableSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -33,12 +33,24 @@ export function newProject() {
     path,
     /** Runs a command in the project, and returns what it prints. */
     run: async (command: string, ...args: string[]) => (await run(command, args, { cwd: folder.path, env })).stdout,
-    /** Adds NestJS as this repository has it, since npm would take seconds to install it once more. */
-    linkNest: () => {
-      const installed = join(root, 'packages/nestjs/node_modules')
-      for (const name of ['@nestjs', 'reflect-metadata', 'rxjs']) {
-        symlinkSync(join(installed, name), path(`node_modules/${name}`), 'dir')
+    /**
+     * Adds NestJS, Vitest, TypeScript and Jest, for which npm would need many seconds. All but Jest are links to the copies in this repository. Jest is
+     * installed by pnpm in a separate folder, so that the packages from npm stay as they are.
+     */
+    addTools: async () => {
+      const link = (from: string, ...names: string[]): void => {
+        for (const name of names) {
+          rmSync(path(`node_modules/${name}`), { recursive: true, force: true })
+          symlinkSync(join(from, 'node_modules', name), path(`node_modules/${name}`), 'dir')
+        }
       }
+      link(join(root, 'packages/nestjs'), '@nestjs', 'reflect-metadata', 'rxjs')
+      link(join(root, 'infra'), '@types/node', 'typescript', 'vitest')
+      const cwd = path('.jest')
+      mkdirSync(cwd)
+      writeFileSync(join(cwd, 'package.json'), '{ "private": true }')
+      await run('pnpm', ['add', '--ignore-scripts', 'jest', '@jest/globals'], { cwd, env })
+      link(cwd, 'jest', '@jest')
     },
     [Symbol.dispose]: () => folder.remove(),
   }
