@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
-import { cleanEnvironment } from '../../../infra/servers/process.ts'
+import { cleanEnvironment, startOptions } from '../../../infra/servers/process.ts'
 
 /** The fields of a log line that the tests read. */
 export interface Line {
@@ -30,7 +30,9 @@ export async function runSmallService(
   meanwhile: () => Promise<void> = async () => {},
 ): Promise<Ended> {
   const program = fileURLToPath(import.meta.resolve('./service.ts'))
-  const child = spawn(process.execPath, ['--conditions=@verdict/source', program], {
+  // Node options of a test hide a package, which is not possible in the bundle that `startOptions` loads.
+  const options = 'NODE_OPTIONS' in environment ? ['--conditions=@verdict/source'] : startOptions
+  const child = spawn(process.execPath, [...options, program], {
     env: cleanEnvironment(environment),
     stdio: 'pipe',
   })

@@ -8,6 +8,7 @@ import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { vi } from 'vitest'
 import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
+import { cleanEnvironment } from '../../../infra/servers/process.ts'
 import { type Ended, ReplicaProcess } from '../../../packages/cli/test/replica/replica.ts'
 import { type ComposeService, compose, deployed, type Environment, image, replicas } from './files.ts'
 
@@ -16,12 +17,13 @@ const services: Readonly<Record<string, ComposeService | undefined>> = compose()
 
 /** A `docker` script that passes its arguments to the test, and prints the test's reply. */
 const docker = `
-const body = JSON.stringify(process.argv.slice(2))
-fetch(process.env.ENGINE, { method: 'POST', body }).then((answer) => answer.json()).then(({ code, out, err }) => {
+const { json } = require('node:stream/consumers')
+require('node:http').request(process.env.ENGINE, { method: 'POST', agent: false }, async (response) => {
+  const { code, out, err } = await json(response)
   process.stdout.write(out)
   process.stderr.write(err)
   process.exitCode = code
-})`
+}).end(JSON.stringify(process.argv.slice(2)))`
 
 /**
  * Stands for Docker Compose and its engine, as far as the manual's commands need them: containers are processes of this machine, and their volumes are
@@ -150,7 +152,7 @@ export class Engine implements AsyncDisposable {
     const [program = '', ...args] = isRunning ? words : [...entrypoint, ...(words.length > 0 ? words : command)]
     // What root does for the container's user.
     const hosted = args.map((word) => this.#onHost(name, word).replaceAll(/^ *chown .*$/gm, ''))
-    const env = { PATH: `${this.#bin}:${process.env['PATH']}`, ...this.#environment(name) }
+    const env = cleanEnvironment({ PATH: `${this.#bin}:${process.env['PATH']}`, ...this.#environment(name) })
     const cwd = name === 'make-users' ? this.home : this.#folder
     return new Promise((resolve) => {
       const child = execFile(program, hosted, { env, cwd }, (_, out, err) =>
@@ -164,8 +166,7 @@ export class Engine implements AsyncDisposable {
     const { VERDICT_GROUP_FILE } = image().environment
     const inside = Object.entries({ VERDICT_GROUP_FILE, ...environment })
     const hosted = Object.fromEntries(inside.map(([variable, value]) => [variable, this.#onHost(name, value)]))
-    const compiled = { NODE_COMPILE_CACHE: join(this.#folder, 'compiled') } // halves what each command costs
-    return { ...hosted, ...compiled, VERDICT_NATS_URL: `nats://127.0.0.1:${this.#nats?.port ?? 1}` }
+    return { ...hosted, VERDICT_NATS_URL: `nats://127.0.0.1:${this.#nats?.port ?? 1}` }
   }
 
   /** A text that names folders of a container, with those of this machine instead. */

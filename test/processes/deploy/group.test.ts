@@ -8,7 +8,7 @@ import { connect } from '@verdict/client'
 import { groupIdOf, parseManifest } from '@verdict/coordinator'
 import { openLmdbStore } from '@verdict/raft'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
+import { cleanEnvironment, ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { readConfiguration } from '../../../packages/cli/src/replica/configuration.ts'
 import { chart } from './chart.ts'
 import { Engine } from './engine.ts'
@@ -21,26 +21,24 @@ let folder: DisposableTempDir
 const at = (...path: string[]): string => join(folder.path, ...path)
 
 /** A machine's commands, for a shell: `verdict`, and what stands for a cluster. */
-function command(name: string, program: string): void {
+function command(name: string, script: string): void {
   mkdirSync(at('bin'), { recursive: true })
-  writeFileSync(at('bin', name), `#!${process.execPath}\n${program}`, { mode: 0o755 })
+  writeFileSync(at('bin', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
 }
 
-const env = (): Record<string, string> => ({ PATH: `${at('bin')}:${process.env['PATH']}`, FOLDER: folder.path })
+const env = (): NodeJS.ProcessEnv =>
+  cleanEnvironment({ PATH: `${at('bin')}:${process.env['PATH']}`, FOLDER: folder.path })
 
 beforeEach(async () => {
   folder = await mkdtempDisposable(join(tmpdir(), 'verdict-deploy-'))
-  command(
-    'verdict',
-    `const args = [...${JSON.stringify([...startOptions, main])}, ...process.argv.slice(2)]
-    process.exitCode = require('node:child_process').spawnSync(process.execPath, args, { stdio: 'inherit' }).status`,
-  )
+  const words = [process.execPath, ...startOptions, main].map((word) => `'${word}'`)
+  command('verdict', `exec ${words.join(' ')} "$@"`)
 })
 
 afterEach(() => folder.remove())
 
 test("the manual's commands for Compose make a group, add users, update, save and replace", {
-  timeout: 300_000, // it takes half a minute of CPU
+  timeout: 300_000, // it starts some forty processes
 }, async () => {
   const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/deployment.md'), 'utf8')
   await using engine = await Engine.start(folder.path, at('bin'))
@@ -72,19 +70,19 @@ test("the manual's commands for Compose make a group, add users, update, save an
 
 /** `kubectl exec` and `cp` on folders instead of pods, as kubectl has it: what is copied to a folder that is there comes into it. */
 const kubectl = `
-const { cpSync, existsSync } = require('node:fs')
-const { spawnSync } = require('node:child_process')
-const { basename, join } = require('node:path')
-const pods = join(process.env.FOLDER, 'pods')
-const [verb, ...args] = process.argv.slice(2)
-if (verb === 'exec') {
-  const [pod, , , , program, ...rest] = args
-  const inPod = rest.map((word) => (word.startsWith('/') ? join(pods, pod, word) : word))
-  process.exitCode = spawnSync(program, inPod, { stdio: 'inherit' }).status
-} else {
-  const [from, to] = args.slice(2).map((path) => path.replace(/^([\\w-]+):/, (_, pod) => join(pods, pod)))
-  cpSync(from, existsSync(to) ? join(to, basename(from)) : to, { recursive: true })
-}`
+pods=$FOLDER/pods
+if [ "$1" = exec ]; then
+  pod=$2
+  shift 5
+  for word; do
+    shift
+    case $word in /*) word=$pods/$pod$word ;; esac
+    set -- "$@" "$word"
+  done
+  exec "$@"
+fi
+onHost() { case $1 in *:*) echo "$pods/\${1%%:*}\${1#*:}" ;; *) echo "$1" ;; esac; }
+cp -R "$(onHost "$4")" "$(onHost "$5")"`
 
 test("a pod of the chart waits for the store that the README's steps bring", async () => {
   const pods = ['verdict-0', 'verdict-1', 'verdict-2']

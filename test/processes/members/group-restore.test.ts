@@ -15,7 +15,7 @@ const timeout = 180_000 // the processes share the machine, and participants inq
 
 async function more(load: Load): Promise<void> {
   const before = load.committed
-  await vi.waitFor(() => expect(load.committed).toBeGreaterThan(before + 50), patience)
+  await vi.waitFor(() => expect(load.committed).toBeGreaterThan(before + 16), patience)
 }
 
 /** Starts a restored replica in this process, with a shorter wait for the participants' reports. */

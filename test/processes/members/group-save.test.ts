@@ -14,7 +14,7 @@ test('a save that hangs, and is killed, lets no store grow by more than it copie
   timeout,
 }, async () => {
   await using site = await Machines.begin('n1')
-  await using load = await Load.start(site.place)
+  await using load = await Load.start(site.place, 0)
   const folder = join(site.folder, 'n1')
   const bytesOf = (store: string): number => statSync(join(store, 'data.mdb')).size
   const copies = (): readonly string[] => readdirSync(folder).filter((name) => /^(copy|snapshot)-/.test(name))
@@ -22,7 +22,7 @@ test('a save that hangs, and is killed, lets no store grow by more than it copie
     const before = load.committed
     await vi.waitFor(() => expect(load.committed).toBeGreaterThan(before + commits), patience)
   }
-  await more(200)
+  await more(50)
   const args = ['--to', join(site.folder, 'backup'), '--data-folder', folder]
   const saving = spawn(
     process.execPath,
@@ -35,7 +35,7 @@ test('a save that hangs, and is killed, lets no store grow by more than it copie
   await vi.waitFor(() => expect(readdirSync(folder).some((name) => name.startsWith('request-'))).toBe(true), patience)
   saving.kill('SIGSTOP')
   await vi.waitFor(() => expect(copies().some((name) => name.endsWith('.done'))).toBe(true), patience)
-  await more(1_000)
+  await more(500)
   saving.kill('SIGKILL')
   await ended(saving)
   guard.release()

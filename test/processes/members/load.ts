@@ -9,8 +9,8 @@ const opening = 1_000_000
 /** Each has an account at both banks, so that none waits for another one's lock. */
 const customers = ['ann', 'ben', 'cem', 'dia'] as const
 
-/** What else runs on the machine has to get on, too. */
-const pauseMs = 10
+/** A customer's pause between two transfers. It saves processor time while a test waits for an election or a new process. */
+const defaultPauseMs = 60
 
 const deposit = operation({
   input: z.object({ customer: z.string(), cents: z.number().int() }),
@@ -37,15 +37,15 @@ export class Load implements AsyncDisposable {
   readonly #customers: readonly Promise<void>[]
   #stopping = false
 
-  static async start(connection: ConnectionOptions): Promise<Load> {
+  static async start(connection: ConnectionOptions, pauseMs = defaultPauseMs): Promise<Load> {
     const serving = await Promise.all(banks.map((name) => bank(name).serve(connection)))
-    return new Load(await connect({ ...connection, owner: 'customers' }), serving)
+    return new Load(await connect({ ...connection, owner: 'customers' }), serving, pauseMs)
   }
 
-  private constructor(client: Verdict, banks: readonly Serving[]) {
+  private constructor(client: Verdict, banks: readonly Serving[], pauseMs: number) {
     this.#client = client
     this.#banks = banks
-    this.#customers = customers.map((customer) => this.#transfer(customer))
+    this.#customers = customers.map((customer) => this.#transfer(customer, pauseMs))
   }
 
   /** Waits until the customers have completed their transfers. */
@@ -72,7 +72,7 @@ export class Load implements AsyncDisposable {
     await Promise.all(this.#banks.map((serving) => serving.stop()))
   }
 
-  async #transfer(customer: string): Promise<void> {
+  async #transfer(customer: string, pauseMs: number): Promise<void> {
     while (!this.#stopping) {
       try {
         await this.#client.transaction(async (tx) => {

@@ -5,6 +5,7 @@ import { createConnection } from 'mysql2/promise'
 import { expect, test } from 'vitest'
 import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 
 interface ExportedSpan {
@@ -21,7 +22,7 @@ const folder = join(import.meta.dirname, 'driver')
 /** The spans of a program in a separate process, whose driver is instrumented before it is loaded. */
 async function spansOf(url: string, options: object, program = 'service.ts'): Promise<readonly ExportedSpan[]> {
   const instrumented = ['--import', join(folder, 'instrumentation.ts')]
-  const args = ['--conditions=@verdict/source', ...instrumented, join(folder, program), url]
+  const args = [...startOptions, ...instrumented, join(folder, program), url]
   const { stdout } = await promisify(execFile)(process.execPath, args, {
     timeout: 30_000,
     env: { ...process.env, DRIVER_OPTIONS: JSON.stringify(options) },

@@ -11,7 +11,7 @@ import { type Epoch, makeId, ownerName } from '@verdict/protocol'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type NatsServer, startNats } from '../../../../infra/servers/nats.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
-import { cleanEnvironment, ended, lineOf } from '../../../../infra/servers/process.ts'
+import { cleanEnvironment, ended, lineOf, startOptions } from '../../../../infra/servers/process.ts'
 import { ReplicaProcess, runReplica, verdict } from './replica.ts'
 
 const names = ['n1', 'n2', 'n3'] as const
@@ -55,7 +55,7 @@ test('the command that `group init` prints for a replica starts it', async () =>
   await using silent = createServer().listen(0, '127.0.0.1') // stands for NATS
   await once(silent, 'listening')
   const servers = `127.0.0.1:${(silent.address() as AddressInfo).port}`
-  const program = `"${process.execPath}" --conditions=@verdict/source packages/cli/src/main.ts`
+  const program = [process.execPath, ...startOptions, 'packages/cli/src/main.ts'].map((word) => `"${word}"`).join(' ')
   const command = `exec ${replica?.start.replace('npx verdict', program)} --http-port 0 --servers ${servers}`
   const env = cleanEnvironment()
   const child = spawn('sh', ['-c', command], { cwd: join(import.meta.dirname, '../../../..'), env })
