@@ -29,39 +29,55 @@ interface Finding {
 const maxShown = 5 // problems of one kind: the first few are enough
 const centsForPoint = 100
 
-const options = parseArgs({
-  options: {
-    payments: { type: 'string' },
-    orders: { type: 'string' },
-    inventory: { type: 'string' },
-    loyalty: { type: 'string' },
-    accounts: { type: 'string' },
-    stock: { type: 'string' },
-    ledger: { type: 'string' },
-  },
-}).values
+const optionTypes = {
+  payments: { type: 'string' },
+  orders: { type: 'string' },
+  inventory: { type: 'string' },
+  loyalty: { type: 'string' },
+  accounts: { type: 'string' },
+  stock: { type: 'string' },
+  ledger: { type: 'string' },
+} as const
 
-const findings = await audit()
-for (const { description, problems } of findings) {
-  console.log(`  ${problems.length === 0 ? '✓' : '✗'} ${description}`)
-  for (const problem of problems.slice(0, maxShown)) console.log(`      ${problem}`)
-  if (problems.length > maxShown) console.log(`      … and ${problems.length - maxShown} more`)
+type Options = { readonly [name in keyof typeof optionTypes]?: string }
+
+/** The exit code of the audit, which is 0 if the books balance, and the text that it prints. */
+export interface AuditReport {
+  readonly code: number
+  readonly text: string
 }
-const balanced = findings.every(({ problems }) => problems.length === 0)
-console.log(balanced ? '  The books balance.' : '  THE BOOKS DO NOT BALANCE.')
-process.exitCode = balanced ? 0 : 1
 
-async function audit(): Promise<Finding[]> {
-  const openingCents = readJson<Record<string, number>>(requiredOption('accounts'))
-  const delivered = readJson<Record<string, number>>(requiredOption('stock'))
-  const entries = readFileSync(requiredOption('ledger'), 'utf8')
+if (import.meta.main) {
+  const { code, text } = await runAudit(process.argv.slice(2))
+  console.log(text)
+  process.exitCode = code
+}
+
+/** Audits the stores and the ledger that the command line arguments name. */
+export async function runAudit(args: string[]): Promise<AuditReport> {
+  const findings = await audit(parseArgs({ args, options: optionTypes }).values)
+  const lines: string[] = []
+  for (const { description, problems } of findings) {
+    lines.push(`  ${problems.length === 0 ? '✓' : '✗'} ${description}`)
+    for (const problem of problems.slice(0, maxShown)) lines.push(`      ${problem}`)
+    if (problems.length > maxShown) lines.push(`      … and ${problems.length - maxShown} more`)
+  }
+  const balanced = findings.every(({ problems }) => problems.length === 0)
+  lines.push(balanced ? '  The books balance.' : '  THE BOOKS DO NOT BALANCE.')
+  return { code: balanced ? 0 : 1, text: lines.join('\n') }
+}
+
+async function audit(options: Options): Promise<Finding[]> {
+  const openingCents = readJson<Record<string, number>>(requiredOption(options, 'accounts'))
+  const delivered = readJson<Record<string, number>>(requiredOption(options, 'stock'))
+  const entries = readFileSync(requiredOption(options, 'ledger'), 'utf8')
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as Entry)
   const placed = new Map(
     (
       await rows<{ id: string; customer: string; sku: string; quantity: number; cents: string }>(
-        requiredOption('orders'),
+        requiredOption(options, 'orders'),
         'select * from placed_order',
       )
     ).map((row) => [row.id, row]),
@@ -69,16 +85,16 @@ async function audit(): Promise<Finding[]> {
   const payments = new Map(
     (
       await rows<{ order_id: string; account: string; cents: string }>(
-        requiredOption('payments'),
+        requiredOption(options, 'payments'),
         'select * from payment',
       )
     ).map((row) => [row.order_id, row]),
   )
   const accounts = await rows<{ id: string; cents: string }>(
-    requiredOption('payments'),
+    requiredOption(options, 'payments'),
     'select id, cents from account',
   )
-  const inventory = readInventory(requiredOption('inventory'))
+  const inventory = readInventory(requiredOption(options, 'inventory'))
   const loyalty = options.loyalty === undefined ? undefined : await readLoyalty(options.loyalty)
 
   const stores = Object.entries<ReadonlyMap<string, unknown>>({
@@ -145,8 +161,8 @@ async function audit(): Promise<Finding[]> {
     {
       description: 'no branch is left prepared in any store',
       problems: [
-        ...(await prepared('payments')),
-        ...(await prepared('orders')),
+        ...(await prepared(options, 'payments')),
+        ...(await prepared(options, 'orders')),
         ...inventory.prepared.map((id) => `inventory holds ${id}`),
         ...(loyalty?.prepared ?? []).map((name) => `loyalty holds ${name}`),
       ],
@@ -180,8 +196,8 @@ function pointsOf({ points, earnings }: LoyaltyBooks): Finding {
   }
 }
 
-async function prepared(database: 'payments' | 'orders'): Promise<string[]> {
-  const found = await rows<{ gid: string }>(requiredOption(database), 'select gid from pg_prepared_xacts')
+async function prepared(options: Options, database: 'payments' | 'orders'): Promise<string[]> {
+  const found = await rows<{ gid: string }>(requiredOption(options, database), 'select gid from pg_prepared_xacts')
   return found.map(({ gid }) => `${database} holds ${gid}`)
 }
 
@@ -195,7 +211,7 @@ async function rows<Row extends pg.QueryResultRow>(url: string, text: string): P
   }
 }
 
-function requiredOption(name: keyof typeof options): string {
+function requiredOption(options: Options, name: keyof Options): string {
   const value = options[name]
   if (value === undefined)
     throw new Error(`--${name} is missing: the audit needs every store, the opening balances and the ledger.`)

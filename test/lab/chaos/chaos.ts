@@ -28,6 +28,7 @@ results. Exit code 1 if anything is wrong; logs, ledgers and data then stay wher
 
   --minutes N  how long faults strike
   --seed N     the plan of the faults; the same number gives the same plan
+  --lanes N    how many transfers each client runs at the same time; the default is 4
   --keep       keeps logs, ledgers and data also when all is well
   --calls N    the same for N minutes, and each transfer defers a call by tx.after. The audit also checks whether each took effect once, and whether
                requests to other systems were repeated only under their keys
@@ -37,12 +38,13 @@ results. Exit code 1 if anything is wrong; logs, ledgers and data then stay wher
 `
 
 const progressEveryMs = 10_000
-const load = { lanes: 4, accounts: 24, ownAccounts: false, keepEvery: 8, paceMs: 300 } as const
+const load = { accounts: 24, ownAccounts: false, keepEvery: 8, paceMs: 300 } as const
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '10' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
+    lanes: { type: 'string', default: '4' },
     keep: { type: 'boolean', default: false },
     calls: { type: 'string' },
     mysql: { type: 'string' },
@@ -90,7 +92,7 @@ async function main(durationMs: number, seed: number): Promise<number> {
     network,
     databases: values.mysql === undefined ? ['PostgreSQL', 'PostgreSQL'] : ['MySQL', 'PostgreSQL', 'MariaDB'],
     clients: 3,
-    load: { ...load, defers: values.calls !== undefined },
+    load: { ...load, lanes: Number(values.lanes), defers: values.calls !== undefined },
     withSecondInstances: true,
     withAuditor: true,
     withSmallDisks: true,

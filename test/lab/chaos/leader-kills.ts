@@ -29,21 +29,32 @@ export interface Seen {
 }
 
 /** Every lane has separate accounts, so that only the death of a leader can delay it. */
-const load = { lanes: 8, accounts: 24, ownAccounts: true, keepEvery: 0, paceMs: 20, defers: false } as const
-const clients = 3
+const load = { lanes: 8, accounts: 24, ownAccounts: true, keepEvery: 0, defers: false } as const
 /** Between one kill and the next, once all are back. */
 const killPauseMs = 300
 const progressBetweenKills = 20
 const pollMs = 10
 const patienceMs = 60_000
 
+/** How much load there is: the number of client processes, at most 3, and the longest pause between two transfers of a lane. */
+export interface Demand {
+  readonly clients: number
+  readonly paceMs: number
+}
+
+const fullDemand: Demand = { clients: 3, paceMs: 20 }
+
 /** Kills the leader so often, as `kill -9` does, while clients move money; the killed one comes back each time. */
-export async function killLeaders(kills: number, onKill: (kill: number, pauseMs: number) => void): Promise<Seen> {
+export async function killLeaders(
+  kills: number,
+  onKill: (kill: number, pauseMs: number) => void,
+  { clients, paceMs }: Demand = fullDemand,
+): Promise<Seen> {
   const system = await System.start({
     network: oneMachine(),
     databases: ['PostgreSQL', 'PostgreSQL'],
     clients,
-    load,
+    load: { ...load, paceMs },
     // An operation of a one-shot may run again at another instance, without effect: here it can be counted that none did.
     withSecondInstances: false,
     withAuditor: false,
@@ -59,7 +70,10 @@ export async function killLeaders(kills: number, onKill: (kill: number, pauseMs:
       await moreCommitted(totals)
       await pause(killPauseMs * Math.random())
       const leader = await until('there is a leader', () => system.leader())
-      totals.poll()
+      await until('a transfer is in flight', async () => {
+        totals.poll()
+        return totals.open.size > 0
+      })
       inFlight += totals.open.size
       for (const transfer of totals.open.keys()) struck.add(transfer)
       const fromMs = Date.now()

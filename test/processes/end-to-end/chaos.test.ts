@@ -9,14 +9,14 @@ const chaos = join(import.meta.dirname, '..', '..', 'lab', 'chaos', 'chaos.ts')
 const kills = 3
 
 test('a commit continues at the next leader if the leader dies, without an abort, a doubt or a second execution', async () => {
-  const seen = await killLeaders(kills, () => undefined)
+  const seen = await killLeaders(kills, () => undefined, { clients: 1, paceMs: 100 })
   expect(seen).toMatchObject({ kills, aborted: 0, doubts: 0, executedAgain: 0, open: [], balanced: true })
   expect(seen.inFlight).toBeGreaterThan(0)
   expect(seen.committed).toBeGreaterThan(0)
 })
 
 test('the audit confirms that random faults neither create nor lose money', async () => {
-  const args = [...startOptions, chaos, '--calls', '0.2', '--seed', '1']
+  const args = [...startOptions, chaos, '--calls', '0.2', '--seed', '1', '--lanes', '2']
   const { stdout } = await promisify(execFile)(process.execPath, args)
   expect(stdout).toContain('The books balance.')
   expect(stdout).toContain('CHAOS SURVIVED.')

@@ -7,13 +7,13 @@ import { Collector, type Manner } from './collector.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { newOrders } from './order.ts'
 
-const load = 60 // orders: more spans of checkout than its queue holds
+const load = 24 // orders: more spans of checkout than its queue holds
 const inFlight = 4
 const maxRatio = 3 // of the median without telemetry: both are of services that have just started, on a machine that does other things too
 const maxOrderMs = 2_000 // half of what the late collector takes, a fifth of what an exporter waits for one
 const maxStopMs = 5_000 // two for the last telemetry, and the rest for what a stop takes without
-const maxQueuedSpans = 100
-const maxBatchSpans = 50
+const maxQueuedSpans = 40
+const maxBatchSpans = 20
 const exportTimeoutMs = '60000' // longer than all orders take: after each export that fails, OpenTelemetry sends one more at a time, up to 30
 
 const bad: readonly Manner[] = [
@@ -37,7 +37,7 @@ beforeAll(async () => {
     OTEL_EXPORTER_OTLP_ENDPOINT: collector.url,
     OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
     OTEL_TRACES_SAMPLER: 'always_on',
-    OTEL_BSP_SCHEDULE_DELAY: '100',
+    OTEL_BSP_SCHEDULE_DELAY: '50',
     OTEL_METRIC_EXPORT_INTERVAL: '500',
     OTEL_METRIC_EXPORT_TIMEOUT: '500',
   }

@@ -3,7 +3,7 @@
  * itself between the service and the libraries at its edge. Nothing in the product knows of it.
  */
 import { registerHooks } from 'node:module'
-import pg from 'pg'
+import type pg from 'pg'
 import { disarm, reach, type Step } from './crash-point.ts'
 
 const standIns = new Map(
@@ -23,16 +23,21 @@ registerHooks({
 
 type Query = (this: pg.Client, statement: string | { readonly text: string }, ...rest: unknown[]) => Promise<unknown>
 
-const client = pg.Client.prototype as { query: Query }
-const { query } = client
-client.query = function (statement, ...rest) {
-  const step = stepOf(typeof statement === 'string' ? statement : statement.text)
-  if (step === undefined) return query.call(this, statement, ...rest)
-  reach(`before ${step}`)
-  return query.call(this, statement, ...rest).then((result) => {
-    reach(`after ${step}`)
-    return result
-  })
+// Only services with a database load the driver.
+if (process.env['DATABASE_URL'] !== undefined) watchStatements((await import('pg')).default.Client)
+
+function watchStatements(Client: typeof pg.Client): void {
+  const client = Client.prototype as { query: Query }
+  const { query } = client
+  client.query = function (statement, ...rest) {
+    const step = stepOf(typeof statement === 'string' ? statement : statement.text)
+    if (step === undefined) return query.call(this, statement, ...rest)
+    reach(`before ${step}`)
+    return query.call(this, statement, ...rest).then((result) => {
+      reach(`after ${step}`)
+      return result
+    })
+  }
 }
 
 function stepOf(text: string): Step | undefined {

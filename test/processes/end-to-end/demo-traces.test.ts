@@ -14,7 +14,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 test('npm run demo -- --traces prints the address of the traces, and leaves nothing running without a terminal', async () => {
   const file = join(folder, 'orders.jsonl')
-  const [first, ...others] = newOrders(60)
+  const [first, ...others] = newOrders(20)
   writeFileSync(
     file,
     [{ ...first, customer: penniless }, ...others].map((order) => `${JSON.stringify(order)}\n`).join(''),

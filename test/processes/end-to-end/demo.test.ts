@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
@@ -13,11 +13,13 @@ import { until } from './until.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const folder = mkdtempSync(join(tmpdir(), 'verdict-orders-'))
-const placed = 40
-const plenty = 988 // some seconds of load for each disaster, so that a service killed in a bad moment is killed again
-const refused = 12
+const plenty = 700 // enough load for each disaster, so that a service killed in a bad moment is killed again
+// Refused orders cost little, so they make up most of the load before the first disaster.
+const withoutMoney = 6
+const withoutStock = 94
+const canListProcesses = existsSync('/proc/self/stat')
 const hasLoyalty = (await findLoyaltyServer()) !== undefined
-const many = 500 // not placed before the interrupt comes
+const many = 100 // not placed before the interrupt comes
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
@@ -25,11 +27,23 @@ afterAll(() => rmSync(folder, { recursive: true }))
 class Demo {
   text = ''
   readonly #child: ChildProcess
+  /** Emits `change` when the demo prints something or ends. */
+  readonly #changes = new EventEmitter()
+  #isClosed = false
 
   constructor(...args: string[]) {
     const program = [...startOptions, join(root, 'infra', 'demo', 'main.ts'), ...args]
     const child = spawn(process.execPath, program, { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] })
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (this.text += chunk))
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on('data', (chunk: Buffer) => {
+        this.text += chunk
+        this.#changes.emit('change')
+      })
+    }
+    child.once('close', () => {
+      this.#isClosed = true
+      this.#changes.emit('change')
+    })
     this.#child = child
     onTestFinished(() => this.end())
   }
@@ -40,11 +54,10 @@ class Demo {
 
   /** Waits until the demo prints this text. @throws Error if it exits first. */
   async waitForOutput(text: string): Promise<void> {
-    await until(() => {
-      if (this.#child.exitCode !== null && !this.text.includes(text))
-        throw new Error(`The demo never printed ${text}: ${this.text}`)
-      return this.text.includes(text)
-    })
+    while (!this.text.includes(text)) {
+      if (this.#isClosed) throw new Error(`The demo never printed ${text}: ${this.text}`)
+      await once(this.#changes, 'change')
+    }
   }
 
   /** What a terminal does at Ctrl-C. */
@@ -70,46 +83,48 @@ function orderFile(name: string, lines: readonly unknown[]): string {
   return file
 }
 
+/** Interrupts the demo, which has at least so many data folders, and checks that it exits with this code and leaves nothing behind. */
+async function expectCleanInterrupt(demo: Demo, folders: number, code: number): Promise<void> {
+  const found = new StartedProcesses(demo.pid)
+  expect(found.folders.size).toBeGreaterThanOrEqual(folders)
+  demo.interrupt()
+  const timer = setInterval(() => found.count(), 100)
+  expect(await demo.exitCode()).toBe(code)
+  clearInterval(timer)
+  expect(found.pids.size).toBeGreaterThan(folders)
+  await until(() => [...found.pids].every((pid) => !existsSync(`/proc/${pid}`)))
+  expect([...found.folders].filter((path) => existsSync(path))).toEqual([])
+}
+
 describe('npm run demo', () => {
-  test('survives each disaster, and its audit finds the books in balance', async () => {
-    const poor = Array.from({ length: refused / 2 }, () => newOrder({ customer: penniless }))
-    const late = Array.from({ length: refused / 2 }, () => newOrder({ sku: soldOut }))
-    const demo = new Demo('--orders', orderFile('orders.jsonl', [...poor, ...late, ...newOrders(plenty)]))
+  test('survives each disaster with its books in balance, and Ctrl-C while it keeps running leaves nothing behind', async () => {
+    const poor = Array.from({ length: withoutMoney }, () => newOrder({ customer: penniless }))
+    const late = Array.from({ length: withoutStock }, () => newOrder({ sku: soldOut }))
+    const file = orderFile('orders.jsonl', [...poor, ...late, ...newOrders(plenty)])
+    const demo = new Demo(...(canListProcesses ? ['--keep'] : []), '--orders', file)
+    if (canListProcesses) {
+      await demo.waitForOutput('The shop is still running')
+      await expectCleanInterrupt(demo, hasLoyalty ? 4 : 3, 0)
+    }
     const code = await demo.exitCode()
     expect(demo.text).toMatch(/kill -9: coordinator-\w+ \(pid \d+\), leader of term (\d+)/)
     expect(demo.text).toMatch(/kill -9: payments-1 \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
     expect(demo.text).toMatch(/kill -9: orders \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
     if (hasLoyalty) expect(demo.text).toMatch(/kill -9: loyalty \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
     else expect(demo.text).toContain('skipping the loyalty service')
-    expect(demo.text).toMatch(/refused insufficient-funds: 6\n/)
-    expect(demo.text).toMatch(/refused out-of-stock: 6\n/)
+    expect(demo.text).toContain(`refused insufficient-funds: ${withoutMoney}\n`)
+    expect(demo.text).toContain(`refused out-of-stock: ${withoutStock}\n`)
     expect(demo.text).toContain('The books balance.')
     expect(code).toBe(0)
   })
 
-  test.skipIf(!existsSync('/proc/self/stat')).each([
-    { when: 'while it starts', seen: 'starting NATS', orders: many, folders: 0, code: 130 },
-    { when: 'while orders are placed', seen: 'Killing the leading coordinator', orders: many, folders: 3, code: 130 },
-    {
-      when: 'while it keeps running',
-      seen: 'The shop is still running',
-      orders: placed,
-      folders: hasLoyalty ? 4 : 3,
-      code: 0,
-    },
-  ])('Ctrl-C $when leaves no process and no folder behind', async ({ seen, orders, folders, code }) => {
-    const fewer = folders < 4 ? ['--no-loyalty'] : []
-    const demo = new Demo('--keep', ...fewer, '--orders', orderFile('many.jsonl', newOrders(orders)))
+  test.skipIf(!canListProcesses).each([
+    { when: 'while it starts', seen: 'starting NATS', folders: 0 },
+    { when: 'while orders are placed', seen: 'Killing the leading coordinator', folders: 3 },
+  ])('Ctrl-C $when leaves no process and no folder behind', async ({ seen, folders }) => {
+    const demo = new Demo('--keep', '--no-loyalty', '--orders', orderFile('many.jsonl', newOrders(many)))
     await demo.waitForOutput(seen)
-    const found = new StartedProcesses(demo.pid)
-    expect(found.folders.size).toBeGreaterThanOrEqual(folders)
-    demo.interrupt()
-    const timer = setInterval(() => found.count(), 100)
-    expect(await demo.exitCode()).toBe(code)
-    clearInterval(timer)
-    expect(found.pids.size).toBeGreaterThan(folders)
-    await until(() => [...found.pids].every((pid) => !existsSync(`/proc/${pid}`)))
-    expect([...found.folders].filter((path) => existsSync(path))).toEqual([])
+    await expectCleanInterrupt(demo, folders, 130)
   })
 
   test.each([

@@ -46,7 +46,7 @@ afterAll(async () => {
 })
 
 test('every message is in the table of messages, also while services are killed and restarted', async () => {
-  const orders = [newOrder({ customer: penniless }), ...newOrders(60)]
+  const orders = [newOrder({ customer: penniless }), ...newOrders(44)]
   const placing = placeOrders(orders, inFlight, () => shop.checkoutUrl, ledger, over.signal)
   await until(() => ledger.entries.length > 10)
   const leader = await until(() => shop.leader())

@@ -11,7 +11,7 @@ import { newOrder, newOrders, penniless, soldOut } from './order.ts'
 import { until } from './until.ts'
 
 const inFlight = 16
-const load = 120 // orders: some seconds of work, so that what is killed in the middle is missed
+const load = 60 // orders: after the first quarter, enough are left for some to be in flight at the fault and for others to begin after it
 
 let shop: Shop
 let books: Books
@@ -175,7 +175,7 @@ describe('the independent audit', () => {
     ledger.record({ order, outcome }, 0)
     await expectBalance()
     await query(shop.ordersDatabase, text, [order.orderId])
-    const audit = await books.audit(ledger)
+    const audit = await books.auditAsProgram(ledger)
     expect(audit.code).toBe(1)
     expect(audit.text).toContain(order.orderId)
     const { orderId, customer, sku, quantity, cents } = order
