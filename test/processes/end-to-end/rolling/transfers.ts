@@ -3,7 +3,9 @@ import type { Transaction, Verdict } from '@verdict/client'
 import type { Bank } from './bank.ts'
 
 /** The longest time that a caller has something else to do between two calls. */
-const thoughtMs = 50
+const thoughtMs = 700
+/** The longest pause before a one-shot transfer. Without it, these callers would use all the processor time that there is. */
+const oneShotPauseMs = 250
 
 /** Moves one cent out of an account of the northern bank, and into one of the same number there or in the other bank. */
 interface Transfer {
@@ -28,11 +30,13 @@ const interactive =
 
 const oneShot =
   (to: string, hasIdempotencyKey: boolean): Run =>
-  (verdict, transfer) =>
-    verdict.submit(
+  async (verdict, transfer) => {
+    await pause(Math.random() * oneShotPauseMs)
+    return await verdict.submit(
       [verdict.call<Bank>('north').move(move(transfer, -1)), verdict.call<Bank>(to).move(move(transfer, 1))],
       hasIdempotencyKey ? { id: verdict.newId() } : {},
     )
+  }
 
 /**
  * All ways to run a transfer, each with the defaults of the SDK, and how many callers do so: most at a time are in the middle of their calls, which
@@ -47,7 +51,7 @@ const kinds: Readonly<Record<string, { readonly run: Run; readonly callers: numb
   'one-shot, lone': { run: oneShot('north', false), callers: 1 },
 }
 
-/** Callers that run transfers of all kinds without pause, each on a separate account. */
+/** Callers that run transfers of all kinds one after another, each on a separate account. */
 export class Transfers {
   /** The names of those that were committed, by kind. */
   readonly committed: ReadonlyMap<string, string[]> = new Map(Object.keys(kinds).map((kind) => [kind, []]))
