@@ -140,6 +140,26 @@ export async function startMysql(
   return Server.start(programs, launcher, parent)
 }
 
+/**
+ * Settings that save processor time in tests: fewer threads, smaller buffers, no spinning, and no file for each table. None of them changes what is
+ * durable. The demo and the benchmarks do not use them. With `--loose-`, a server ignores the settings that its kind or version lacks.
+ */
+const testSettings = [
+  'innodb-use-native-aio=OFF',
+  'innodb-read-io-threads=1',
+  'innodb-write-io-threads=1',
+  'innodb-purge-threads=1',
+  'innodb-log-writer-threads=OFF',
+  'innodb-log-spin-cpu-pct-hwm=0',
+  'innodb-sync-spin-loops=0',
+  'innodb-log-buffer-size=2M',
+  'innodb-doublewrite-pages=4',
+  'innodb-buffer-pool-load-at-startup=OFF',
+  'innodb-file-per-table=OFF',
+  'key-buffer-size=64K',
+  'aria-pagecache-buffer-size=1M',
+].map((setting) => `--loose-${setting}`)
+
 const letEveryHostIn = `create user root@'%';\ngrant all on *.* to root@'%' with grant option;\n`
 
 class Server implements MysqlServer {
@@ -217,6 +237,7 @@ class Server implements MysqlServer {
   get #settings(): readonly string[] {
     return [
       ...this.#programs.settings,
+      ...(process.env['VITEST'] === undefined ? [] : testSettings),
       ...folders(this.#data),
       `--socket=${join(this.#folder, 'socket')}`,
       `--pid-file=${join(this.#folder, 'pid')}`,
