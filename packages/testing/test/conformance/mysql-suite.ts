@@ -9,12 +9,12 @@ import { Wire } from '../../../postgres/test/wire.ts'
 import { describeCrashKit } from '../crash-kit/mysql-bank.ts'
 import { describeTested } from './tested-resources.ts'
 
+const database = 'conformance'
 let server: MysqlServer
-let databases = 0
 
 /** Runs a statement outside all branches. */
-async function query<Row>(database: string, text: string, values: readonly string[] = []): Promise<readonly Row[]> {
-  const client = await createConnection({ uri: `${server.url}/${database}` })
+async function query<Row>(name: string, text: string, values: readonly string[] = []): Promise<readonly Row[]> {
+  const client = await createConnection({ uri: `${server.url}/${name}`, multipleStatements: true })
   try {
     const [rows] = await client.query(text, [...values])
     return rows as unknown as readonly Row[]
@@ -23,8 +23,8 @@ async function query<Row>(database: string, text: string, values: readonly strin
   }
 }
 
-async function value(database: string, text: string, key: string): Promise<string | undefined> {
-  return (await query<{ value: string }>(database, text, [key]))[0]?.value
+async function value(name: string, text: string, key: string): Promise<string | undefined> {
+  return (await query<{ value: string }>(name, text, [key]))[0]?.value
 }
 
 /** How long after the end of its session MariaDB lets another session end a transaction, as in `prepared-branches.ts`. */
@@ -44,6 +44,13 @@ async function rollBackPrepared(): Promise<void> {
   for (const name of names) await query('', `xa rollback '${name}'`)
 }
 
+/** Deletes all rows except the identity of the store. Creating the tables again would take as long as most rules. */
+async function emptyTables(): Promise<void> {
+  const tables = (await query<Record<string, string>>(database, 'show tables')).flatMap((row) => Object.values(row))
+  const deletions = tables.filter((table) => table !== 'verdict_store').map((table) => `delete from ${table}`)
+  await query(database, deletions.join(';'))
+}
+
 const select = 'select value from entry where name = ?'
 
 interface ValueRow extends RowDataPacket {
@@ -52,10 +59,6 @@ interface ValueRow extends RowDataPacket {
 
 const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
   async create() {
-    databases += 1
-    const database = `conformance_${databases}`
-    await query('', `create database ${database}`)
-    await query(database, 'create table entry (name varchar(99) primary key, value text not null)')
     const wire = await Wire.to(Number(new URL(server.url).port))
     const url = `mysql://root@127.0.0.1:${new URL(wire.url).port}/${database}`
     const instances: Resource<MysqlSession>[] = []
@@ -100,10 +103,12 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
       async dispose() {
         await Promise.all(instances.map((resource) => resource.stop()))
         await wire[Symbol.asyncDispose]()
-        await query('', 'set global innodb_flush_log_at_trx_commit = 1')
-        await query('', 'set global transaction isolation level repeatable read')
+        await query(
+          '',
+          'set global innodb_flush_log_at_trx_commit = 1; set global transaction isolation level repeatable read',
+        )
         await rollBackPrepared()
-        await query('', `drop database ${database}`)
+        await emptyTables()
       },
     }
   },
@@ -113,13 +118,16 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
 export function describeMysql(name: 'mysql' | 'mariadb', programs: MysqlPrograms | undefined): void {
   describe.skipIf(programs === undefined)(`with ${name}`, () => {
     beforeAll(async () => {
-      if (programs !== undefined) server = await startMysql(programs)
+      if (programs === undefined) return
+      server = await startMysql(programs)
+      await query('', `create database ${database}`)
+      await query(database, 'create table entry (name varchar(99) primary key, value text not null)')
     })
     afterAll(() => server?.stop())
     describeTested(name, harness, { describe, test })
     test('the cleanup after a rule rolls back a prepared branch whose session ends late', async () => {
       const store = await harness.create()
-      const session = await createConnection({ uri: `${server.url}/conformance_${databases}` })
+      const session = await createConnection({ uri: `${server.url}/${database}` })
       await session.query(`select get_lock('late', 0)`)
       for (const text of [
         `xa start 'late'`,

@@ -5,11 +5,14 @@ import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type PgBouncer, type PgBouncerProgram, startPgBouncer } from '../../../../infra/servers/pgbouncer.ts'
 import { type PostgresServer, startPostgres } from '../../../../infra/servers/postgres.ts'
+import { query as queryOnce } from '../../../../infra/servers/query.ts'
 import { Wire } from '../../../postgres/test/wire.ts'
 import { describeTested } from './tested-resources.ts'
 
 const database = 'conformance'
 let server: PostgresServer
+/** The connection of the harness, which is opened again after a crash. */
+let admin: pg.Pool
 let pgBouncer: PgBouncerProgram | undefined
 let roles = 0
 
@@ -20,41 +23,33 @@ function urlOf(server: string, database: string): string {
 }
 
 /** Runs a statement outside all branches. */
-async function query(database: string, text: string, values: readonly string[] = []): Promise<string | undefined> {
-  const client = new pg.Client({ connectionString: urlOf(server.url, database) })
-  client.on('error', () => {})
-  await client.connect()
-  try {
-    const results = [await client.query<{ value: string }>(text, [...values])].flat() // one for each statement
-    return results.at(-1)?.rows[0]?.value
-  } finally {
-    await client.end()
-  }
+async function query(text: string, values: readonly string[] = []): Promise<string | undefined> {
+  const results = [await admin.query<{ value: string }>(text, [...values])].flat() // one for each statement
+  return results.at(-1)?.rows[0]?.value
 }
 
-/** Resets the database, which takes a tenth of the time of creating a new one. */
+/** Resets the database. Its tables are emptied, because creating them again takes as long as most rules. */
 async function clear(): Promise<void> {
   const gids = await query(
-    database,
     `select pg_terminate_backend(pid, 10000) from pg_stat_activity where datname = '${database}' and pid <> pg_backend_pid();
      select string_agg(gid, ' ') as value from pg_prepared_xacts`,
   )
-  for (const gid of gids?.split(' ') ?? []) await query(database, `rollback prepared '${gid}'`)
-  await query(
-    database,
-    `alter database ${database} reset all; drop schema if exists verdict cascade; drop table if exists entry;
-     create table entry (key text primary key, value text not null)`,
+  for (const gid of gids?.split(' ') ?? []) await query(`rollback prepared '${gid}'`)
+  const deletions = await query(
+    `select string_agg(format('delete from %I.%I', schemaname, tablename), ';') as value from pg_tables
+     where schemaname in ('public', 'verdict') and tablename <> 'version'`,
   )
+  await query(`alter database ${database} reset all; ${deletions}`)
 }
 
 /** Restarts the server as a standby and promotes it. Nothing is lost, and its timeline changes. */
 async function failOver(): Promise<void> {
-  const folder = await query('postgres', `select current_setting('data_directory') as value`)
-  await query('postgres', `copy (select) to '${folder}/standby.signal'`)
+  const folder = await query(`select current_setting('data_directory') as value`)
+  await query(`copy (select) to '${folder}/standby.signal'`)
   const restarted = server.restart()
-  const isStandby = () => query('postgres', 'select pg_is_in_recovery()::text as value')
+  const isStandby = () => query('select pg_is_in_recovery()::text as value')
   await vi.waitFor(async () => expect(await isStandby()).toBe('true'), { timeout: 60_000 })
-  await query('postgres', 'select pg_promote()')
+  await query('select pg_promote()')
   await restarted
 }
 
@@ -89,7 +84,7 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
       async otherRole() {
         roles += 1
         const role = `clerk_${roles}`
-        await query(database, `create role ${role} login in role pg_read_all_data, pg_write_all_data`)
+        await query(`create role ${role} login in role pg_read_all_data, pg_write_all_data`)
         return instance(url.replace('postgres@', `${role}@`))
       },
       // `for share` would count as a write.
@@ -119,7 +114,7 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
       },
       notify: async ({ sql }, text) => void (await sql.query(`select pg_notify('conformance', $1)`, [text])),
       notified: async () => notifications,
-      committed: (key) => query(database, 'select value from entry where key = $1', [key]),
+      committed: (key) => query('select value from entry where key = $1', [key]),
       async crash() {
         await server.kill()
         await server.restart()
@@ -129,13 +124,13 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
       losePrepareAnswer: () => wire.loseAnswerTo('prepare transaction'),
       loseCommitAnswer: () => wire.loseAnswerTo('commit'),
       async unfit() {
-        await query(database, `alter database ${database} set synchronous_commit = off`)
+        await query(`alter database ${database} set synchronous_commit = off`)
         return instance()
       },
       async setDefaultIsolation(level) {
         // With statistics of a small table, as after autovacuum, the planner prefers sequential scans, which lock the whole table for SERIALIZABLE.
-        await query(database, 'vacuum analyze verdict.call')
-        await query(database, `alter database ${database} set default_transaction_isolation = '${level}'`)
+        await query('vacuum analyze verdict.call')
+        await query(`alter database ${database} set default_transaction_isolation = '${level}'`)
       },
       async dispose() {
         await Promise.all(instances.map((resource) => resource.stop()))
@@ -152,8 +147,16 @@ export function describePostgres(through?: PgBouncerProgram): void {
   beforeAll(async () => {
     pgBouncer = through
     server = await startPostgres()
-    await query('postgres', `create database ${database}`)
+    await queryOnce(server, `create database ${database}`)
+    // Some rules change these defaults of the database, and the connection outlives a rule.
+    const options = '-c default_transaction_isolation=read\\ committed -c synchronous_commit=on'
+    admin = new pg.Pool({ connectionString: urlOf(server.url, database), max: 1, options })
+    admin.on('error', () => {}) // some rules kill the server
+    await query('create table entry (key text primary key, value text not null)')
   })
-  afterAll(() => server.stop())
+  afterAll(async () => {
+    await admin.end()
+    await server.stop()
+  })
   describeTested('postgres', harness, { describe, test })
 }
