@@ -3,7 +3,8 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { configDefaults, type TestProjectConfiguration, type ViteUserConfig } from 'vitest/config'
-import { roomForNewObjects, startOptions } from './infra/servers/process.ts'
+import { fastStart } from './infra/servers/fast-start.ts'
+import { startOptions } from './infra/servers/process.ts'
 import { OrderOfFiles } from './infra/test-runner/order-of-files.ts'
 import { needsTransform, quickTests, testsInMemory } from './infra/test-runner/quick-tests.ts'
 
@@ -65,7 +66,7 @@ function part(
       exclude: [...configDefaults.exclude, installed, ...exclude, ...(isTransformed ? [] : transformed)],
       maxWorkers,
       isolate,
-      execArgv: [roomForNewObjects],
+      execArgv: [...fastStart],
       // At a low priority a test takes several times as long on a busy machine.
       ...(simulated && { setupFiles: ['./infra/test-runner/low-priority.ts'], testTimeout: 3 * testTimeout }),
       ...(startsProcesses.includes(name) && { globalSetup: './infra/test-runner/bundled-packages.ts' }),

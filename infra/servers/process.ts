@@ -4,15 +4,13 @@ import { Socket } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
+import { fastStart } from './fast-start.ts'
 
 const readyTimeoutMs = 60_000 // a server that initialises its disk on a busy two-core machine was seen to need 10 s
 const rememberedLines = 20 // enough of a log to see why a server did not start
 
 /** Where Node keeps the sources that it has compiled: with them a process starts in half the time. */
 export const compiledSources = join(import.meta.dirname, '..', '..', '.tools', 'compiled')
-
-/** An option of Node: with room for 16 MB of new objects from the start, a process collects garbage less often while it loads its modules. */
-export const roomForNewObjects = '--min-semi-space-size=16'
 
 /** The variable with the module that leads a process's imports of packages to their bundle. `bundled-packages.ts` sets it for the tests that start many. */
 export const bundledPackages = 'BUNDLED_PACKAGES'
@@ -21,7 +19,7 @@ const bundle = process.env[bundledPackages]
 
 /** Options of Node for processes that run the sources and live for seconds. */
 export const startOptions: readonly string[] = [
-  roomForNewObjects,
+  ...fastStart,
   '--conditions=@verdict/source',
   ...(bundle === undefined ? [] : [`--import=${bundle}`]),
 ]

@@ -3,6 +3,7 @@ import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { fastStart } from '../../infra/servers/fast-start.ts'
 import { compiledSources } from '../../infra/servers/process.ts'
 import { needsTransform } from '../../infra/test-runner/quick-tests.ts'
 import { type Catcher, type Mutant, takeOut } from './mutant.ts'
@@ -21,7 +22,7 @@ const configs = {
     test: {
       ...timeouts,
       experimental: { viteModuleRunner: false, nodeLoader: false },
-      execArgv: ['--conditions=@verdict/source', '--import=./infra/test-runner/quiet-imports.ts'],
+      execArgv: [...fastStart, '--conditions=@verdict/source', '--import=./infra/test-runner/quiet-imports.ts'],
     },
   },
   transformed: {
@@ -132,7 +133,7 @@ export class MutantRunner implements AsyncDisposable {
   #node(args: readonly string[], timeout: number | undefined): Promise<Run> {
     return new Promise((resolve, reject) => {
       const env = { NODE_COMPILE_CACHE: compiledSources, ...process.env }
-      const child = spawn(process.execPath, args, { cwd: this.#folder, env, timeout })
+      const child = spawn(process.execPath, [...fastStart, ...args], { cwd: this.#folder, env, timeout })
       const chunks: Buffer[] = []
       for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => chunks.push(chunk))
       child.once('error', reject)
