@@ -4,7 +4,7 @@ import {
   checkRoomForWrite,
   describeDiskError,
   reasonOfCommit,
-  settleLmdbFile,
+  syncLmdbFile,
   systemClock,
   timers,
 } from '@verdict/runtime'
@@ -135,7 +135,7 @@ export class Environment {
    */
   async makeDurable(): Promise<void> {
     if (this.#isDurable) return
-    await settleLmdbFile(this.#path)
+    await syncLmdbFile(this.#path)
     this.#isDurable = true
   }
 

@@ -40,7 +40,7 @@ import { Journal, type LmdbClock } from './journal.ts'
 import { checkText } from './key.ts'
 import { defaultCapacity, maxListed } from './limits.ts'
 import { LockDeadlockError, LockTable, LockTimeoutError } from './locks.ts'
-import { Schedules } from './outbox/schedules.ts'
+import { LmdbScheduleStore } from './outbox/schedules.ts'
 import { checkAlone, type StoreOwnership, takeStore } from './store-ownership.ts'
 import { type LmdbEntry, type LmdbListOptions, Transaction } from './transaction.ts'
 
@@ -130,7 +130,7 @@ class Lmdb implements LmdbResource {
     const ownership = takeStore(this.#path)
     let environment: Environment | undefined
     let lineage: string
-    let schedules: Schedules
+    let schedules: LmdbScheduleStore
     try {
       environment = new Environment(this.#path)
       checkAlone(this.#path, environment)
@@ -140,7 +140,7 @@ class Lmdb implements LmdbResource {
       const locks = new LockTable<Transaction>(this.#clock)
       const journal = new Journal(environment, locks, this.#clock)
       await journal.lowerFormat()
-      schedules = new Schedules(environment, journal.calls, () => this.#clock.wallMs())
+      schedules = new LmdbScheduleStore(environment, journal.calls, () => this.#clock.wallMs())
       this.#opened = { ownership, environment, locks, journal }
     } catch (error) {
       await environment?.close()

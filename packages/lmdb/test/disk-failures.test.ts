@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { settleLmdbFile } from '@verdict/runtime'
+import { syncLmdbFile } from '@verdict/runtime'
 import { open, type RootDatabase } from 'lmdb'
 import { afterEach, expect, test, vi } from 'vitest'
 import { Environment } from '../src/environment.ts'
@@ -17,7 +17,7 @@ vi.mock('lmdb', async (load) => {
 
 vi.mock('@verdict/runtime', async (load) => {
   const runtime = await load<typeof import('@verdict/runtime')>()
-  return { ...runtime, settleLmdbFile: vi.fn(runtime.settleLmdbFile) }
+  return { ...runtime, syncLmdbFile: vi.fn(runtime.syncLmdbFile) }
 })
 
 afterEach(() => vi.restoreAllMocks())
@@ -109,14 +109,14 @@ test('after a failed meta page nothing is written until the present state is dur
   const resource = await testStore.start()
   const branch = await openWith(resource, 'a')
   failAtTheMetaPage(true)
-  vi.mocked(settleLmdbFile).mockClear().mockRejectedValueOnce(new Error('Input/output error'))
+  vi.mocked(syncLmdbFile).mockClear().mockRejectedValueOnce(new Error('Input/output error'))
   const vote = branch.prepare(makeNote())
-  await vi.waitFor(() => expect(settleLmdbFile).toHaveBeenCalledOnce(), 5_000)
+  await vi.waitFor(() => expect(syncLmdbFile).toHaveBeenCalledOnce(), 5_000)
   const written = vi.spyOn(lastOpened(), 'batch')
   await vi.waitFor(() => expect(resource.open({ lockTimeoutMs: 30 })).rejects.toThrow('Input/output error'))
   expect(written).not.toHaveBeenCalled()
   expect(await vote).toEqual({ kind: 'prepared' })
-  expect(settleLmdbFile).toHaveBeenCalledTimes(2)
+  expect(syncLmdbFile).toHaveBeenCalledTimes(2)
 })
 
 test('the error of a store that cannot be reopened is the same short text at each attempt', async () => {

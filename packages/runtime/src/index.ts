@@ -10,7 +10,7 @@ export { describeDiskError, flushNames, freeBytes } from './disk.ts'
 export { envOf, envText } from './env-text.ts'
 export { FairQueue } from './fair-queue.ts'
 export { FairQuota } from './fair-quota.ts'
-export { checkLmdbFiles, checkRoomForWrite, DamagedFileError, reasonOfCommit, settleLmdbFile } from './lmdb-files.ts'
+export { checkLmdbFiles, checkRoomForWrite, DamagedFileError, reasonOfCommit, syncLmdbFile } from './lmdb-files.ts'
 export {
   howToNameServer,
   type NatsAccess,

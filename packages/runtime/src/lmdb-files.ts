@@ -65,7 +65,7 @@ function fullDisk(): Error {
  * system shows the old one, which LMDB has restored. The next write would then overwrite pages of a state that returns after a power cut.
  * Call this as the only owner of the store, before reporting or writing anything.
  */
-export async function settleLmdbFile(folder: string): Promise<void> {
+export async function syncLmdbFile(folder: string): Promise<void> {
   const file = await open(join(folder, 'data.mdb'), 'r+')
   try {
     const metaPages = Buffer.alloc(2 * (readMeta(file.fd, 0)?.pageSize ?? 0))

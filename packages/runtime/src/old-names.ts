@@ -15,6 +15,7 @@ export {
   /** @deprecated */ matchesSubject,
   /** @deprecated */ whyUnread,
 } from './internal.ts'
+export { /** @deprecated Use `syncLmdbFile`. */ syncLmdbFile as settleLmdbFile } from './lmdb-files.ts'
 export { /** @deprecated Use `noopBus`. */ noopBus as silentBus } from './noop-bus.ts'
 export {
   /** @deprecated Use `defaultsFor`. */ defaultsFor as surroundingsOf,

@@ -12,7 +12,7 @@ import type { FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { settleLmdbFile } from '../src/lmdb-files.ts'
+import { syncLmdbFile } from '../src/lmdb-files.ts'
 
 const flushed = vi.hoisted((): string[] => [])
 vi.mock('node:fs/promises', async (original) => {
@@ -45,7 +45,7 @@ test('both meta pages are written unchanged, and nothing after them', async () =
   truncateSync(file, 10_000_000)
   utimesSync(file, 1, 1)
   const { blocks } = statSync(file)
-  await settleLmdbFile(folder)
+  await syncLmdbFile(folder)
   expect(readFileSync(file).subarray(0, 8192)).toEqual(pages)
   expect(statSync(file).mtimeMs).toBeGreaterThan(1_000)
   expect(statSync(file)).toMatchObject({ size: 10_000_000, blocks })
@@ -53,7 +53,7 @@ test('both meta pages are written unchanged, and nothing after them', async () =
 
 test('the names on the path to a store are flushed, because its folder may have been moved', async () => {
   writeFileSync(join(folder, 'data.mdb'), Buffer.alloc(8192))
-  await settleLmdbFile(folder)
+  await syncLmdbFile(folder)
   const path = realpathSync(folder)
   expect(flushed).toEqual(expect.arrayContaining([path, dirname(path)]))
 })

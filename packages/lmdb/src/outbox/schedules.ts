@@ -5,7 +5,7 @@ import type { Change, Environment } from '../environment.ts'
 import type { DeferredCalls } from './jobs.ts'
 
 /** The schedules of a store. One process owns the store, so a schedule whose rows are being written is marked in memory. */
-export class Schedules implements ScheduleStore {
+export class LmdbScheduleStore implements ScheduleStore {
   readonly acceptsAnyName = true
   readonly #environment: Environment
   readonly #calls: DeferredCalls

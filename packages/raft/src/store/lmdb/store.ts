@@ -1,5 +1,5 @@
 import { mkdirSync } from 'node:fs'
-import { settleLmdbFile, systemClock } from '@verdict/runtime'
+import { syncLmdbFile, systemClock } from '@verdict/runtime'
 import { EngineLogStore, putFirstRecords } from '../engine-log-store.ts'
 import {
   checkIdentity,
@@ -90,7 +90,7 @@ export async function openLmdbStore(options: LmdbStoreOptions): Promise<LogStore
   const engine = new LmdbEngine(path, openOwned(path), maxMapBytes)
   try {
     removeBeside(path, snapshotPrefix) // left by a process that was killed; opening may need their space
-    const redoLog = await settleLmdbFile(path)
+    const redoLog = await syncLmdbFile(path)
       .then(() => RedoLog.read(path))
       .catch((cause: unknown) => {
         throw cannotOpen(path, cause)
