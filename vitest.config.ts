@@ -108,7 +108,7 @@ const config: ViteUserConfig = {
   ssr: { resolve: { conditions: ['@verdict/source'] } },
   test: {
     globalSetup: './infra/test-runner/setup.ts',
-    setupFiles: './infra/test-runner/test-defaults.ts',
+    setupFiles: ['./infra/test-runner/seeded-properties.ts', './infra/test-runner/wait-timeout.ts'],
     reporters: [
       'default',
       './infra/test-runner/file-times.ts',

@@ -14,20 +14,20 @@ const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs')
 /** A mutant that loops forever counts as caught after this time. It is well above the slowest catcher on a busy machine. */
 const mutantTimeoutMs = 180_000
 
-const timeouts = { testTimeout: 60_000, hookTimeout: 60_000 }
+const common = { testTimeout: 60_000, hookTimeout: 60_000, setupFiles: './infra/test-runner/seeded-properties.ts' }
 
 /** As in `npm test`, Node runs the sources itself unless a test needs Vite's transformations. */
 const configs = {
   native: {
     test: {
-      ...timeouts,
+      ...common,
       experimental: { viteModuleRunner: false, nodeLoader: false },
       execArgv: [...fastStart, '--conditions=@verdict/source', '--import=./infra/test-runner/quiet-imports.ts'],
     },
   },
   transformed: {
     ssr: { resolve: { conditions: ['@verdict/source'] } },
-    test: { ...timeouts, experimental: { fsModuleCache: true } },
+    test: { ...common, experimental: { fsModuleCache: true } },
   },
 }
 

@@ -17,7 +17,9 @@ const [share = 1, shares = 1] = values.share.split('/').map(Number)
 const chosen = lists[first]
 const words = chosen === undefined && first !== '' ? [first, ...others] : others
 const mutants = (chosen === undefined ? Object.values(lists) : [chosen])
-  .flatMap((list) => (values.sample === undefined ? list : sampleOf(list, Number(values.sample))))
+  .flatMap((list) =>
+    values.sample === undefined ? list : sampleOf(list, Number(values.sample)).map(withQuickCatchers),
+  )
   .filter(({ fault, package: home }) => words.every((word) => `${home} ${fault}`.includes(word)))
   .filter((_, index) => index % shares === share - 1)
 const startedMs = performance.now()
@@ -26,6 +28,12 @@ for (const problem of problems) console.log(`\n${problem}`)
 const seconds = Math.round((performance.now() - startedMs) / 1_000)
 console.log(`\n${mutants.length} mutants, ${problems.length} problems, ${seconds} s`)
 process.exitCode = problems.length === 0 && mutants.length > 0 ? 0 : 1
+
+/** A simulator may need minutes to find a mutant, so a sample leaves it out if a test catches the mutant too. */
+function withQuickCatchers(mutant: Mutant): Mutant {
+  const quick = mutant.caughtBy.filter(({ kind }) => kind !== 'histories')
+  return quick.length === 0 ? mutant : { ...mutant, caughtBy: quick }
+}
 
 async function run(): Promise<readonly string[]> {
   // A test that fails without a mutant would catch every mutant. The histories and the searches are not checked, because `npm test` runs them.

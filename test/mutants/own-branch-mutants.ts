@@ -86,7 +86,7 @@ export const ownBranchMutants: readonly Mutant[] = [
     package: 'protocol',
     code: 'transactionScope.run(scope, () => outsideOperations(work))',
     replacement: 'transactionScope.run(scope, work)',
-    caughtBy: caught('a transaction that an operation left behind which was refused is one of its own'),
+    caughtBy: caught('a transaction that an operation leaves running is independent if the operation was refused'),
   },
   {
     fault: 'a function that ignores that its database cannot take part commits the rest',

@@ -61,7 +61,7 @@ export const valueMutants: readonly Mutant[] = [
     package: 'protocol',
     code: `if (typeof pipe === 'function' && typeof on === 'function')`,
     replacement: 'if (pipe === null && on === null)',
-    caughtBy: [test('protocol/value-codec', 'a stream is refused by its place, without its value')],
+    caughtBy: [test('protocol/value-codec', 'a stream is refused with its path, and without its value')],
   },
   {
     fault: 'an entity that refers to itself is named by a path of many levels',
@@ -69,7 +69,7 @@ export const valueMutants: readonly Mutant[] = [
     code: 'if (this.#around.includes(value))',
     replacement: 'if (this.#around.length < 0)',
     caughtBy: [
-      test('protocol/value-codec', 'an entity that refers to itself is refused by its place, without its value'),
+      test('protocol/value-codec', 'an entity that refers to itself is refused with its path, and without its value'),
     ],
   },
   {

@@ -131,6 +131,10 @@ describe('each branch finds the state of a new connection of its pool, whatever 
         await branch.session.sql.query(statements[next] ?? '').catch(() => undefined)
         await endings[(next + offset) % endings.length]?.(branch, resource)
       }
+      // The last statements need a following branch too.
+      const last = await resource.open({ lockTimeoutMs: 300 })
+      expect(await found(last.session.db)).toEqual(expected)
+      await last.rollback()
     }
     try {
       await Promise.all(['anna', 'ben'].map((tenant) => tenants.run(tenant, work)))

@@ -95,7 +95,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     code: "= ['alreadyMember', 'alreadyVoter', 'notMember']",
     replacement: "= ['alreadyMember', 'alreadyVoter', 'notMember', 'changeUnderWay']",
     caughtBy: [
-      test('coordinator/members', 'is not reported as done before %s of %s is committed'),
+      test('coordinator/members', 'is not reported as done before remove of r9 is committed'),
       histories('operators who change the members of the group'),
     ],
   },
@@ -194,7 +194,9 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'if (applied !== record.outcome) this.#contradicted(',
     replacement: 'if (applied === undefined) this.#contradicted(',
-    caughtBy: [test('coordinator/acknowledgements', 'what is committed, and acknowledged as aborted')],
+    caughtBy: [
+      test('coordinator/acknowledgements', 'an outcome that is committed and acknowledged as aborted is a hazard'),
+    ],
   },
   {
     rule: 'R8',

@@ -77,7 +77,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'if (branch.running || listed.calls !== branch.started || listed.calls !== branch.calls.length)',
     replacement: 'if (branch.running || listed.calls > branch.started)',
-    caughtBy: [test('participant/branch', 'a list with 1 calls refuses a branch that executed 2, and it is gone')],
+    caughtBy: [test('participant/branch', 'a list with 1 calls is refused and ends a branch that executed 2')],
   },
   {
     rule: 'R5',
@@ -157,7 +157,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'time',
-        'R5, R7: who waits for a lock of a transaction whose instance dies before the commit has it before he gives up',
+        'R5, R7: a transaction that waits for a lock of one whose instance dies before the commit gets the lock before it times out',
       ),
     ],
   },
@@ -170,7 +170,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'time',
-        'R5, R7: who waits for a lock of a transaction whose instance dies between two calls has it before he gives up',
+        'R5, R7: a transaction that waits for a lock of one whose instance dies between two calls gets the lock before it times out',
       ),
     ],
   },
@@ -228,7 +228,9 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: '(again || waitedForItself(branch.id, reason))',
     replacement: 'again',
-    caughtBy: [attack('copies', 'one may wake while another one is at work, and wait for its lock in vain (seed 3)')],
+    caughtBy: [
+      attack('copies', 'one may resume while another one runs the operation, and wait for its lock in vain (seed 3)'),
+    ],
   },
   {
     rule: 'R8',
@@ -236,7 +238,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'others[nth % (others.length + 1)]',
     replacement: 'others[others.length]',
-    caughtBy: [attack('copies', 'where that one stands still (seed 4)')],
+    caughtBy: [attack('copies', 'another instance soon commits the branch (seed 4)')],
   },
   {
     rule: 'R9',

@@ -226,7 +226,7 @@ export const decisionMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: '|| digestOf(held.id, held.list) !== held.digest) return undefined',
     replacement: ') return undefined',
-    caughtBy: [test('coordinator/inquiry', 'not when its digest binds another list')],
+    caughtBy: [test('coordinator/inquiry', 'is not trusted when its digest binds another list')],
   },
   {
     rule: 'R6',

@@ -90,7 +90,10 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     code: 'if (this.#failure !== undefined) throw this.#failure.error',
     replacement: '',
     caughtBy: [
-      test('testing/deferred-calls', 'if an operation defers one to a wrong name, though it ignores the error'),
+      test(
+        'testing/deferred-calls',
+        'if an operation defers a call wrongly (to a wrong name), although it ignores the error',
+      ),
     ],
   },
   {

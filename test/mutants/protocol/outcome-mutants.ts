@@ -153,7 +153,7 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: '|| event.applied !== record.outcome) return []',
     replacement: ') return []',
-    caughtBy: [test('coordinator/delivery', 'of the other outcome count nothing')],
+    caughtBy: [test('coordinator/delivery', 'of the other outcome are ignored')],
   },
   {
     rule: 'R10',

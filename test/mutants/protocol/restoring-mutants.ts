@@ -83,7 +83,11 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'this.#quietMs(held) < this.#context.settings.evidenceMs',
     replacement: 'false',
-    caughtBy: [restoreTest('lets an operator commit what stays, once who has committed had time to say so')],
+    caughtBy: [
+      restoreTest(
+        'lets an operator commit a remaining transaction, once the participants have had time to report a commit',
+      ),
+    ],
   },
   {
     rule: 'R13',
@@ -118,7 +122,7 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     replacement: '',
     caughtBy: [
       restoreTest(
-        'does not send again what was aborted before the backup, and has it for a participant that returns after any time',
+        'does not resend a transaction that was aborted before the backup, and retains it for a participant that returns after any time',
       ),
     ],
   },

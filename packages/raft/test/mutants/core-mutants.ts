@@ -223,7 +223,7 @@ export const coreMutants: readonly Mutant[] = [
     package: 'raft',
     code: '(votedFor === undefined || votedFor === from) && isUp',
     replacement: 'isUp',
-    caughtBy: [test('raft/core', 'a learner votes all the same, because its own membership may be old'), histories],
+    caughtBy: [test('raft/core', 'a learner still votes, because its own membership may be old'), histories],
   },
   {
     fault: 'commitment of earlier terms by counting (figure 8)',
