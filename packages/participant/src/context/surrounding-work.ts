@@ -40,7 +40,7 @@ export function surroundingWork(): SurroundingWork | undefined {
       operation,
       resource: operation.target?.resource,
       refuse(message) {
-        operation.failForWrongSession(message)
+        operation.stray(message)
         surviveRejectionsOf(operation)
       },
     }
