@@ -21,9 +21,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   services: serviceMutants,
   sessions: sessionMutants,
   functions: ownBranchMutants,
-  tables: lostTableMutants,
-  'outbox-table': outboxTableMutants,
-  mysql: mysqlOutboxMutants,
+  tables: [...lostTableMutants, ...outboxTableMutants, ...mysqlOutboxMutants],
 }
 
 /** A sample has one mutant for each so many of a list, and at least one. */

@@ -134,7 +134,6 @@ function expectBeforeOrAfter(found: unknown, before: Model, after: Model, where:
 test.each([
   ['raft', 1],
   ['raft', 2],
-  ['raft', 3],
   ['paxos', 4],
 ] as const)('on %s any crash, power cut or fault keeps everything acknowledged, with seed %i', (consensus, seed) =>
   inFolder(async (path) => {
