@@ -29,8 +29,8 @@ const transformed = globSync(['{packages,services}/*/test/**/*.test.ts', 'test/p
   cwd: import.meta.dirname,
 }).filter(needsTransform)
 
-/** More than there are processors, because tests with servers spend about half of their time waiting. */
-const maxWorkers = availableParallelism() * 2 + 1
+/** More than there are processors, because tests with servers spend about a third of their time waiting. */
+const maxWorkers = Math.ceil(availableParallelism() * 1.5) + 1
 
 /** Node runs the sources itself, which takes half as long in a process that is used once. Only mocks need Vite, or a parser of vitest's, for that. */
 const native = {

@@ -1,9 +1,12 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-/** Files that compute for about a minute each, and wait for nothing. */
-const computing = /(?:simulation\/histories|protocol\/(?:interactive|overlapping))\.test\.ts$/
-/** So many other files are started between two of those: about as many as end while one of them runs. */
-const between = 6
+/** Files that compute for 10 to 60 seconds each, and wait for nothing. */
+const computing =
+  /(?:simulation\/histories|protocol\/(?:interactive|overlapping)|search\/search|attacks\/(?:crashes|trouble)|test\/floods)\.test\.ts$/
+/** Parts whose tests mostly wait for servers or timeouts. */
+const waiting = ['conformance', 'released']
+/** One computing file is started for each so many files of those parts. */
+const between = 4
 
 /**
  * The order in which the files of `npm test` are started. Vitest's own runs one part after the other. Here the longest of the files that only compute
@@ -14,7 +17,8 @@ export class OrderOfFiles extends BaseSequencer {
     const sorted = await super.sort(files)
     const long = sorted.filter(({ moduleId }) => computing.test(moduleId))
     const others = sorted.filter((file) => !long.includes(file))
-    const mixed = others.flatMap((file, nth) => (nth % between === 0 ? [...long.splice(-1), file] : [file]))
+    const slots = others.filter(({ project }) => waiting.includes(project.name)).filter((_, nth) => nth % between === 0)
+    const mixed = others.flatMap((file) => (slots.includes(file) ? [...long.splice(-1), file] : [file]))
     return [...mixed, ...long]
   }
 }
