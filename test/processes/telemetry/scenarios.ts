@@ -283,7 +283,8 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     settings: { hasRealTimeClient: true, raft: { maxReadsWaiting: 1 } },
     happen: async ({ bus, client }) => {
       bus.double('look')
-      await client.look(client.newId())
+      // The second copy is refused only while the leadership check of the first is waiting.
+      for (let look = 0; look < 5; look += 1) await client.look(client.newId())
       bus.lose({ type: 'look' })
       await failed(client.look(client.newId(), { budgetMs: 300 }))
     },
