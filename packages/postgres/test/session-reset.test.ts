@@ -122,12 +122,14 @@ describe('each branch finds the state of a new connection of its pool, whatever 
     await resource.start({ participant: payments })
     const [order = []] = fc.sample(fc.shuffledSubarray([...statements.keys()], { minLength: statements.length }), 1)
     const found = async (pool: pg.Pool): Promise<unknown[]> => (await pool.query(look)).rows
+    const sessions = new Set<unknown>()
     const work = async (): Promise<void> => {
       const expected = await found(pool)
       for (let next = order.pop(); next !== undefined; next = order.pop()) {
         const branch = await resource.open({ lockTimeoutMs: 300 })
         expect(await found(branch.session.db)).toEqual(expected)
-        await branch.session.sql.query('insert into visit values (pg_backend_pid())')
+        const { rows } = await branch.session.sql.query('insert into visit values (pg_backend_pid()) returning pid')
+        sessions.add(rows[0]?.['pid'])
         await branch.session.sql.query(statements[next] ?? '').catch(() => undefined)
         await endings[(next + offset) % endings.length]?.(branch, resource)
       }
@@ -138,6 +140,8 @@ describe('each branch finds the state of a new connection of its pool, whatever 
     }
     try {
       await Promise.all(['anna', 'ben'].map((tenant) => tenants.run(tenant, work)))
+      // A new session for each branch would pass the comparison without any reset.
+      expect(sessions.size).toBeLessThan(0.75 * statements.length)
     } finally {
       await resource.stop()
       await pool.end()
