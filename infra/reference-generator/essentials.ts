@@ -10,6 +10,7 @@ export const essentialNames: Readonly<Record<string, readonly string[]>> = {
   postgres: ['postgres'],
   mysql: ['mysql'],
   lmdb: ['lmdb'],
+  http: ['joinHttp'],
   nestjs: ['VerdictModule', 'InjectVerdict'],
   testing: ['startInProcess', 'crashTest'],
   telemetry: ['startTelemetry'],

@@ -8,7 +8,19 @@ import { essentialNames, essentialOptions } from './essentials.ts'
 import { cell, code, link, table } from './markdown.ts'
 
 /** The packages whose types are explained. */
-const packages = ['client', 'participant', 'postgres', 'mysql', 'lmdb', 'nestjs', 'testing', 'telemetry', 'raft', 'cli']
+const packages = [
+  'client',
+  'participant',
+  'postgres',
+  'mysql',
+  'lmdb',
+  'http',
+  'nestjs',
+  'testing',
+  'telemetry',
+  'raft',
+  'cli',
+]
 
 const entries = fileURLToPath(new URL('../../packages/entries/src', import.meta.url))
 

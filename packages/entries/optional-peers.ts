@@ -22,6 +22,7 @@ const nest: Supported = { user: 'verdict/nestjs', from: '10.4.0', below: '13.0.0
 export const optionalPeers: Readonly<Record<string, Supported>> = {
   pg: { user: 'verdict/postgres', from: '8.11.0', below: '9.0.0' },
   mysql2: { user: 'verdict/mysql', from: '3.11.0', below: '4.0.0' },
+  undici: { user: 'verdict/http', from: '6.19.0', below: '9.0.0' },
   '@nestjs/common': nest,
   '@nestjs/core': nest,
   rxjs: { user: 'verdict/nestjs', from: '7.2.0', below: '8.0.0' },

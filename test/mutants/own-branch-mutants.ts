@@ -45,8 +45,8 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a query that is not awaited is left out of the commit',
     package: 'client',
-    code: 'if (hasAmbientDatabase()) await new Promise(',
-    replacement: 'if (hasAmbientDatabase()) void new Promise(',
+    code: 'if (hasAmbientDatabase() || joinedHttp.isActive) await new Promise(',
+    replacement: 'if (hasAmbientDatabase() || joinedHttp.isActive) void new Promise(',
     caughtBy: caught(
       'is not left out of a commit, even if a library requests its connection only after several promises',
     ),

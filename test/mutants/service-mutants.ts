@@ -221,7 +221,7 @@ export const serviceMutants: readonly Mutant[] = [
   },
   {
     fault: 'an operation that forgets an await in forEach ends the process',
-    package: 'participant',
+    package: 'protocol',
     code: 'ended.add(operation)',
     replacement: 'ended.delete(operation)',
     caughtBy: [

@@ -14,6 +14,7 @@ const mayKnow: Readonly<Record<string, readonly string[]>> = {
   postgres: ['participant', 'protocol', 'runtime', 'sql'],
   mysql: ['participant', 'protocol', 'runtime', 'sql'],
   lmdb: ['participant', 'protocol', 'runtime'],
+  http: ['protocol'],
   nestjs: ['client', 'participant'],
   telemetry: [],
   testing: ['client', 'coordinator', 'lmdb', 'participant', 'postgres', 'protocol', 'raft', 'runtime'],

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import {
   cutReason,
   deferOperation,
@@ -9,20 +10,21 @@ import {
   type Operation,
   outsideOperations,
   type ParticipantName,
+  type Payload,
   participantName,
   type Reason,
   reasonCodes,
   type TransactionId,
   withHandledRejection,
 } from '@verdict/protocol'
-import { currentContext } from '@verdict/protocol/internal'
+import { calledInSavepoint, currentContext, type RelayResult, type SendCall } from '@verdict/protocol/internal'
 import { OwnBranches } from './context/own-branches.ts'
 import { type CallOutcome, otherRun } from './core/answer.ts'
 import { type BranchReport, beginCall, noteAnswer, type Opening, setRollbackOnly } from './core/enlisted-branches.ts'
 import { ClientError } from './core/errors.ts'
 import { budgetOf } from './core/options.ts'
-import { callInBranch, callOperation } from './requests/call.ts'
-import type { TransactionState } from './transaction-state.ts'
+import { callInBranch, callOperation, type Invocation } from './requests/call.ts'
+import { reasonOf, type TransactionState } from './transaction-state.ts'
 
 /** A call of an operation. */
 export interface QueuedCall {
@@ -35,9 +37,13 @@ export interface QueuedCall {
   readonly here?: InstanceId
   /** For a call that holds a branch open: resolves when the operation has begun. */
   readonly begun?: Promise<unknown>
+  /** In a relayed call, the participant whose operation has asked for it. */
+  readonly caller?: ParticipantName | undefined
+  /** Set if the result is passed on: then the value is not decoded, and this function gets the HTTP response of a refusal. */
+  readonly onResponse?: (response: Payload | undefined) => void
 }
 
-/** Code in `tx.local` of one participant that waits for a call to another. */
+/** An operation of one participant, or code in its `tx.local`, that waits for a call to another. */
 interface WaitEdge {
   readonly waiter: ParticipantName
   readonly target: ParticipantName
@@ -71,8 +77,31 @@ export class CallQueue {
   call(call: QueuedCall): Promise<unknown> {
     // A call that runs in the caller's own branch is rolled back with a savepoint of that branch.
     if (this.own.at(call.participant) === undefined) this.#state.callbacks.noteCall()
+    return this.#callInTurn(call)
+  }
+
+  /**
+   * Makes a call whose result is passed on without being decoded: an HTTP request, or a relayed call. It is an ordinary call otherwise, so its failure
+   * aborts the transaction whatever the receiver of the result does (rule C4). Never rejects.
+   */
+  async sendEncoded(participant: ParticipantName, encoded: Operation, caller?: ParticipantName): Promise<RelayResult> {
+    let response: Payload | undefined
+    const onResponse = (bytes: Payload | undefined): void => {
+      response = bytes
+    }
+    try {
+      const value = await this.#callInTurn({ participant, name: encoded.name, encoded, caller, onResponse })
+      return { kind: 'value', value: value as Payload }
+    } catch (error) {
+      const reason = cutReason(this.#state.branches.rollbackReason ?? reasonOf(error))
+      return { kind: 'refused', reason, ...(response && { response }) }
+    }
+  }
+
+  #callInTurn(call: QueuedCall): Promise<unknown> {
     const scope = currentContext().operation
-    const waiter = scope?.localTo === this.#state.plan.id ? participantName(scope.participant) : undefined
+    const local = scope?.localTo === this.#state.plan.id ? participantName(scope.participant) : undefined
+    const waiter = call.caller ?? local
     return this.enqueue(call.participant, (previous) => this.#callAfter(previous, call, waiter))
   }
 
@@ -139,7 +168,7 @@ export class CallQueue {
     return withHandledRejection(call.promise)
   }
 
-  /** @param waiter the participant whose `tx.local` callback makes the call, if any */
+  /** @param waiter the participant whose operation or `tx.local` callback makes the call, if any */
   async #callAfter(
     previous: Promise<unknown> | undefined,
     call: QueuedCall,
@@ -148,7 +177,7 @@ export class CallQueue {
     const edge = waiter && { waiter, target: call.participant }
     try {
       const operation = call.encoded ?? plannedOperation(call.participant, call.name, call.input, this.#state.plan.id)
-      if (edge !== undefined) this.#addWait(edge)
+      if (edge !== undefined) this.#addWait(edge, call.caller !== undefined)
       await previous
       this.#state.checkNotAborted()
       return await outsideOperations(() => this.#callNow(call, operation))
@@ -160,8 +189,8 @@ export class CallQueue {
     }
   }
 
-  /** @throws ClientError `bad-option` if the edge would close a cycle, in which no call could ever run */
-  #addWait(edge: WaitEdge): void {
+  /** @throws TransactionAborted or ClientError `bad-option` if the edge would close a cycle, in which no call could ever run (rule C5) */
+  #addWait(edge: WaitEdge, isRelayed: boolean): void {
     const leadsToWaiter = (from: ParticipantName, visited: readonly ParticipantName[] = []): boolean =>
       from === edge.waiter ||
       [...this.#waits].some(
@@ -169,6 +198,10 @@ export class CallQueue {
           waiter === from && !visited.includes(target) && leadsToWaiter(target, [...visited, from]),
       )
     if (leadsToWaiter(edge.target)) {
+      if (isRelayed) {
+        setRollbackOnly(this.#state.branches, cycle(edge))
+        this.#state.checkNotAborted()
+      }
       throw new ClientError(
         'bad-option',
         `${edge.target} was called inside the tx.local callback of ${edge.waiter}, but the call would wait for that callback to finish. Use the context that the callback receives, or make the call after tx.local returns.`,
@@ -181,11 +214,14 @@ export class CallQueue {
     const state = this.#state
     const { participant } = call
     const own = this.own.at(participant)
+    const relay = own === undefined ? this.#relayFor(participant) : this.#relayInOwnBranch(participant)
+    const origin = { caller: call.caller, metadata: state.plan.metadata, relay }
+    const decodes = call.onResponse === undefined
     const result =
       own === undefined
-        ? await this.#send(call, operation)
+        ? await this.#send(call, { operation, origin, decodes })
         : await Promise.race([
-            callInBranch(state.context, state.plan.id, participant, own, operation),
+            callInBranch(state.context, state.plan.id, participant, own, { operation, origin, decodes }),
             state.interrupted.promise,
           ])
     switch (result.kind) {
@@ -197,12 +233,33 @@ export class CallQueue {
         break
       case 'failed':
         setRollbackOnly(state.branches, result.reason)
+        call.onResponse?.(result.response)
     }
     const reason = state.branches.rollbackReason ?? otherRun
     throw state.abortError(state.phase !== 'running' && operation.name !== deferOperation ? unawaited(reason) : reason)
   }
 
-  async #send({ participant, here, begun }: QueuedCall, operation: Operation): Promise<CallOutcome> {
+  /** Returns the function that makes the calls of a participant's operation. */
+  #relayFor(caller: ParticipantName): SendCall {
+    return (called, operation) => this.sendEncoded(called, operation, caller)
+  }
+
+  /** An operation in the caller's own branch is undone with a savepoint of the callback, but the calls that it makes are not. */
+  #relayInOwnBranch(caller: ParticipantName): SendCall {
+    const state = this.#state
+    const inCallback = AsyncLocalStorage.snapshot()
+    return (called, operation) => {
+      inCallback(() =>
+        state.callbacks.noteCall(() => {
+          state.forbiddenCommit ??= calledInSavepoint(`the call of ${called}.${operation.name}`)
+        }),
+      )
+      return this.sendEncoded(called, operation, caller)
+    }
+  }
+
+  async #send({ participant, here, begun }: QueuedCall, invocation: Invocation): Promise<CallOutcome> {
+    const { operation } = invocation
     const { context, plan, nonce, branches, requests } = this.#state
     // The callback may use this database directly later, which it can do only if the branch is in this process.
     const own = branches.byParticipant.has(participant) ? undefined : context.ambientInstance(participant)
@@ -224,12 +281,13 @@ export class CallQueue {
       nonce,
       branch,
       n,
-      operation,
+      ...invocation,
       begunAtMs: plan.begunAtMs,
       endsAtMs: plan.endsAtMs,
       signal: requests.signal,
       costs: plan.costs,
       onOpening,
+      onPinned: ({ token }) => context.heldOpenings.add(token),
       onResponderStatus: (hasNoResponders) => {
         pending.hasNoResponders = hasNoResponders
       },
@@ -261,6 +319,12 @@ export function plannedOperation(
     )
   }
   return { name, args: encodePayload(input, `The arguments of ${what}`) }
+}
+
+function cycle({ waiter, target }: WaitEdge): Reason {
+  const why = waiter === target ? 'itself' : `${target}, which is waiting for ${waiter} in this transaction`
+  const message = `${waiter} called ${why}. A participant runs one call of a transaction at a time, so this cycle could never end. Pass the data along with the first call, or defer this call with after.`
+  return { code: reasonCodes.nestedCall, message, retryable: false }
 }
 
 /** Adds how to await a call: this reason ends the process if the caller has not awaited it. */

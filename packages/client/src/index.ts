@@ -1,4 +1,11 @@
-export { type AfterOptions, afterCommit, type DeferredCalls, outside } from '@verdict/protocol/internal'
+export {
+  type AfterOptions,
+  afterCommit,
+  type Calls,
+  type DeferredCalls,
+  type Metadata,
+  outside,
+} from '@verdict/protocol/internal'
 export { type ConnectOptions, connect, type LockOptions, type Verdict } from './connect.ts'
 export type { Contract, Implements } from './contract.ts'
 export type { Election, Leading, LeadOptions } from './coordination/election.ts'
@@ -33,5 +40,5 @@ export type { Outcome } from './outcome.ts'
 export type { AnswerCounters } from './requests/inbox.ts'
 export type { PlannedCall, PlannedCalls, Submitted, ValuesOf } from './submit.ts'
 export type { Executed, Replayed } from './transaction.ts'
-export type { Calls, Registry, Transaction } from './transaction-api.ts'
+export type { Registry, Transaction } from './transaction-api.ts'
 export type { TransactionRunner } from './transaction-runner.ts'

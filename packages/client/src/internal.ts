@@ -1,3 +1,4 @@
+export { newRelays, type RelayEffect, type Relays, readRelayReply, relayEnded } from './chain/core/relays.ts'
 export { readDecided, readFound, readLone, type TransactionResult } from './core/answer.ts'
 export {
   beginCall,

@@ -1,13 +1,6 @@
-import type { InputOf, LocalParticipant, OutputOf, ParticipantContract, TransactionId } from '@verdict/protocol'
-import type { AfterOptions, Arguments, DeferredCalls } from '@verdict/protocol/internal'
+import type { LocalParticipant, ParticipantContract, TransactionId } from '@verdict/protocol'
+import type { AfterOptions, Calls, DeferredCalls } from '@verdict/protocol/internal'
 import type { SetOptions, Setting } from './coordination/setting.ts'
-
-/** The operations of a participant, as functions of their input. */
-export type Calls<P extends ParticipantContract> = {
-  readonly [O in keyof P['operations']]: (
-    ...input: Arguments<InputOf<P['operations'][O]>>
-  ) => Promise<OutputOf<P['operations'][O]>>
-}
 
 /**
  * A type that maps participant names to their types, for `connect<Services>()`:

@@ -3,6 +3,7 @@ import {
   describeError,
   makeToken,
   type Nonce,
+  type Payload,
   type Reason,
   reasonCodes,
   startStackAtCaller,
@@ -30,6 +31,7 @@ export interface TransactionPlan {
   readonly begunAtMs: number
   readonly endsAtMs: number
   readonly costs: CostCounter
+  readonly metadata?: Payload | undefined
 }
 
 /** Advice for a callback that has caught the error of a call. */
@@ -47,6 +49,8 @@ export class TransactionState {
   hasReadId = false
   /** Whether a call found another attempt with the same id in progress. */
   hasFoundOtherAttempt = false
+  /** Why the transaction must not commit. Unlike `rollbackReason`, it gives way to an error that the callback throws. */
+  forbiddenCommit: string | undefined = undefined
   readonly context: ClientContext
   readonly plan: TransactionPlan
   readonly nonce: Nonce

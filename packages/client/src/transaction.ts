@@ -86,7 +86,7 @@ async function runPlanned<T>(
     : undefined
   if (before?.replayed) return replayed(before)
 
-  const state = new TransactionState(context, { id, begunAtMs, endsAtMs, costs })
+  const state = new TransactionState(context, { id, begunAtMs, endsAtMs, costs, metadata: plan.metadata })
   const interactive = new InteractiveTransaction(state, group, holds)
   let value: T
   try {

@@ -297,7 +297,25 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   call: fc.oneof(
     some({ ...callFields, n: fc.constant(1) }, 'trace', 'ageMs'),
     some({ ...callFields, n: fc.integer({ min: 2, max: 1024 }), token: tokens() }, 'trace', 'ageMs'),
+    fc.record({
+      ...callFields,
+      n: fc.constant(1),
+      relays: isTrue,
+      via: fc.record({ caller: participants, operation: labels }),
+      metadata: payloads,
+    }),
   ),
+  relayed: fc.record({
+    type: of('relayed'),
+    id: ids,
+    token: tokens(),
+    n: fc.integer({ min: 1, max: 1024 }),
+    k: fc.integer({ min: 1, max: 1024 }),
+    result: fc.oneof(
+      fc.record({ kind: of('value'), value: payloads }),
+      some({ kind: of('refused'), reason: reasons, response: payloads }, 'response'),
+    ),
+  }),
   result: some(
     {
       type: of('result'),
@@ -311,8 +329,20 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
           'written',
           'takesLastCall',
         ),
-        fc.record({ kind: of('refused'), reason: reasons }),
+        some({ kind: of('refused'), reason: reasons, response: payloads }, 'response'),
         fc.record({ kind: fc.constantFrom('busy', 'underway', 'free') }),
+        some(
+          {
+            kind: of('relay'),
+            k: fc.integer({ min: 1, max: 1024 }),
+            confirmed: fc.nat(1023),
+            called: participants,
+            operation: labels,
+            args: payloads,
+            trace: traces,
+          },
+          'trace',
+        ),
       ),
     },
     'token',

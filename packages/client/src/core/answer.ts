@@ -24,14 +24,15 @@ export type CallOutcome =
       readonly opening: Opening
       readonly report: BranchReport
     }
-  | { readonly kind: 'failed'; readonly reason: Reason }
+  /** `response`: the HTTP response with an error status that has caused the failure. */
+  | { readonly kind: 'failed'; readonly reason: Reason; readonly response?: Payload | undefined }
   /** Another run of this id holds the branch, or the id is prepared or ended there already. */
   | { readonly kind: 'busy' }
 
 /** What a call in a branch of the client's own process led to. */
 export type LocalOutcome =
   | { readonly kind: 'value'; readonly value: unknown }
-  | { readonly kind: 'failed'; readonly reason: Reason }
+  | Extract<CallOutcome, { kind: 'failed' }>
 
 /** Why a transaction rolls back after a call with the result `busy`. */
 export const otherRun: Reason = {

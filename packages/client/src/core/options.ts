@@ -5,6 +5,7 @@ import {
   makeKey,
   maxLabelLength,
   type OptionNames,
+  type Payload,
   type Reason,
   type Revision,
   reasonCodes,
@@ -135,6 +136,8 @@ export interface Plan {
   readonly after: readonly PlannedOperation[]
   readonly holds: readonly LogOperation[]
   readonly about: string | undefined
+  /** The encoded metadata of an interactive transaction. */
+  readonly metadata?: Payload | undefined
 }
 
 type Checked = Omit<Plan, 'id' | 'hasIdempotencyKey' | 'begunAtMs'>

@@ -4,6 +4,8 @@ import {
   decodePayload,
   deferOperation,
   encodePayload,
+  type InstanceId,
+  maxPayloadBytes,
   type Nonce,
   noteIdle,
   type Operation,
@@ -14,7 +16,16 @@ import {
   reasonCodes,
   type TransactionId,
 } from '@verdict/protocol'
-import { type LocalBranch, localInstances, nearName } from '@verdict/protocol/internal'
+import {
+  type CallOrigin,
+  httpOperation,
+  type LocalBranch,
+  localInstances,
+  nearName,
+  type SendCall,
+  viaOperation,
+} from '@verdict/protocol/internal'
+import { RelayListener } from '../chain/relay-listener.ts'
 import type { CallOutcome, LocalOutcome } from '../core/answer.ts'
 import type { CostCounter } from '../core/cost.ts'
 import type { BranchReport, OpenedBranch, Opening } from '../core/enlisted-branches.ts'
@@ -41,12 +52,19 @@ export const laterCallTiming: ResendTiming = { ...firstCallTiming, unreachableTi
 /** Instances that have a copy of the call have its arguments. */
 const withoutArguments = encodePayload(undefined, 'Nothing')
 
-export interface CallRequest {
+/** An operation to run, and where its call comes from. */
+export interface Invocation {
+  readonly operation: Operation
+  readonly origin: CallOrigin & { readonly relay: SendCall }
+  /** Whether to decode the value. Otherwise it stays a payload. */
+  readonly decodes: boolean
+}
+
+export interface CallRequest extends Invocation {
   readonly id: TransactionId
   readonly nonce: Nonce
   readonly branch: OpenedBranch
   readonly n: number
-  readonly operation: Operation
   /** When the first attempt of the transaction began. */
   readonly begunAtMs: number
   /** When the budget of the transaction ends. */
@@ -58,6 +76,8 @@ export interface CallRequest {
    * that turn, and would be released as an unknown opening.
    */
   readonly onOpening: (opening: Opening, report: BranchReport) => void
+  /** Called with the opening of the branch when a first call relays, and so before its value (rule C2). */
+  readonly onPinned: (opening: Opening) => void
   /** Called during a first call with whether NATS has reported no responders for the last attempt: then no instance is running. */
   readonly onResponderStatus: (hasNoResponders: boolean) => void
   /** Resolves when the operation has begun, if that is all that the caller waits for. */
@@ -107,31 +127,41 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
   const { id, nonce, branch, n, operation, begunAtMs, endsAtMs, signal, costs } = call
   const { participant, opening, here } = branch
   const { copies, subject } = copiedRequest(context, participant, endsAtMs)
-  const holder = opening?.instance ?? here
+  const { caller, metadata, relay } = call.origin
+  const relays = new RelayListener(context, { ...call, relay })
+  // A first call gets a holder when it relays.
+  const holder = (): InstanceId | undefined => branch.opening?.instance ?? here
+  const isAsking = (): boolean => copies.isAsking && holder() === undefined
   return await request(world, inbox, {
-    subject: holder ? subjects.call(participant, holder, owner) : subject,
-    isBrief: () => copies.isAsking,
+    subject: (sending) => {
+      const instance = holder()
+      return instance === undefined ? subject(sending) : subjects.call(participant, instance, owner)
+    },
+    isBrief: isAsking,
     message: ({ nowMs }) => ({
       type: 'call',
       id,
       nonce,
       n,
-      operation: operation.name,
-      args: copies.isAsking ? withoutArguments : operation.args,
+      operation: caller === undefined ? operation.name : viaOperation,
+      args: isAsking() ? withoutArguments : operation.args,
       leftMs: wholeMs(endsAtMs - nowMs),
       ageMs: wholeMs(nowMs - begunAtMs),
       ...(opening && { token: opening.token }),
+      relays: true,
+      ...(caller && { via: { caller, operation: operation.name } }),
+      ...(metadata && { metadata }),
     }),
     from: (by) => by.kind === 'participant' && by.participant === participant,
     read: (answer) => {
-      const taken = readResult(answer, call)
+      const taken = relays.read(answer) ?? readResult(answer, call)
       if (taken !== undefined) context.silentLimit.noteReply(participant)
       if (answer.type === 'result' && taken?.kind === 'noted') noteIdle(copies, answer.instance)
       if (
         answer.type === 'result' &&
         taken !== undefined &&
         taken.kind !== 'noted' &&
-        holder === undefined &&
+        holder() === undefined &&
         isOfOneCopy(copies, answer)
       )
         return taken.kind === 'answer' ? { kind: 'again' } : taken
@@ -141,10 +171,12 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
     },
     // The participant has stored this reply, and would send the same one again: the value is lost.
     answersOnce: true,
-    timing: holder === undefined ? firstCallTiming : laterCallTiming,
+    get timing() {
+      return holder() === undefined ? firstCallTiming : laterCallTiming
+    },
     deadlineMs: endsAtMs,
     signal,
-    onResponderStatus: holder === undefined ? call.onResponderStatus : undefined,
+    onResponderStatus: holder() === undefined ? call.onResponderStatus : undefined,
     costs,
   })
 }
@@ -152,44 +184,68 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
 /** What a reply means for a call. Undefined if it belongs to another call or another opening. */
 function readResult(
   answer: Answer,
-  call: Pick<CallRequest, 'id' | 'n' | 'branch' | 'operation'>,
+  call: Pick<CallRequest, 'id' | 'n' | 'branch' | keyof Invocation>,
 ): ReplyMeaning<CallOutcome> {
   const { participant } = call.branch
   const operation = call.operation.name
   if (answer.type === 'failure') {
     const reason = { code: answer.code, message: answer.message, retryable: false, participant, operation }
-    return { kind: 'answer', value: { kind: 'failed', reason } }
+    return { kind: 'answer', value: { kind: 'failed', reason: withUpgradeAdvice(reason, call) } }
   }
   if (answer.type !== 'result' || answer.id !== call.id || answer.n !== call.n) return undefined
   switch (answer.result.kind) {
     case 'value':
       return readValue(answer, answer.result, call)
-    case 'refused':
-      return { kind: 'answer', value: { kind: 'failed', reason: { operation, ...answer.result.reason, participant } } }
+    case 'refused': {
+      const reason = withUpgradeAdvice({ operation, ...answer.result.reason, participant }, call)
+      return { kind: 'answer', value: { kind: 'failed', reason, response: answer.result.response } }
+    }
     case 'busy':
       return { kind: 'answer', value: { kind: 'busy' } }
     case 'underway':
       return { kind: 'underway' }
     case 'free':
       return { kind: 'noted' }
+    case 'relay':
+      return undefined // `RelayListener` has taken those of this opening
   }
+}
+
+/** Explains how a participant before 0.4 refuses a relayed call or an HTTP request: it does not know the reserved name, or the message is too large for it. */
+function withUpgradeAdvice(
+  reason: Reason,
+  { branch: { participant }, operation, origin }: Pick<CallRequest, 'branch' | keyof Invocation>,
+): Reason {
+  const sent = origin.caller === undefined ? operation.name : viaOperation
+  if (sent !== viaOperation && sent !== httpOperation) return reason
+  const isOlder =
+    (reason.code === reasonCodes.unknownOperation && reason.message.includes(`${participant}.${sent}`)) ||
+    (reason.code === 'malformed-message' && operation.args.length > maxPayloadBytes)
+  if (!isOlder) return reason
+  const message = `An instance of ${participant} runs a version of Verdict before 0.4, which accepts neither calls from other participants nor HTTP requests. Upgrade ${participant}, and set the callers of its defineParticipant.`
+  return { ...reason, message, operation: operation.name }
 }
 
 function readValue(
   { instance, token }: CallResult,
   report: Extract<CallResult['result'], { kind: 'value' }>,
-  { branch, operation }: Pick<CallRequest, 'branch' | 'operation'>,
+  call: Pick<CallRequest, 'branch' | keyof Invocation>,
 ): ReplyMeaning<CallOutcome> {
-  const { participant, opening } = branch
+  const { participant, opening } = call.branch
   if (token === undefined) return undefined
   // A value of another opening says nothing of the branch that this transaction has.
   if (opening !== undefined && (opening.token !== token || opening.instance !== instance)) return undefined
-  const read = readPayload(report.value, participant, operation)
+  const read = readPayload(report.value, participant, call)
   const opened = { opening: { instance, token }, report }
   return { kind: 'answer', value: read.kind === 'value' ? { ...read, ...opened } : read }
 }
 
-function readPayload(value: Payload, participant: ParticipantName, { name }: Operation): LocalOutcome {
+function readPayload(
+  value: Payload,
+  participant: ParticipantName,
+  { operation: { name }, decodes }: Invocation,
+): LocalOutcome {
+  if (!decodes) return { kind: 'value', value }
   try {
     return { kind: 'value', value: decodePayload(value, `The value of ${participant}.${name}`) }
   } catch (error) {
@@ -205,13 +261,18 @@ export function callInBranch(
   id: TransactionId,
   participant: ParticipantName,
   branch: LocalBranch,
-  operation: Operation,
+  invocation: Invocation,
 ): Promise<LocalOutcome> {
+  const { operation, origin } = invocation
   return instrumentation.call({ service: participant, method: operation.name, id }, async () => {
-    const result = await branch.run(operation)
+    const result = await branch.run(operation, origin)
     return result.kind === 'value'
-      ? readPayload(result.value, participant, operation)
-      : { kind: 'failed', reason: { operation: operation.name, ...result.reason, participant } }
+      ? readPayload(result.value, participant, invocation)
+      : {
+          kind: 'failed',
+          reason: { operation: operation.name, ...result.reason, participant },
+          response: result.response,
+        }
   })
 }
 

@@ -57,6 +57,8 @@ export interface ClientContext {
   readonly inbox: Inbox
   readonly subjects: Subjects
   readonly owner: OwnerName
+  /** The `metadata` option. */
+  readonly metadata?: (() => unknown) | undefined
   /** Openings of running transactions. A late reply with any other one makes the client release that branch. */
   readonly heldOpenings: Set<Token>
   /** Limits how many requests wait for one participant. */

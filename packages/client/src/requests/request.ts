@@ -44,6 +44,7 @@ export interface RequestSpec<T> {
   readonly answersOnce?: boolean
   /** Whether the request is about an outcome. Then it is sent once more after the process was suspended, although its deadline has passed. */
   readonly concernsOutcome?: boolean
+  /** It is read for each event, so it may change. */
   readonly timing: ResendTiming
   /** By the world's monotonic clock. */
   readonly deadlineMs: number
@@ -74,8 +75,7 @@ export function withoutPeriod(message: string): string {
  * @throws ClientError `overloaded`
  */
 export function request<T>({ clock, random }: World, inbox: Inbox, spec: RequestSpec<T>): Promise<RequestResult<T>> {
-  const { subject, isBrief, message, from, read, answersOnce, timing, deadlineMs, signal, onResponderStatus, costs } =
-    spec
+  const { subject, isBrief, message, from, read, answersOnce, deadlineMs, signal, onResponderStatus, costs } = spec
   let mayBeLate = spec.concernsOutcome === true
   const sinceMs = clock.nowMs()
   const { promise, resolve } = Promise.withResolvers<RequestResult<T>>()
@@ -134,6 +134,7 @@ export function request<T>({ clock, random }: World, inbox: Inbox, spec: Request
 
   const advance = (event: ResendEvent): void => {
     const spread = random.fraction()
+    const { timing } = spec
     for (const effect of advanceResending(state, event, clock.nowMs(), spread, timing)) {
       if (effect.kind === 'giveUp') complete(gaveUp(effect.why))
       else {

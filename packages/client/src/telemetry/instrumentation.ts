@@ -1,6 +1,7 @@
 import { context, type Span, SpanKind, SpanStatusCode, TraceFlags, trace } from '@opentelemetry/api'
 import type { Request, TraceContext, TransactionId } from '@verdict/protocol'
 import {
+  contextOf,
   conventions,
   labels,
   linksTo,
@@ -117,6 +118,12 @@ export class Instrumentation {
     })
     this.#beginning = undefined
     return answer
+  }
+
+  /** Returns a function that later runs code as a child of a span of another process, or without one in the context that is active now. */
+  continuation(): <T>(parent: TraceContext | undefined, run: () => T) => T {
+    const active = context.active()
+    return (parent, run) => context.with(contextOf(parent, active), run)
   }
 
   /** Called when a request is opened. */

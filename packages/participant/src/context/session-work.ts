@@ -62,6 +62,7 @@ export class SessionWork {
         done()
         return value
       } catch (error) {
+        run?.noteError(error)
         run?.surviveLateRejections()
         if (!run?.hasReturned) request.hasFailed = true
         startStackAtCaller(error)

@@ -1,7 +1,11 @@
 import type { TransactionId } from '@verdict/protocol'
-import { currentContext, hasAmbientDatabase, type TransactionScope } from '@verdict/protocol/internal'
+import {
+  currentContext,
+  hasAmbientDatabase,
+  surviveRejectionsOf,
+  type TransactionScope,
+} from '@verdict/protocol/internal'
 import { OperationRun } from './operation-run.ts'
-import { surviveRejectionsOf } from './unhandled-rejections.ts'
 
 interface Work {
   /** The name of the work in error messages. */

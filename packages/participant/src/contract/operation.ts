@@ -1,6 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { CallRefusal, OperationContract, TransactionId } from '@verdict/protocol'
-import type { After } from '@verdict/protocol/internal'
+import type { After, Metadata, On } from '@verdict/protocol/internal'
 
 /** The context that every operation receives, in addition to the session of its resource. */
 export interface OperationContext {
@@ -39,6 +39,28 @@ export interface DeferredCallContext extends DeferringContext {
    */
   readonly refusal?: CallRefusal
 }
+
+/**
+ * The part of an operation's context that describes its caller, and calls other participants.
+ * @since 0.4
+ */
+export interface CallContext {
+  /**
+   * Returns another participant's operations, to call them in the same transaction: `on<Ledger>('ledger').book({ … })`. That participant must list this
+   * one and the owner in its `callers`. If a call fails, the transaction aborts even if you catch the error. Calls are refused in `submit` and in deferred
+   * calls.
+   */
+  readonly on: On
+  /** The service that has made this call: the owner, or the participant whose operation has used `on`. In a deferred call, the service that deferred it. */
+  readonly caller: string
+  /** The service that has begun the transaction. In a deferred call it is the same as `caller`. */
+  readonly owner: string
+  /** What the `metadata` option of the owner's client returned when the transaction began. It is empty in `submit` and in deferred calls. */
+  readonly metadata: Readonly<Partial<Metadata> & Record<string, unknown>>
+}
+
+/** The whole context that a participant gives to its operations. Members of a custom resource's session take precedence. */
+export type ContextOf<Session> = Session & DeferredCallContext & Omit<CallContext, keyof Session>
 
 /**
  * An operation with a schema for its input. It runs inside a branch, so its writes through the session become final only when the transaction commits. It may

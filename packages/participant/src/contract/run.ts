@@ -1,5 +1,5 @@
-import type { CallKey, CallRefusal, GroupId, Operation, Payload, Reason, TransactionId } from '@verdict/protocol'
-import type { CommitCallbacks, LocalBranch } from '@verdict/protocol/internal'
+import type { CallKey, CallRefusal, GroupId, Operation, Reason, TransactionId } from '@verdict/protocol'
+import type { CallOrigin, CommitCallbacks, LocalBranch, RelayResult } from '@verdict/protocol/internal'
 import type { NewCall } from './deferred-call-store.ts'
 
 /** One run of an operation in its branch. */
@@ -7,6 +7,8 @@ export interface Run {
   readonly id: TransactionId
   readonly session: object
   readonly operation: Operation
+  /** Undefined in a one-shot. */
+  readonly origin?: CallOrigin | undefined
   readonly leftMs: number
   /** Aborted when the call's time limit passes, or the branch ends. */
   readonly signal: AbortSignal
@@ -39,6 +41,8 @@ export interface BranchHandle {
   readonly callbacks: CommitCallbacks
   /** Ends the branch if it has only read, for a client of this process. */
   readonly requestEndReadOnly: LocalBranch['finish']
+  /** Rolls the branch back, unless it has voted. Absent in a job. */
+  drop?(reason: Reason): void
   /** The jobs that are written with the branch, and run once it is committed. */
   readonly deferred: NewCall[]
 }
@@ -51,6 +55,4 @@ export interface OperationResult {
   readonly thrown?: { readonly error: unknown }
 }
 
-export type RunResult =
-  | { readonly kind: 'value'; readonly value: Payload }
-  | { readonly kind: 'refused'; readonly reason: Reason }
+export type RunResult = RelayResult

@@ -20,6 +20,8 @@ import {
   type TransactionId,
   waitedForItself,
 } from '@verdict/protocol'
+import type { CallOrigin, Relayed, RelayRequest, RelayResult } from '@verdict/protocol/internal'
+import { closeRelay, type OpenRelay, relaysToSend } from '../chain/core/open-relays.ts'
 import { expired } from './reasons.ts'
 import type { CommitResult, PrepareResult, ReadOnlyResult, Row } from './row.ts'
 import {
@@ -33,7 +35,10 @@ import {
 
 // The state machine of one branch. `advanceBranch` takes an event and returns effects, which `instance/branches.ts` performs.
 
-export type CallOutcome = CallResult['result']
+export type CallOutcome = Exclude<CallResult['result'], RelayRequest>
+
+/** An operation, with what its message says about the chain of calls. `relays`: whether the owner relays the calls that the operation makes. */
+export type CalledOperation = Operation & Omit<CallOrigin, 'relay'> & { readonly relays?: boolean }
 
 export type OnePhaseAnswer = LoneDecided['answer']
 
@@ -44,12 +49,14 @@ export interface BranchCall {
   /** The name of its operation, for the error message of a call that took too long. */
   readonly name: string
   /** Cleared when the call starts, since its arguments are not needed after that. */
-  operation: Operation | undefined
+  operation: CalledOperation | undefined
   /** When its time is over, on the instance's clock. */
   readonly endsAtMs: number
   /** Undefined until the call has run. `dropped`: the value was too large to keep. */
   result: CallOutcome | 'dropped' | undefined
   waiters: ReplyAddress[]
+  /** The calls that its operation has made to other participants, and that have no result yet. Absent until it makes one. */
+  relays?: OpenRelay[]
 }
 
 /**
@@ -135,7 +142,7 @@ export interface BranchLimits {
 /** A call as it was received. */
 export interface ArrivedCall {
   readonly n: number
-  readonly operation: Operation
+  readonly operation: CalledOperation
   readonly leftMs: number
   /** Time since the first attempt of its transaction began. */
   readonly ageMs?: number | undefined
@@ -156,6 +163,9 @@ export type BranchEvent =
       readonly n: number
       readonly result: Exclude<CallOutcome, { kind: 'busy' | 'underway' | 'free' }>
     }
+  /** The operation of call `n` calls another participant. Relays are numbered from 1, without gaps. */
+  | { readonly kind: 'relay-requested'; readonly n: number; readonly relay: OpenRelay }
+  | ({ readonly kind: 'relay-answered' } & Pick<Relayed, 'token' | 'n' | 'k' | 'result'>)
   /** The client wants the branch to end if it has only read, before another branch commits (rule R9). */
   | {
       readonly kind: 'end-read-only-requested'
@@ -201,7 +211,11 @@ export type BranchEvent =
 export type BranchEffect =
   /** Open the branch once the admission queue has a slot. Its time limit ends at `endsAtMs`. */
   | { readonly kind: 'open'; readonly endsAtMs: number }
-  | { readonly kind: 'run'; readonly n: number; readonly operation: Operation; readonly leftMs: number }
+  | { readonly kind: 'run'; readonly n: number; readonly operation: CalledOperation; readonly leftMs: number }
+  /** Ask the owner to make a call, in an interim reply to call `n`. */
+  | { readonly kind: 'relay'; readonly replyTo: ReplyAddress; readonly n: number; readonly request: RelayRequest }
+  /** Give the running operation the result of its relay. */
+  | { readonly kind: 'resume'; readonly k: number; readonly result: RelayResult }
   /** End the branch if it has only read. */
   | { readonly kind: 'end-read-only' }
   /** Reply to a request to end the branch if it has only read. */
@@ -321,7 +335,7 @@ export function advanceBranch(branch: Branch, event: BranchEvent, nowMs: number,
     case 'locate-requested':
       if (defersToOthers(branch)) return []
       return branch.calls[0]?.result === undefined && mayBeDropped(branch)
-        ? [answer(event.call, { kind: 'underway' })]
+        ? [answer(event.call, { kind: 'underway' }), ...repeatRelays(branch.calls[0], event.call)]
         : repeatedCall(branch, event.call)
     case 'called':
       return called(branch, event, nowMs, limits)
@@ -335,6 +349,10 @@ export function advanceBranch(branch: Branch, event: BranchEvent, nowMs: number,
       return branch.stage === 'opening' ? foundExistingRow(branch) : []
     case 'ran':
       return ran(branch, event, nowMs, limits)
+    case 'relay-requested':
+      return relayRequested(branch, event)
+    case 'relay-answered':
+      return relayAnswered(branch, event)
     case 'end-read-only-requested':
       return endReadOnlyRequested(branch, event)
     case 'end-read-only-completed':
@@ -419,8 +437,10 @@ export function hasEnded({ stage }: Branch): boolean {
 }
 
 /** Converts a message into the call of a branch. */
-export function arrivedCall({ n, operation, args, leftMs, ageMs }: Call, replyTo: ReplyAddress): ArrivedCall {
-  return { n, operation: { name: operation, args }, leftMs, ageMs, replyTo }
+export function arrivedCall(call: Call, replyTo: ReplyAddress): ArrivedCall {
+  const { n, operation: name, args, leftMs, ageMs, via, metadata, relays } = call
+  const origin = { ...(via && { caller: via.caller }), ...(metadata && { metadata }), ...(relays && { relays }) }
+  return { n, operation: { name, args, ...origin }, leftMs, ageMs, replyTo }
 }
 
 function newCall(
@@ -474,7 +494,55 @@ function repeatedCall(branch: Branch, { n, replyTo }: ArrivedCall): BranchEffect
   if (call.result !== undefined) return [{ kind: 'answer', replyTo, n, result: call.result }]
   // A client waits for one reply. Its newest request replaces the earlier ones.
   call.waiters = [replyTo]
-  return []
+  return repeatRelays(call, { n, replyTo })
+}
+
+/** Repeats the open relays of a call, because they or their results may have been lost (rule C3). */
+function repeatRelays(
+  call: BranchCall | undefined,
+  { n, replyTo }: Pick<ArrivedCall, 'n' | 'replyTo'>,
+): BranchEffect[] {
+  return relayEffects(n, [replyTo], relaysToSend(call?.relays ?? []))
+}
+
+function relayEffects(n: number, waiters: readonly ReplyAddress[], requests: readonly RelayRequest[]): BranchEffect[] {
+  return waiters.flatMap((replyTo) => requests.map((request): BranchEffect => ({ kind: 'relay', replyTo, n, request })))
+}
+
+/** Returns call `n` if its operation is running. */
+function runningCall({ stage, calls, started, running }: Branch, n: number): BranchCall | undefined {
+  const call = calls[n - 1]
+  return stage === 'open' && running && n === started && call?.result === undefined ? call : undefined
+}
+
+/** Handles a call that the running operation makes. It travels as an interim reply to the operation's own call (rule C1). */
+function relayRequested(
+  branch: Branch,
+  { n, relay }: Extract<BranchEvent, { kind: 'relay-requested' }>,
+): BranchEffect[] {
+  const call = runningCall(branch, n)
+  if (call === undefined)
+    return [{ kind: 'resume', k: relay.k, result: { kind: 'refused', reason: branch.reason ?? unknownBranch } }]
+  call.relays ??= []
+  call.relays.push(relay)
+  return relayEffects(n, call.waiters, relaysToSend(call.relays, relay.k))
+}
+
+/** Handles the result of a relay. Only the opening and the call that have asked for it take it, and only once (rules C2, C3). */
+function relayAnswered(
+  branch: Branch,
+  { token, n, k, result }: Extract<BranchEvent, { kind: 'relay-answered' }>,
+): BranchEffect[] {
+  const call = token === branch.token ? runningCall(branch, n) : undefined
+  const next = call?.relays && closeRelay(call.relays, k)
+  if (call === undefined || next === undefined) return []
+  return [{ kind: 'resume', k, result }, ...relayEffects(n, call.waiters, next)]
+}
+
+const unawaitedRelay: Reason = {
+  code: reasonCodes.nestedCall,
+  message: 'The operation returned while one of its calls to another participant was still running. Await every call.',
+  retryable: false,
 }
 
 /** Handles the result of a call. */
@@ -489,7 +557,14 @@ function ran(
   branch.running = false
   branch.idleSinceMs = nowMs
   // A failed call ends the branch: its partial effects must never be committed (rule R5).
+  if (result.kind === 'refused' && result.response !== undefined) {
+    // Only the first reply has the HTTP response, which is too large to keep for an ended branch.
+    const responses = takeWaiters(call).map((replyTo) => answer({ replyTo, n }, result))
+    return [...fail(branch, result.reason), ...responses]
+  }
   if (result.kind === 'refused') return fail(branch, result.reason)
+  // The owner may never have received an open relay, and would commit without that call (rule C6).
+  if (call.relays !== undefined && call.relays.length > 0) return fail(branch, unawaitedRelay)
   call.result = result
   const answers = takeWaiters(call).map((replyTo): BranchEffect => ({ kind: 'answer', replyTo, n, result }))
   if (branch.nonce !== undefined) cacheResult(branch, result.value.length, limits)
@@ -512,7 +587,7 @@ function cacheResult(branch: Branch, bytes: number, { maxKeptBytes }: BranchLimi
   }
 }
 
-function answer({ replyTo, n }: ArrivedCall, result: CallOutcome): BranchEffect {
+function answer({ replyTo, n }: Pick<ArrivedCall, 'replyTo' | 'n'>, result: CallOutcome): BranchEffect {
   return { kind: 'answer', replyTo, n, result }
 }
 

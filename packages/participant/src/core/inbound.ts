@@ -29,6 +29,7 @@ import {
   type TransactionId,
   WireError,
 } from '@verdict/protocol'
+import type { Relayed } from '@verdict/protocol/internal'
 import type { BusMessage } from '@verdict/runtime'
 
 /** The instance that a message was received by. */
@@ -56,6 +57,7 @@ export type Inbound =
       readonly message: Prepare
       readonly listed: ListedBranch
     }
+  | { readonly kind: 'relayed'; readonly message: Relayed }
   | { readonly kind: 'release'; readonly message: Release }
   | { readonly kind: 'end-read-only'; readonly message: EndReadOnly; readonly replyTo: ReplyAddress }
   | {
@@ -98,11 +100,14 @@ export function readClient(to: Addressee, arrived: BusMessage, audience: 'any' |
   const { message, request } = packet
   const replyTo = replyAddressOf(to, arrived, owner, request)
   const refuse = (why: string): Inbound => withReplyTo(rejected('malformed-message', why), replyTo)
-  if (message.type !== 'call' && message.type !== 'release' && message.type !== 'finish' && message.type !== 'alone')
+  const { type } = message
+  if (type !== 'call' && type !== 'relayed' && type !== 'release' && type !== 'finish' && type !== 'alone')
     return refuse(`clients may not send ${message.type} on this subject`)
   if (parseId(message.id).owner !== owner) return refuse('the transaction belongs to another owner')
   if (message.type === 'release')
     return audience === 'all' ? refuse('release must not be sent to all instances') : { kind: 'release', message }
+  if (message.type === 'relayed')
+    return audience === 'instance' ? { kind: 'relayed', message } : refuse('relayed must be sent to one instance')
   if (message.type === 'finish') {
     if (audience !== 'instance') return refuse('finish must be sent to the instance that holds the branch')
     return replyTo === undefined ? noInbox : { kind: 'end-read-only', message, replyTo }
@@ -110,7 +115,8 @@ export function readClient(to: Addressee, arrived: BusMessage, audience: 'any' |
   if (message.type === 'alone') return readOnePhase(to, message, replyTo, audience)
   if (message.n > 1 && audience !== 'instance')
     return refuse('a later call must be sent to the instance that answered the first call')
-  return replyTo === undefined ? noInbox : { kind: audience === 'all' ? 'locate-call' : 'call', message, replyTo }
+  const call = message.via === undefined ? message : { ...message, operation: message.via.operation }
+  return replyTo === undefined ? noInbox : { kind: audience === 'all' ? 'locate-call' : 'call', message: call, replyTo }
 }
 
 /** Reads a request for a one-phase commit, whose sender was checked before. The list must contain this participant. */

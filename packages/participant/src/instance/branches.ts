@@ -153,6 +153,11 @@ export class Branches {
     }
   }
 
+  relayed({ message: { id, token, n, k, result } }: Arrived<'relayed'>): void {
+    const runner = this.#table.live(id)
+    if (runner !== undefined) this.#apply(runner, { kind: 'relay-answered', token, n, k, result })
+  }
+
   release({ id, token }: Release): void {
     const runner = this.#table.live(id)
     if (runner !== undefined) this.#apply(runner, { kind: 'release-requested', token })
@@ -362,7 +367,12 @@ export class Branches {
   }
 
   #begin({ branch, effects }: ReturnType<typeof newBranch>): void {
-    const runner = new BranchRunner(this.#context, branch, (request) => this.#endReadOnlyHere(runner, request))
+    const runner: BranchRunner = new BranchRunner(
+      this.#context,
+      branch,
+      (request) => this.#endReadOnlyHere(runner, request),
+      (event) => this.#apply(runner, event),
+    )
     this.#table.add(runner)
     for (const effect of effects) this.#perform(runner, effect)
     this.#wakeTimers.set(runner)
@@ -420,6 +430,12 @@ export class Branches {
         return
       case 'run':
         instrumentation.answering(id, effect.n, () => void runner.run(effect).then(next))
+        return
+      case 'relay':
+        publisher.relay(effect.replyTo, { id, n: effect.n, token: branch.token, result: effect.request })
+        return
+      case 'resume':
+        runner.resume(effect)
         return
       case 'end-read-only':
         void runner.endReadOnly().then((result) => {

@@ -10,6 +10,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import { appendMessage } from '@verdict/protocol/internal'
+import { ChainError } from '../chain/nested-calls.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { type Resource, ResourceRefusal } from '../contract/resource.ts'
 
@@ -33,6 +34,22 @@ export function failureReason(error: unknown, failing: Failing): Reason {
   return bounded({ ...whyFailed(error, failing), participant, operation })
 }
 
+/** Lock conflicts, which the caller can retry. */
+const conflicts: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.deadlock, reasonCodes.notSerializable]
+
+/**
+ * Finds the reason behind an error response, because a route shows its errors only as a status. A lock conflict counts whatever the status is, and other
+ * errors only if the route has failed.
+ * @param errors those that the route's statements and calls have met, the newest first
+ */
+export function reasonBehind(response: Reason, errors: readonly unknown[], failing: Failing): Reason {
+  const reasons = errors.map((error) => failureReason(error, failing))
+  const conflict = reasons.find(({ code }) => conflicts.includes(code))
+  const hasFailed = response.code === reasonCodes.operationFailed
+  const found = conflict ?? (hasFailed ? reasons.find(({ code }) => code !== reasonCodes.operationFailed) : undefined)
+  return found === undefined ? response : bounded({ ...found, message: `${response.message} ${found.message}` })
+}
+
 /** Returns the reason that the resource knows for an error, such as a lock time-out. Undefined if it is none of its errors. */
 export function resourceReason(
   error: unknown,
@@ -44,7 +61,11 @@ export function resourceReason(
 
 function whyFailed(error: unknown, failing: Failing): Reason {
   const { participant, operation, outOfTime, leftMs } = failing
-  const isKnown = isRefusal(error) || error instanceof NestedCallError || error instanceof ProtocolError
+  const isKnown =
+    isRefusal(error) ||
+    error instanceof NestedCallError ||
+    error instanceof ChainError ||
+    error instanceof ProtocolError
   if (isKnown) {
     const { code, message, retryable } = error
     const status = refusingStatus(error)

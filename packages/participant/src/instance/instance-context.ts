@@ -1,13 +1,23 @@
 import type { ParticipantName, TransactionId } from '@verdict/protocol'
 import type { World } from '@verdict/runtime'
+import type { Around } from '../chain/around.ts'
+import type { Callers } from '../chain/callers.ts'
 import type { AnyOperation } from '../contract/operation.ts'
 import type { Resource, ResourceFacts } from '../contract/resource.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { CompleteSettings } from '../core/settings.ts'
+import type { Routes } from '../http/routes.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
 import type { Publisher } from './publisher.ts'
 import type { StuckBranches } from './stuck-branches.ts'
+
+/** Which services may call a participant, and what runs besides its operations. */
+export interface Access {
+  readonly callers: Callers
+  readonly around: Around | undefined
+  readonly routes: Routes | undefined
+}
 
 /** What the parts of one instance share. */
 export interface InstanceContext {
@@ -15,6 +25,7 @@ export interface InstanceContext {
   readonly operations: Readonly<Record<string, AnyOperation>>
   /** The operation that runs code given to `tx.local`. */
   readonly local: AnyOperation
+  readonly access: Access
   readonly resource: Resource<object>
   readonly facts: ResourceFacts
   readonly world: World

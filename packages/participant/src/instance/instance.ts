@@ -14,6 +14,7 @@ import {
   subjects,
   type TransactionId,
 } from '@verdict/protocol'
+import { httpOperation } from '@verdict/protocol/internal'
 import { type BusMessage, FairQueue, type Subscription, type Timer, type World } from '@verdict/runtime'
 import { localName } from '../context/local-code.ts'
 import type { AnyOperation } from '../contract/operation.ts'
@@ -48,6 +49,7 @@ export interface InstanceOptions {
   readonly participant: ParticipantName
   readonly operations: Readonly<Record<string, AnyOperation>>
   readonly local: AnyOperation
+  readonly access: InstanceContext['access']
   /** Takes code of this process, for the branch of one instance. */
   readonly accept: (instance: InstanceId, work: (context: object) => Promise<void>) => LocalWork
   /** Connects the client of the relay. Undefined if this process has no client. */
@@ -148,7 +150,13 @@ export class Instance {
     const instrumentation = new Instrumentation({
       participant,
       instance: this.id,
-      operations: { ...operations, [localName]: local, [deferOperation]: true, [receiveOperation]: true },
+      operations: {
+        ...operations,
+        [localName]: local,
+        [deferOperation]: true,
+        [receiveOperation]: true,
+        ...(options.access.routes && { [httpOperation]: true }),
+      },
       clock: world.clock,
       settings,
       traceOf: (id) => table.traceOf(id),
@@ -174,6 +182,7 @@ export class Instance {
       participant,
       operations,
       local,
+      access: options.access,
       resource,
       facts,
       world,
@@ -353,6 +362,9 @@ export class Instance {
         return
       case 'locate-prepare':
         this.#contain(inbound.message.id, () => this.#branches.locatePrepare(inbound))
+        return
+      case 'relayed':
+        this.#contain(inbound.message.id, () => this.#branches.relayed(inbound))
         return
       case 'release':
         this.#contain(inbound.message.id, () => this.#branches.release(inbound.message))

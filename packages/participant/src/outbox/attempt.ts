@@ -1,5 +1,19 @@
-import { type GroupId, makeId, parseId, type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
-import { CommitCallbacks, decodeUndoNote, leftBehindMs, transactionOfCall } from '@verdict/protocol/internal'
+import {
+  type GroupId,
+  makeId,
+  parseId,
+  participantName,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+} from '@verdict/protocol'
+import {
+  CommitCallbacks,
+  decodeUndoNote,
+  deferrerOf,
+  leftBehindMs,
+  transactionOfCall,
+} from '@verdict/protocol/internal'
 import type { CallTry, DeferredCallStore, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { ResourceRefusal } from '../contract/resource.ts'
@@ -145,7 +159,9 @@ export class Attempt {
         ...(dueAt && { dueAt }),
         ...(refusal && { refusal }),
       }
-      const run = { id, session, operation: { name, args }, leftMs, signal, branch, job, group }
+      const { participant } = this.#context
+      const origin = { caller: dueAt ? participant : participantName(deferrerOf(participant, claim.key, open.undo)) }
+      const run = { id, session, operation: { name, args }, origin, leftMs, signal, branch, job, group }
       const ran = await Promise.race([runOperation(run), aborted.promise])
       if (ran === undefined && this.#isAbandoned) return { kind: 'failed', reason: draining }
       if (ran === undefined) {

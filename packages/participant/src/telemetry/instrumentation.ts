@@ -1,4 +1,4 @@
-import { context, type Span } from '@opentelemetry/api'
+import { context, type Span, trace } from '@opentelemetry/api'
 import type {
   ClockReadings,
   Digest,
@@ -8,7 +8,7 @@ import type {
   TraceContext,
   TransactionId,
 } from '@verdict/protocol'
-import { labels, otherLabel, spanEvents } from '@verdict/protocol/telemetry'
+import { labels, otherLabel, spanEvents, traceField } from '@verdict/protocol/telemetry'
 import type { Clock } from '@verdict/runtime'
 import { type ArrivedCall, type Branch, type BranchEffect, type BranchEvent, tooManyWaiting } from '../core/branch.ts'
 import type { Inbound } from '../core/inbound.ts'
@@ -147,8 +147,8 @@ export class Instrumentation {
       this.#metrics.prepared(this.#sinceMs(preparingSinceMs))
       this.#preparing.delete(branch)
     }
-    if (effects.length > 0) return
-    // Without effects the message waits for its turn, or for the reply to an earlier copy.
+    if (effects.some(({ kind }) => kind !== 'relay')) return
+    // Without such effects the message waits for its turn, or for the reply to an earlier copy.
     const call = event.kind === 'first-called' || event.kind === 'called' ? event.call : undefined
     if (call !== undefined && branch.calls[call.n - 1]?.waiters[0] !== call.replyTo) this.#unanswered(branch.id, call)
     else if (call !== undefined || joined.has(event.kind)) this.#join(branch.id)
@@ -157,6 +157,11 @@ export class Instrumentation {
   /** Runs an effect that leads to a reply, in the trace context of the message that it replies to. */
   answering(id: TransactionId, about: RequestKey, act: () => void): void {
     within(this.#find(id, about), act)
+  }
+
+  /** The trace context of the running code, for a call that it makes. */
+  activeTrace(): { readonly trace?: TraceContext } {
+    return traceField(trace.getActiveSpan()?.spanContext())
   }
 
   /** Opens a branch, or runs an operation of it. */

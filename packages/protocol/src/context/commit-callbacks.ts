@@ -25,7 +25,7 @@ type IsInside = () => boolean | undefined
 interface OpenSavepoint {
   readonly examine: () => IsInside
   readonly registered: (readonly [Callback, IsInside])[]
-  readonly calls: IsInside[]
+  readonly calls: (readonly [IsInside, onRollback: (() => void) | undefined])[]
 }
 
 /** Work that waits for the commit of one attempt of a transaction, or of one branch. */
@@ -62,9 +62,12 @@ export class CommitCallbacks {
     this.deferred.push(call)
   }
 
-  /** Records that the running code calls another service. */
-  noteCall(): void {
-    for (const savepoint of this.#savepoints) savepoint.calls.push(savepoint.examine())
+  /**
+   * Records that the running code calls another service.
+   * @param onRollback is called if a savepoint that may contain the call is rolled back. Without it, the rollback reports `hasCall`.
+   */
+  noteCall(onRollback?: () => void): void {
+    for (const savepoint of this.#savepoints) savepoint.calls.push([savepoint.examine(), onRollback])
   }
 
   /** @param examine is called by the code that registers a callback or makes a call. Its result is called at a rollback. */
@@ -78,7 +81,9 @@ export class CommitCallbacks {
           .splice(0)
           .filter(([callback, isInside]) => isInside() !== false && this.#callbacks.delete(callback))
         const hasForeignCallback = dropped.some(([, isInside]) => isInside() === undefined)
-        const hasCall = savepoint.calls.splice(0).some((isInside) => isInside() !== false)
+        const calls = savepoint.calls.splice(0).filter(([isInside]) => isInside() !== false)
+        for (const [, onRollback] of calls) onRollback?.()
+        const hasCall = calls.some(([, onRollback]) => onRollback === undefined)
         this.ambiguous ??= this.deferred[deferred]
         return { hasCall, hasForeignCallback }
       },

@@ -1,3 +1,4 @@
+import type { OutgoingCalls } from '../chain/outgoing-calls.ts'
 import { type OperationScope, operationScope, type TransactionScope, transactionScope } from './scopes.ts'
 
 /**
@@ -58,6 +59,14 @@ export function currentContext(): Current {
 export function currentTransaction(): TransactionScope | undefined {
   const { transaction } = currentContext()
   return transaction?.isOver ? undefined : transaction
+}
+
+/** Returns the calls of the operation or transaction callback to which the running code belongs. A deferred call belongs to no transaction. */
+export function currentCalls(): OutgoingCalls | undefined {
+  const { kind, operation, transaction } = currentContext()
+  if (kind === 'none') return undefined
+  if (kind === 'operation') return operation.isDeferred ? undefined : operation.calls
+  return transaction.calls
 }
 
 function phaseOf({ isSealed, hasReturned }: TransactionScope): Phase {

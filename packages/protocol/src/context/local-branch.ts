@@ -1,7 +1,8 @@
+import type { CallOrigin } from '../chain/outgoing-calls.ts'
 import type { EndReadOnly, ReadOnlyEnded } from '../messages/end-read-only.ts'
+import type { RelayResult } from '../messages/relay.ts'
 import type { Operation } from '../model/branch-list.ts'
 import type { ParticipantName } from '../model/names.ts'
-import type { Payload } from '../model/payload.ts'
 import type { Reason } from '../model/reason.ts'
 import type { DeferredCall } from '../outbox/deferred-call.ts'
 
@@ -14,7 +15,7 @@ export interface LocalBranch {
   /** Resolves once the branch has ended in its database. */
   readonly ended: Promise<void>
   /** Runs another operation in the branch, beside what runs there already. Never rejects. */
-  run(operation: Operation): Promise<LocalResult>
+  run(operation: Operation, origin?: CallOrigin): Promise<LocalResult>
   /**
    * Stores deferred calls to other participants until the branch is committed, and has them passed on then (rule R31). Returns why it cannot. Absent if its
    * database has no outbox.
@@ -29,9 +30,7 @@ export interface LocalBranch {
 }
 
 /** What an operation in a local branch led to. */
-export type LocalResult =
-  | { readonly kind: 'value'; readonly value: Payload }
-  | { readonly kind: 'refused'; readonly reason: Reason }
+export type LocalResult = RelayResult
 
 /** A deferred call, and the participant that it calls. */
 export interface OutboxCall {

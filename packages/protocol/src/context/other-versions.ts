@@ -19,6 +19,11 @@ export function announceVersion(outside: LoadedVersion['outside']): void {
   if (!versions.has(version)) versions.set(version, { refuse, outside })
 }
 
+/** Whether this process has loaded more than one version. */
+export function hasOtherVersions(): boolean {
+  return versions.size > 1
+}
+
 function refuse(message: string): boolean {
   const { kind, phase, operation, transaction } = currentContext()
   if (kind === 'none' || phase === 'detached') return false
@@ -33,7 +38,7 @@ function refuse(message: string): boolean {
  * @returns the message with which the caller must refuse the code, or undefined if there is no such transaction
  */
 export function refuseInOtherVersion(what: string): string | undefined {
-  if (versions.size <= 1) return undefined
+  if (!hasOtherVersions()) return undefined
   for (const [other, loaded] of versions) {
     if (other === version) continue
     const message = `${what} of Verdict ${version} was used in a transaction of Verdict ${other}. This process has loaded both copies, and only copies of the same version can share a transaction. Install a single version (see npm ls verdict), and restart the process.`

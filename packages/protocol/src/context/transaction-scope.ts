@@ -44,7 +44,7 @@ export class NestedCallError extends Error {
   constructor(attempted: string, scope: OperationScope) {
     super(
       `${attempted} was requested inside the operation ${scope.participant}.${scope.operation}, which already runs in a ` +
-        'transaction. An operation can only use its own resource. Make the call from the client that began the transaction.',
+        'transaction. Call other participants with the `on` of its context. For code that runs both alone and inside an operation or a route, use verdict.join instead of verdict.transaction.',
     )
   }
 }
@@ -58,7 +58,10 @@ shareInstanceOf(NestedCallError, 'NestedCallError')
 export function forbidNested(attempted: string, id?: TransactionId): void {
   const { kind, phase, operation } = currentContext()
   if (kind === 'none' || kind === 'callback' || phase !== 'running') return
-  if (id === undefined || operation.localTo !== id) throw new NestedCallError(attempted, operation)
+  if (id !== undefined && operation.localTo === id) return
+  const error = new NestedCallError(attempted, operation)
+  operation.noteError?.(error)
+  throw error
 }
 
 /** Runs code outside the scope of the surrounding operation. */

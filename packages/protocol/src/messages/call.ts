@@ -1,11 +1,21 @@
 import { z } from 'zod'
 import { id, type TransactionId } from '../model/id.ts'
-import { maxCallsPerBranch } from '../model/limits.ts'
-import { type InstanceId, instance, type Nonce, nonce, type Token, token } from '../model/names.ts'
-import { type Payload, payload } from '../model/payload.ts'
+import { maxCallsPerBranch, maxPayloadBytes } from '../model/limits.ts'
+import {
+  type InstanceId,
+  instance,
+  type Nonce,
+  nonce,
+  type ParticipantName,
+  participant,
+  type Token,
+  token,
+} from '../model/names.ts'
+import { type Payload, payload, payloadOrHttp } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
 import { ageMs, type Kind, label, leftMs, type MessageSchema, objectOf, refuse, wholeNumber } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
+import { httpOperation, type RelayRequest, relayRequest } from './relay.ts'
 
 /** Runs one operation inside a branch. The first call (n = 1) opens the branch and has no token; later ones go to the instance that holds it. */
 export interface Call {
@@ -24,6 +34,21 @@ export interface Call {
   /** The time since the first attempt of the transaction began. Older transactions wait longer for locks (rule R7). Release 0.1.0 does not send it. */
   readonly ageMs?: number
   readonly trace?: TraceContext
+  /**
+   * Whether the owner relays the calls that the operation makes to other participants (rule C6).
+   * @since 0.4
+   */
+  readonly relays?: boolean
+  /**
+   * In a relayed call, whose `operation` is `(via)`: the participant that has asked for the call, and the name of the operation to run (rule C7).
+   * @since 0.4
+   */
+  readonly via?: { readonly caller: ParticipantName; readonly operation: string }
+  /**
+   * The owner's metadata for the whole transaction, such as the user and the tenant.
+   * @since 0.4
+   */
+  readonly metadata?: Payload
 }
 
 export const call: MessageSchema<Call> = objectOf<Call>()({
@@ -33,11 +58,16 @@ export const call: MessageSchema<Call> = objectOf<Call>()({
   n: wholeNumber(1, maxCallsPerBranch),
   token: z.exactOptional(token),
   operation: label(),
-  args: payload,
+  args: payloadOrHttp,
   leftMs,
   ageMs,
   trace: z.exactOptional(trace),
+  relays: z.exactOptional(z.boolean()),
+  via: z.exactOptional(objectOf<NonNullable<Call['via']>>()({ caller: participant, operation: label() })),
+  metadata: z.exactOptional(payload),
 }).superRefine((message, context) => {
+  if (message.args.length > maxPayloadBytes && (message.via ?? message).operation !== httpOperation)
+    refuse(context, 'args', `expected 1 to ${maxPayloadBytes} bytes`)
   if ((message.n === 1) === (message.token === undefined)) return
   refuse(context, 'token', 'expected none with call 1, and the one that call 1 was answered with every later call')
 })
@@ -67,13 +97,22 @@ export interface CallResult {
         readonly takesLastCall?: boolean
       }
     /** The call had no effect. The branch is gone, or will be rolled back. */
-    | { readonly kind: 'refused'; readonly reason: Reason }
+    | {
+        readonly kind: 'refused'
+        readonly reason: Reason
+        /**
+         * The HTTP response with an error status that has caused the refusal (rule H2). A repeated reply omits it.
+         * @since 0.4
+         */
+        readonly response?: Payload
+      }
     /** Another attempt with this id holds the branch, or the id is already prepared or has ended here. The client then looks up the transaction. */
     | { readonly kind: 'busy' }
     /** A reply to a request that was sent to all instances. This instance is running the call, and will send the result. */
     | { readonly kind: 'underway' }
     /** A reply to a request that was sent to all instances. This instance has no copy of the call, and could run it. */
     | { readonly kind: 'free' }
+    | RelayRequest
 }
 
 export const callResult: MessageSchema<CallResult> = objectOf<CallResult>()({
@@ -85,14 +124,19 @@ export const callResult: MessageSchema<CallResult> = objectOf<CallResult>()({
   result: z.discriminatedUnion('kind', [
     objectOf<Kind<CallResult['result'], 'value'>>()({
       kind: z.literal('value'),
-      value: payload,
+      value: payloadOrHttp,
       written: z.exactOptional(z.boolean()),
       takesLastCall: z.exactOptional(z.boolean()),
     }),
-    objectOf<Kind<CallResult['result'], 'refused'>>()({ kind: z.literal('refused'), reason }),
+    objectOf<Kind<CallResult['result'], 'refused'>>()({
+      kind: z.literal('refused'),
+      reason,
+      response: z.exactOptional(payloadOrHttp),
+    }),
     objectOf<Kind<CallResult['result'], 'busy'>>()({ kind: z.literal('busy') }),
     objectOf<Kind<CallResult['result'], 'underway'>>()({ kind: z.literal('underway') }),
     objectOf<Kind<CallResult['result'], 'free'>>()({ kind: z.literal('free') }),
+    relayRequest,
   ]),
 })
 

@@ -53,6 +53,7 @@ import {
 } from './outcome.ts'
 import { type Recall, type Recalled, recall, recalled, type Standing, standing } from './participant-store.ts'
 import { type Prepare, prepare, type VoteMessage, voteMessage } from './prepare.ts'
+import { type Relayed, relayed } from './relay.ts'
 import {
   type Act,
   type Acted,
@@ -108,6 +109,7 @@ const clientMessages: Members<Request | Answer> = [
   welcome,
   call,
   callResult,
+  relayed,
   release,
   endReadOnly,
   readOnlyEnded,
@@ -197,6 +199,7 @@ export type Message = Request | Answer | GroupMessage | ParticipantMessage | Sta
 export type Request =
   | Hello
   | Call
+  | Relayed
   | Release
   | EndReadOnly
   | Alone

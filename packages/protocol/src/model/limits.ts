@@ -23,6 +23,12 @@ export const maxOperationsPerBranch = 64
 /** Calls of one branch. Their results are retained until the branch ends. */
 export const maxCallsPerBranch = 1024
 
+/** Calls that one run of an operation makes to other participants. Each is in memory until it has a result. */
+export const maxRelaysPerCall = 1024
+
+/** Bytes of one HTTP request or response in a transaction, headers included. It travels in one message, like the operations of a one-shot. */
+export const maxHttpBytes: number = 512 * 1024
+
 /** Ids in one look, branches in one inquiry, rows in one sweep: one message stays far below 1 MiB. */
 export const maxIdsPerMessage = 256
 

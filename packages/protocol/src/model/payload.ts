@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { messageOf } from './describe-error.ts'
-import { maxOperationsPerBranch, maxPayloadBytes } from './limits.ts'
+import { maxHttpBytes, maxOperationsPerBranch, maxPayloadBytes } from './limits.ts'
 import { checkPlain } from './msgpack.ts'
 import { ProtocolError } from './protocol-error.ts'
 import { listOf } from './schema.ts'
@@ -52,6 +52,12 @@ export function decodePayload(payload: Payload, what: string): unknown {
 export const payload: z.ZodType<Payload> = z.custom<Payload>(
   (value) => value instanceof Uint8Array && value.length > 0 && value.length <= maxPayloadBytes,
   { error: `expected 1 to ${maxPayloadBytes} bytes` },
+)
+
+/** A payload, or the bytes of an HTTP request or response. Releases before 0.4 accept only a payload. */
+export const payloadOrHttp: z.ZodType<Payload> = z.custom<Payload>(
+  (value) => value instanceof Uint8Array && value.length > 0 && value.length <= maxHttpBytes,
+  { error: `expected 1 to ${maxPayloadBytes} bytes, or up to ${maxHttpBytes} bytes of HTTP` },
 )
 
 /** Values of the operations of one branch. */

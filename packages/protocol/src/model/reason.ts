@@ -96,8 +96,13 @@ export const reasonCodes = {
   overloaded: 'overloaded',
   /** The instance that held the branch was shutting down, and the branch did not end within `drainMs`. Another instance will handle the next attempt. */
   draining: 'draining',
-  /** An operation called another participant inside the transaction. Operations cannot do that, so make both calls from the transaction callback. */
+  /**
+   * An operation made a call that cannot be part of the transaction: the call closes a cycle, the operation runs in `submit` or as a deferred call, or it
+   * began a transaction itself. The message names the remedy.
+   */
   nestedCall: 'nested-call',
+  /** The participant does not accept the call: its `callers` lacks the caller or the owner of the transaction, or its `http` does not allow the route. */
+  notAllowed: 'not-allowed',
   /** The id has a later epoch than the coordinator group, so it was not created for this group. */
   futureEpoch: 'future-epoch',
   /**

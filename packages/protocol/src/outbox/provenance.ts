@@ -47,10 +47,10 @@ const storingParticipantNote = z.object({ calls: z.tuple([z.object({ keeper: par
  * - `ID.HASH`: an operation of `ownName`.
  * - `ID.….OWNER`: the sender that relayed the job. The sender chose the rest of the key, so the id proves nothing.
  */
-export function deferrerOf(ownName: ParticipantName, key: CallKey, note: Payload): string {
+export function deferrerOf(ownName: ParticipantName, key: CallKey, note: Payload | undefined): string {
   const [, ...parts] = key.split('.')
   const last = parts.at(-1) ?? ''
   if (parts.length === 1) return /^\d{1,10}$/.test(last) ? ownerOf(transactionOfCall(key)) : ownName
-  const named = storingParticipantNote.safeParse(decodePayload(note, 'The compensation of a deferred call'))
+  const named = storingParticipantNote.safeParse(note && decodePayload(note, 'The compensation of a deferred call'))
   return verifiedName(named.data?.calls[0].keeper, last)
 }

@@ -115,6 +115,7 @@ export class TestEnvironment implements AsyncDisposable {
       case 'busy':
       case 'underway': // sent only to a client that queries all instances
       case 'free':
+      case 'relay': // sent only to a client that relays
         return { kind: 'busy' }
     }
   }

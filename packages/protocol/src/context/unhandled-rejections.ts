@@ -1,4 +1,4 @@
-import { currentContext } from '@verdict/protocol/internal'
+import { currentContext } from './current.ts'
 
 /** Operations and transaction callbacks that have ended, and whose late rejections are ignored. */
 const ended = new WeakSet<object>()

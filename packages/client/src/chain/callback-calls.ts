@@ -1,0 +1,72 @@
+import { cutReason, type Operation, type ParticipantName, reasonCodes } from '@verdict/protocol'
+import {
+  type After,
+  calledInSavepoint,
+  type On,
+  type OutgoingCalls,
+  type RelayResult,
+  surviveRejectionsOf,
+  type TransactionScope,
+} from '@verdict/protocol/internal'
+import type { CallQueue } from '../call-queue.ts'
+import { setRollbackOnly } from '../core/enlisted-branches.ts'
+import type { TransactionState } from '../transaction-state.ts'
+
+/** The calls that a transaction callback makes without `tx`: by HTTP, or inside `verdict.join`. */
+export class CallbackCalls implements OutgoingCalls {
+  readonly on: On
+  readonly after: After
+  readonly #transaction: TransactionScope
+  readonly #state: TransactionState
+  readonly #queue: CallQueue
+  /** Names the calls that have no result yet. */
+  readonly #open = new Set<{ readonly what: string }>()
+
+  constructor(transaction: TransactionScope & { on: On; after: After }, state: TransactionState, queue: CallQueue) {
+    this.on = (participant) => transaction.on(participant)
+    this.after = (participant, options) => transaction.after(participant, options)
+    this.#transaction = transaction
+    this.#state = state
+    this.#queue = queue
+  }
+
+  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<RelayResult> {
+    if (this.#transaction.hasReturned) {
+      throw this.fail(
+        `The transaction callback had already ended, so ${what} was not made. Await it inside the callback, or start it in afterCommit.`,
+      )
+    }
+    const call = { what }
+    this.#open.add(call)
+    this.#state.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
+    return async (operation) => {
+      const result = await this.#queue.sendEncoded(called, operation)
+      this.#open.delete(call)
+      if (this.#transaction.hasReturned) surviveRejectionsOf(this.#transaction)
+      return result
+    }
+  }
+
+  fail(message: string): Error {
+    // After an abort the caller already has an error, and needs no warning.
+    if (this.#state.branches.rollbackReason === undefined) this.#transaction.refuse(message)
+    surviveRejectionsOf(this.#transaction)
+    return new Error(message)
+  }
+
+  forbidCommit(message: string): void {
+    this.#state.forbiddenCommit ??= message
+  }
+
+  /**
+   * The callback has returned. A request that is still open aborts the transaction, because it may be incomplete, or lead to more requests.
+   * @throws TransactionAborted
+   */
+  returned(): void {
+    const [open] = this.#open
+    if (open === undefined) return
+    const message = `The transaction callback returned, but ${open.what} was still running. Await every request before returning.`
+    setRollbackOnly(this.#state.branches, cutReason({ code: reasonCodes.clientAborted, message, retryable: false }))
+    this.#state.checkNotAborted()
+  }
+}

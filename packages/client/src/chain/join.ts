@@ -1,0 +1,50 @@
+import { describeError } from '@verdict/protocol'
+import { currentCalls, currentContext } from '@verdict/protocol/internal'
+import { ClientError, isTransactionAborted } from '../core/errors.ts'
+import type { Transaction } from '../transaction-api.ts'
+
+type Work<T> = (tx: Pick<Transaction, 'on' | 'after'>) => Promise<T> | T
+
+/**
+ * Implements `verdict.join`. The callback's own error is rethrown in both cases, so that the code around it behaves the same alone and in a chain.
+ * @param begin runs a callback as a new transaction
+ */
+export async function joinOrBegin<T>(
+  work: Work<T>,
+  begin: (work: Work<T>) => Promise<{ readonly value: T }>,
+): Promise<T> {
+  const calls = currentCalls()
+  if (calls === undefined) return await runAlone(work, begin)
+  if (currentContext().phase !== 'running') {
+    const message =
+      'verdict.join was called by code that its transaction has left behind. Await it inside the transaction, or start it in afterCommit or in outside(() => …).'
+    calls.fail(message)
+    throw new ClientError('transaction-over', message)
+  }
+  try {
+    return await work({ on: calls.on, after: calls.after })
+  } catch (error) {
+    calls.forbidCommit(
+      `The callback of verdict.join threw, and its work cannot be undone separately, although the error was caught: ${describeError(error)}`,
+    )
+    throw error
+  }
+}
+
+async function runAlone<T>(work: Work<T>, begin: (work: Work<T>) => Promise<{ readonly value: T }>): Promise<T> {
+  let thrown: { readonly error: unknown } | undefined
+  try {
+    const { value } = await begin(async (tx) => {
+      thrown = undefined
+      try {
+        return await work({ on: tx.on.bind(tx), after: tx.after.bind(tx) })
+      } catch (error) {
+        thrown = { error }
+        throw error
+      }
+    })
+    return value
+  } catch (error) {
+    throw thrown !== undefined && isTransactionAborted(error) && error.cause === thrown.error ? thrown.error : error
+  }
+}

@@ -1,0 +1,3 @@
+export { type JoinHttpOptions, joinHttp } from './join-http.ts'
+export { joinAgent } from './node-http.ts'
+export { joinDispatcher } from './undici.ts'

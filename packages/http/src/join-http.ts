@@ -1,0 +1,66 @@
+import http from 'node:http'
+import https from 'node:https'
+import { faultInOptions, kindOf, type OptionNames } from '@verdict/protocol'
+import { joinedHttp, warnOfHttpRequests } from '@verdict/protocol/internal'
+import { guardNodeRequests, joinAgent } from './node-http.ts'
+import { declarations, declareServices, readBaseUrl } from './services.ts'
+import { guardUndiciRequests, joinGlobalDispatcher } from './undici.ts'
+
+/**
+ * The options of `joinHttp`. They apply to the whole process, and stay as they are if a later call omits them.
+ * @since 0.4
+ */
+export interface JoinHttpOptions {
+  /**
+   * Also refuses requests to origins that are not declared, unless their method only reads, as `GET` does. The transaction then aborts.
+   * @default false: such a request is sent, with a warning
+   */
+  readonly strict?: boolean
+  /**
+   * Origins that `strict` does not refuse, such as a search engine that takes its queries by `POST`.
+   * @default none
+   */
+  readonly allow?: readonly (string | URL)[]
+}
+
+const optionNames: OptionNames<JoinHttpOptions> = { strict: true, allow: true }
+
+/**
+ * Lets the HTTP requests of this process take part in transactions: `joinHttp({ stock: process.env.STOCK_URL })`. Inside a transaction, a request
+ * to one of these URLs travels as a call, and the service's own server handles it in its branch. That service needs the `http` and `callers` options of
+ * `defineParticipant`. This works with `fetch`, undici, axios and `node:http`. Outside a transaction, requests use the network as before.
+ * @param services the base URL of each participant, or a list if the code reaches it under several names. A later call replaces those of the same participant.
+ * @throws TypeError for a URL that is missing or invalid, ProtocolError `bad-name`
+ * @since 0.4
+ */
+export function joinHttp(
+  services: Readonly<Record<string, string | URL | undefined | readonly (string | URL)[]>>,
+  options: JoinHttpOptions = {},
+): void {
+  const fault = faultInServices(services) ?? faultInOptions('joinHttp', options, optionNames) ?? faultInStrict(options)
+  if (fault !== undefined) throw new TypeError(fault)
+  const allowed = options.allow && [options.allow].flat().map((url) => readBaseUrl('An element of allow', url).origin)
+  declareServices(services)
+  declarations.isStrict = options.strict ?? declarations.isStrict
+  if (allowed !== undefined) declarations.allowed = new Set(allowed)
+  joinAgent(http.globalAgent)
+  joinAgent(https.globalAgent)
+  joinGlobalDispatcher()
+  if (joinedHttp.isActive) return
+  joinedHttp.isActive = true
+  guardNodeRequests()
+  guardUndiciRequests()
+  warnOfHttpRequests()
+}
+
+function faultInServices(services: unknown): string | undefined {
+  if (typeof services === 'object' && services !== null && !(Symbol.iterator in services) && !(services instanceof URL))
+    return undefined
+  return `joinHttp was given ${kindOf(services)}: expected the URL of each participant, as in { stock: 'http://stock:3000' }.`
+}
+
+function faultInStrict({ strict }: JoinHttpOptions): string | undefined {
+  return strict === undefined || typeof strict === 'boolean'
+    ? undefined
+    : `strict is ${kindOf(strict)}: expected true or false.`
+}

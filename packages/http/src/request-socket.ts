@@ -1,0 +1,104 @@
+import { AsyncResource } from 'node:async_hooks'
+import type { ParticipantName, Payload } from '@verdict/protocol'
+import {
+  headerOf,
+  httpOperation,
+  MemorySocket,
+  maxHttpBytes,
+  type OutgoingCalls,
+  type RelayResult,
+  type RequestHead,
+  readRequestHead,
+  requestLength,
+} from '@verdict/protocol/internal'
+
+/**
+ * The socket of one request to a participant. It collects the bytes that an HTTP client writes, sends them as a call of the transaction, and gives the
+ * response to the client (rule H1). If it is closed before the response, the transaction aborts: the request may have run, and a retry would run it
+ * twice (rule H3).
+ */
+export class RequestSocket extends MemorySocket {
+  readonly #calls: OutgoingCalls
+  readonly #participant: ParticipantName
+  readonly #send: (request: Payload) => Promise<RelayResult>
+  /** Has room for more than the `#length` bytes that were written. */
+  #buffer = Buffer.alloc(0)
+  #length = 0
+  #head: RequestHead | undefined
+  #stage: 'writing' | 'sent' | 'ended' = 'writing'
+
+  /** @throws an error if the running code can make no more calls */
+  constructor(calls: OutgoingCalls, participant: ParticipantName) {
+    super()
+    this.#calls = calls
+    this.#participant = participant
+    const send = calls.begin(participant, `a request to ${participant}`)
+    // A body may be written from another asynchronous context.
+    this.#send = AsyncResource.bind((args: Payload) => send({ name: httpOperation, args }))
+  }
+
+  override _write(chunk: Buffer, _: BufferEncoding, done: (error?: Error) => void): void {
+    const fault = chunk.length === 0 ? undefined : this.#take(chunk)
+    if (fault === undefined) done()
+    else done(this.#fail(`A request to ${this.#participant} ${fault}`))
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    if (this.#stage !== 'ended') {
+      const cause = error === null ? '' : ` (${error.message})`
+      this.#fail(
+        `A request to ${this.#participant} was given up before its response${cause}. It may have run, so the transaction cannot commit. Retry the whole transaction instead of the request.`,
+      )
+    }
+    done(error)
+  }
+
+  /** Adds bytes to the request, and sends it once it is complete. Returns why that is impossible. */
+  #take(chunk: Buffer): string | undefined {
+    if (this.#stage !== 'writing') return withoutLength
+    if (this.#length + chunk.length > maxHttpBytes)
+      return `has more than ${maxHttpBytes} bytes, which is the limit in a transaction (not configurable). Send the data in several requests, or store it elsewhere and pass its key.`
+    const bytes = this.#append(chunk)
+    if (this.#head === undefined) {
+      this.#head = readRequestHead(bytes)
+      if (this.#head === undefined) return bytes.includes('\r\n\r\n') ? 'is not an HTTP/1.1 request.' : undefined
+      if (this.#head.method === 'CONNECT' || headerOf(this.#head, 'upgrade') !== undefined)
+        return 'asks for another protocol, such as WebSocket, which cannot take part in a transaction. Open the connection in outside(() => …).'
+      if (headerOf(this.#head, 'expect')?.toLowerCase() === '100-continue')
+        void Promise.resolve().then(() => this.push('HTTP/1.1 100 Continue\r\n\r\n'))
+    }
+    const length = requestLength(bytes, this.#head)
+    if (length === undefined) return undefined
+    if (length !== bytes.length) return withoutLength
+    this.#stage = 'sent'
+    void this.#send(bytes as Uint8Array as Payload).then((result) => this.#deliver(result))
+    return undefined
+  }
+
+  #append(chunk: Buffer): Buffer {
+    const length = this.#length + chunk.length
+    if (length > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], 2 * length)
+    chunk.copy(this.#buffer, this.#length)
+    this.#length = length
+    return this.#buffer.subarray(0, length)
+  }
+
+  #deliver(result: RelayResult): void {
+    this.#stage = 'ended'
+    if (this.destroyed) return
+    const response = result.kind === 'value' ? result.value : result.response
+    if (response !== undefined) {
+      this.push(response)
+      this.push(null)
+    } else if (result.kind === 'refused') {
+      this.destroy(Object.assign(new Error(result.reason.message), { code: result.reason.code }))
+    }
+  }
+
+  #fail(message: string): Error {
+    this.#stage = 'ended'
+    return this.#calls.fail(message)
+  }
+}
+
+const withoutLength = 'has more bytes than its headers announce. Set a correct Content-Length.'

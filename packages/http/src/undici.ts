@@ -1,0 +1,79 @@
+import { subscribe } from 'node:diagnostics_channel'
+import type { Socket } from 'node:net'
+import { kindOf } from '@verdict/protocol'
+import { isJoined, sharedValue, whileJoining } from '@verdict/protocol/internal'
+import { Client, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici'
+import { checkNetworkRequest, socketFor, urlsOf } from './route-request.ts'
+
+const joinedDispatchers = sharedValue('joined dispatchers', () => new WeakSet<object>())
+
+/** Gives a request that takes part to a client whose only socket is the transaction's. */
+const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (options, handler) => {
+  const origin = URL.parse(String(options.origin))?.origin ?? ''
+  const found = socketFor(() => urlsOf(options.path, origin))
+  if (found === undefined) return dispatch(options, handler)
+  const client = new Client(origin, {
+    connect(_, done) {
+      void Promise.resolve().then(() => {
+        if (found instanceof Error) done(found, null)
+        else if (found.destroyed) done(found.errored ?? new Error('The request was given up.'), null)
+        else done(null, found as unknown as Socket)
+      })
+    },
+  })
+  try {
+    whileJoining(() => client.dispatch(options, handler))
+    return true // no other request waits for this client
+  } finally {
+    client.close(() => found instanceof Error || found.destroy())
+  }
+}
+
+/**
+ * Returns a dispatcher of undici whose requests take part in transactions: `fetch(url, { dispatcher: joinDispatcher(new Agent({ … })) })`. Requests
+ * outside a transaction, and requests to origins that `joinHttp` has not declared, use the given dispatcher. Compose your own interceptors onto the result,
+ * because a request that takes part skips those of the given dispatcher. With a `Pool` or `Client`, pass `origin` in each request.
+ * @throws TypeError if it is not a dispatcher
+ * @since 0.4
+ */
+export function joinDispatcher(dispatcher: Dispatcher): Dispatcher {
+  if (typeof dispatcher?.compose !== 'function')
+    throw new TypeError(
+      `joinDispatcher was given ${kindOf(dispatcher)}: expected a dispatcher of undici, such as an Agent.`,
+    )
+  if (joinedDispatchers.has(dispatcher)) return dispatcher
+  const joined = dispatcher.compose(interceptor)
+  joinedDispatchers.add(joined)
+  return joined
+}
+
+/** Lets the requests of `fetch` and of undici's own functions take part. */
+export function joinGlobalDispatcher(): void {
+  setGlobalDispatcher(joinDispatcher(getGlobalDispatcher()))
+}
+
+/** What undici's diagnostics channels show of a request. */
+interface AnnouncedRequest {
+  readonly origin: string | URL
+  readonly method: string
+  readonly path: string
+}
+
+/** Stops the requests of any copy of undici that must not use the network. A request has no socket until its headers are about to be written. */
+export function guardUndiciRequests(): void {
+  const refused = new WeakMap<object, Error>()
+  subscribe('undici:request:create', (message) => {
+    const { request } = message as { readonly request: AnnouncedRequest }
+    if (isJoined(request)) return
+    const remedy =
+      'It has a custom dispatcher, or the global one was replaced after joinHttp. Wrap that dispatcher in joinDispatcher(…) from verdict/http.'
+    const urls = (): URL[] => urlsOf(request.path, URL.parse(String(request.origin))?.origin ?? '')
+    const error = checkNetworkRequest(request.method, urls, remedy)
+    if (error !== undefined) refused.set(request, error)
+  })
+  subscribe('undici:client:sendHeaders', (message) => {
+    const { request, socket } = message as { readonly request: object; readonly socket: Socket }
+    const error = refused.get(request)
+    if (error !== undefined) socket.destroy(error)
+  })
+}

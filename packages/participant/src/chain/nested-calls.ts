@@ -1,0 +1,137 @@
+import {
+  cutReason,
+  decodePayload,
+  describeError,
+  encodePayload,
+  maxLabelLength,
+  type Operation,
+  type ParticipantName,
+  participantName,
+  type Reason,
+  reasonCodes,
+  startStackAtCaller,
+  withHandledRejection,
+} from '@verdict/protocol'
+import {
+  type After,
+  calledInSavepoint,
+  callsTo,
+  maxRelaysPerCall,
+  type On,
+  type OutgoingCalls,
+  type RelayResult,
+  surviveRejectionsOf,
+} from '@verdict/protocol/internal'
+import { type OperationRun, UnawaitedWorkError } from '../context/operation-run.ts'
+import { Refusal } from '../contract/refusal.ts'
+import type { Run } from '../contract/run.ts'
+
+/** A call that an operation cannot make. It is a mistake in the code and not a refusal, so a deferred call that fails with it starts no compensation. */
+export class ChainError extends Error {
+  override readonly name = 'ChainError'
+  readonly code: string = reasonCodes.nestedCall
+  readonly retryable = false
+}
+
+const inJob = 'A deferred call belongs to no transaction. Defer this call too, with the `after` of the context.'
+
+const withoutRelay =
+  'The operation was called by submit, or by a client older than Verdict 0.4, and neither relays calls. Call the operation in verdict.transaction, upgrade the service that begins the transaction, or defer the call with `after`.'
+
+/** The calls that one run of an operation makes to other participants. If one cannot be made, the branch ends even if the error is caught (rule C6). */
+export class NestedCalls implements OutgoingCalls {
+  readonly after: After
+  /** The first call that could not be made. It explains a later error that has no reason. */
+  failure: ChainError | undefined
+  readonly #scope: OperationRun
+  readonly #run: Run
+  readonly #onLate: (error: Error) => void
+  /** Names the calls that have no result yet. */
+  readonly #open = new Set<{ readonly what: string }>()
+  #forbidden: Error | undefined
+  #made = 0
+
+  /** @param onLate gets the errors of calls that are made after the operation has returned */
+  constructor(scope: OperationRun, run: Run, after: After, onLate: (error: Error) => void) {
+    this.#scope = scope
+    this.#run = run
+    this.after = after
+    this.#onLate = onLate
+  }
+
+  readonly on: On = (participant) =>
+    callsTo((name, input) => withHandledRejection(this.#call(participant, name, input)))
+
+  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<RelayResult> {
+    const { origin, job, branch } = this.#run
+    const relay = origin?.relay
+    const refuse = (why: string): Error => this.fail(`${this.#name} cannot make ${what}. ${why}`)
+    if (this.failure !== undefined) throw this.failure
+    if (this.#scope.hasEnded) throw refuse('It has already returned. Await every call, or start it in afterCommit.')
+    if (relay === undefined) throw refuse(job === undefined ? withoutRelay : inJob)
+    if (this.#made >= maxRelaysPerCall)
+      throw refuse(`An operation can make at most ${maxRelaysPerCall} calls (not configurable). Combine several calls.`)
+    this.#made += 1
+    const call = { what }
+    this.#open.add(call)
+    branch.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
+    return async (operation) => {
+      const result = await relay(called, operation)
+      this.#open.delete(call)
+      if (this.#scope.hasEnded) surviveRejectionsOf(this.#scope)
+      return result
+    }
+  }
+
+  fail(message: string): ChainError {
+    const error = new ChainError(message)
+    this.failure ??= error
+    surviveRejectionsOf(this.#scope)
+    this.#forbid(error)
+    return error
+  }
+
+  forbidCommit(message: string): void {
+    this.#forbid(new Error(message))
+  }
+
+  /**
+   * The operation has returned a value.
+   * @throws the error that keeps its branch from committing
+   */
+  returned(): void {
+    if (this.#forbidden !== undefined) throw this.#forbidden
+    const [open] = this.#open
+    if (open !== undefined) throw new UnawaitedWorkError(open.what, 'had no answer')
+  }
+
+  #forbid(error: Error): void {
+    const isFirst = this.#forbidden === undefined
+    this.#forbidden ??= error
+    if (!isFirst || !this.#scope.hasReturned) return
+    this.#onLate(error)
+    const reason: Reason = { code: reasonCodes.nestedCall, message: error.message, retryable: false }
+    this.#run.branch.drop?.(cutReason(reason))
+  }
+
+  async #call(participant: string, name: string, input: unknown): Promise<unknown> {
+    try {
+      const what = `${participant}.${name}`
+      if (name.length > maxLabelLength) throw this.fail(`The name ${what} has more than ${maxLabelLength} characters.`)
+      const operation = { name, args: encodePayload(input, `The arguments of ${what}`) }
+      const result = await this.begin(participantName(participant), `the call of ${what}`)(operation)
+      if (result.kind === 'value') return decodePayload(result.value, `The value of ${what}`)
+      const { code, message, retryable, status } = result.reason
+      throw new Refusal(code, message, retryable, status)
+    } catch (error) {
+      // The owner knows of a refusal, and aborts with its reason (rule C4).
+      if (!(error instanceof Refusal)) this.#forbid(error instanceof Error ? error : new Error(describeError(error)))
+      startStackAtCaller(error)
+      throw error
+    }
+  }
+
+  get #name(): string {
+    return `${this.#scope.participant}.${this.#scope.operation}`
+  }
+}

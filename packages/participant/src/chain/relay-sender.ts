@@ -1,0 +1,34 @@
+import type { Reason, TraceContext } from '@verdict/protocol'
+import type { RelayResult, SendCall } from '@verdict/protocol/internal'
+import type { OpenRelay } from './core/open-relays.ts'
+
+/** Numbers the calls that one run of an operation makes through the owner, and holds their promises until the results arrive. */
+export class RelaySender {
+  readonly #request: (relay: OpenRelay) => void
+  readonly #activeTrace: () => { readonly trace?: TraceContext }
+  readonly #waiting = new Map<number, (result: RelayResult) => void>()
+  #last = 0
+
+  /** @param request passes a relay to the state machine of the branch */
+  constructor(request: (relay: OpenRelay) => void, activeTrace: () => { readonly trace?: TraceContext }) {
+    this.#request = request
+    this.#activeTrace = activeTrace
+  }
+
+  readonly send: SendCall = (called, { name, args }) =>
+    new Promise((resolve) => {
+      this.#last += 1
+      this.#waiting.set(this.#last, resolve)
+      this.#request({ k: this.#last, called, operation: name, args, ...this.#activeTrace() })
+    })
+
+  resume(k: number, result: RelayResult): void {
+    this.#waiting.get(k)?.(result)
+    this.#waiting.delete(k)
+  }
+
+  /** Ends all calls that wait, because the branch has ended. */
+  refuseAll(reason: Reason): void {
+    for (const k of this.#waiting.keys()) this.resume(k, { kind: 'refused', reason })
+  }
+}

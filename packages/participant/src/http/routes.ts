@@ -1,0 +1,106 @@
+import { createServer, type RequestListener, Server } from 'node:http'
+import { Server as SecureServer } from 'node:https'
+import { faultInOptions, kindOf, reasonCodes } from '@verdict/protocol'
+import { readRequestHead, requestLength } from '@verdict/protocol/internal'
+import { Refusal } from '../contract/refusal.ts'
+import type { Run } from '../contract/run.ts'
+import { ParticipantError } from '../core/errors.ts'
+import { serveRequest } from './serve-request.ts'
+
+// The entry point of HTTP in a participant: the `http` option, and which requests it accepts. `serve-request.ts` gives a request to the server.
+
+export { ErrorResponse } from './serve-request.ts'
+
+/** A server of `node:http` or `node:https`, or a request listener such as an Express application. */
+type HttpServer = Server | SecureServer | RequestListener
+
+/** The `http` option of `defineParticipant` in its long form. */
+export interface HttpOptions {
+  /** The service's server: a server of `node:http` or `node:https`, an Express application, or `app.server` of Fastify. It need not be listening. */
+  readonly server: HttpServer
+  /**
+   * The routes that transactions may reach, such as `['POST /reservations', 'GET /items/:id', '* /orders/*']`. `:name` matches one segment of the path, a
+   * final `*` matches the rest, and the method `*` matches every method.
+   * @default all routes
+   */
+  readonly routes?: readonly string[]
+}
+
+export type HttpOption = HttpServer | HttpOptions
+
+/** The server of a participant, and the patterns of `METHOD /path` that transactions may request from it. */
+export interface Routes {
+  readonly server: Server | SecureServer
+  readonly allowed: readonly RegExp[] | undefined
+}
+
+/** A request that may be served. */
+interface FoundRoute {
+  readonly input: { readonly method: string; readonly path: string }
+  readonly run: () => Promise<Uint8Array>
+}
+
+/** @throws ParticipantError `bad-definition` */
+export function readRoutes(participant: string, option: unknown, hasCallers: boolean): Routes | undefined {
+  if (option === undefined) return undefined
+  const bad = (why: string): ParticipantError =>
+    new ParticipantError('bad-definition', `The http option of ${participant} cannot be used: ${why}`)
+  const isLong = Object.getPrototypeOf(option ?? 0) === Object.prototype && 'server' in Object(option)
+  const fault = isLong ? faultInOptions('http', option, { server: true, routes: true }) : undefined
+  if (fault !== undefined) throw bad(fault)
+  const { server, routes }: { server?: unknown; routes?: unknown } = isLong ? Object(option) : { server: option }
+  if (!(server instanceof Server || server instanceof SecureServer || typeof server === 'function'))
+    throw bad(
+      `it is ${kindOf(server)}. Expected a server of node:http or node:https, an Express application, or app.server of Fastify. HTTP/2 servers are not supported.`,
+    )
+  if (!hasCallers)
+    throw bad(
+      "it needs callers, such as callers: ['orders'], because requests in a transaction pass no gateway or network policy.",
+    )
+  if (routes !== undefined && !Array.isArray(routes)) throw bad(`routes is ${kindOf(routes)}: expected a list.`)
+  const allowed = routes?.map((route: unknown) => {
+    const [, method, path] = /^([A-Z-]+|\*) +(\/[^\s?*]*(?:(?<=\/)\*)?)$/.exec(String(route).trim()) ?? []
+    if (method !== undefined && path !== undefined) return routePattern(method, path)
+    throw bad(`${JSON.stringify(route)} is not a route. Expected a method and a path, such as 'POST /items/:id'.`)
+  })
+  return { server: typeof server === 'function' ? createServer(server as RequestListener) : server, allowed }
+}
+
+function routePattern(method: string, path: string): RegExp {
+  const segments = path.split('/').filter((segment) => segment !== '')
+  const patterns = segments.map((segment) => {
+    if (segment === '*') return '(?:/.*)?'
+    return segment.startsWith(':') ? '/[^/]+' : `/${encodeURI(segment).replaceAll(/[^\w%]/g, '\\$&')}`
+  })
+  return new RegExp(`^${method === '*' ? '\\S+' : method} ${patterns.join('')}/?$`)
+}
+
+/**
+ * Checks the request of an `(http)` call.
+ * @throws Refusal if the participant does not serve it
+ */
+export function findRoute(participant: string, routes: Routes | undefined, run: Run): FoundRoute {
+  const { operation, origin, signal } = run
+  const refuse = (message: string): Refusal => new Refusal(reasonCodes.notAllowed, message)
+  if (routes === undefined)
+    throw refuse(
+      `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option of defineParticipant.`,
+    )
+  // Their senders expect an encoded value, and cannot relay the requests of the route (rule H7).
+  if (origin?.relay === undefined) throw refuse('HTTP requests cannot be made by submit or as deferred calls.')
+  const bytes = Buffer.from(operation.args.buffer, operation.args.byteOffset, operation.args.length)
+  const head = readRequestHead(bytes)
+  // A second request in the same bytes would not be checked.
+  if (head === undefined || requestLength(bytes, head) !== bytes.length)
+    throw new Refusal(reasonCodes.invalidInput, `The input of ${participant}.(http) is not one HTTP/1.1 request.`)
+  const { method } = head
+  const [path = ''] = head.target.split(/[?#]/, 1)
+  // Routers differ in how they read a path such as /items/../admin.
+  const isPlain = URL.parse(path, 'http://host')?.pathname === path
+  if (routes.allowed?.some((pattern) => isPlain && pattern.test(`${method} ${path}`)) === false)
+    throw refuse(
+      `${participant} does not allow ${method} ${path} in a transaction. Add the route to http.routes in ${participant}, or make the request in outside(() => …).`,
+    )
+  const what = `${method} ${path} of ${participant}`
+  return { input: { method, path }, run: () => serveRequest(routes.server, { bytes, head, what }, signal) }
+}

@@ -1,0 +1,103 @@
+import { subscribe } from 'node:diagnostics_channel'
+import type { Server, ServerResponse } from 'node:http'
+import { Server as SecureServer } from 'node:https'
+import { type Payload, ProtocolError, reasonCodes } from '@verdict/protocol'
+import { currentContext, MemorySocket, maxHttpBytes, type RequestHead } from '@verdict/protocol/internal'
+import { Refusal } from '../contract/refusal.ts'
+
+/** A response with an error status. It refuses the branch, and still reaches the caller, whose error handling runs as usual (rule H2). */
+export class ErrorResponse extends Refusal {
+  readonly response: Payload
+
+  constructor(what: string, status: number, response: Uint8Array) {
+    const message = `${what} responded with status ${status}.`
+    const isFailure = status >= 500
+    super(
+      isFailure ? reasonCodes.operationFailed : `http-${status}`,
+      message,
+      status === 503,
+      isFailure ? undefined : status,
+    )
+    this.response = response as Payload
+  }
+}
+
+interface RouteRequest {
+  readonly bytes: Buffer
+  readonly head: RequestHead
+  /** Names the request in messages, without its query. */
+  readonly what: string
+}
+
+/** The headers of the connection, and those that a proxy or a mesh would have replaced. A route may trust them, and no proxy is on this way (rule H6). */
+const removedHeaders =
+  /^(connection|keep-alive|upgrade|expect|proxy-[\w-]+|forwarded|x-forwarded-(for|client-cert)|(x-real|x-client|true-client|cf-connecting)-ip|l5d-client-id|x-envoy-(internal|external-address))\s*:/i
+
+/** For each socket of a running request, the function that takes its finished response. */
+const waiting = new WeakMap<object, (response: ServerResponse) => void>()
+
+let isSubscribed = false
+
+/**
+ * Gives a request to a server on a new connection, and resolves with the bytes of the response. The connection is made in the asynchronous context of the
+ * operation, so the route runs in its branch (rule H1). The operation ends with the response (rule H5).
+ * @throws ErrorResponse, or another error if there is no complete response
+ */
+export function serveRequest(
+  server: Server | SecureServer,
+  request: RouteRequest,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  if (!isSubscribed) subscribe('http.server.response.finish', onResponse)
+  isSubscribed = true
+  const { bytes, head, what } = request
+  const { operation } = currentContext()
+  const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
+  const chunks: Buffer[] = []
+  let length = 0
+  let isOutside = false
+  const socket = new MemorySocket({
+    signal,
+    write(chunk: Buffer, _, done) {
+      chunks.push(chunk)
+      length += chunk.length
+      isOutside ||= chunk.length > 0 && currentContext().operation !== operation
+      done(length > maxHttpBytes ? tooLarge(what) : undefined)
+    },
+  })
+  waiting.set(socket, ({ statusCode }) => {
+    const response = Buffer.concat(chunks)
+    const isRead = head.method === 'GET' || head.method === 'HEAD'
+    if (socket.errored !== null || length > maxHttpBytes) reject(socket.errored ?? tooLarge(what))
+    else if (statusCode >= (isRead ? 500 : 400)) reject(new ErrorResponse(what, statusCode, response))
+    else if (isOutside) reject(new Error(lostContext(what)))
+    else resolve(response)
+    socket.end()
+  })
+  socket.on('error', reject).on('finish', () => socket.destroy())
+  socket.on('close', () => reject(new Error(`${what} closed the connection before its response was complete.`)))
+  const isSecure = server instanceof SecureServer
+  server.emit(isSecure ? 'secureConnection' : 'connection', Object.assign(socket, isSecure && { encrypted: true }))
+  const lines = head.lines.filter((line) => !removedHeaders.test(line))
+  const text = [`${head.method} ${head.target} HTTP/1.1`, ...lines, 'Connection: close', '', ''].join('\r\n')
+  socket.push(Buffer.concat([Buffer.from(text, 'latin1'), bytes.subarray(head.bodyAt)]))
+  return promise
+}
+
+function onResponse(message: unknown): void {
+  const { socket, response } = message as { readonly socket: object; readonly response: ServerResponse }
+  waiting.get(socket)?.(response)
+}
+
+function tooLarge(what: string): ProtocolError {
+  return new ProtocolError(
+    'payload-too-large',
+    `The response to ${what} has more than ${maxHttpBytes} bytes, which is the limit in a transaction (not configurable). Request less at a time, or make a request that only reads in outside(() => …).`,
+    { limit: 'maxHttpBytes' },
+  )
+}
+
+/** The statements of such a route have used the plain pool. That cannot be undone, but it must not stay unnoticed. */
+function lostContext(what: string): string {
+  return `${what} responded from outside its transaction, so its statements may have committed independently. A middleware or queue has lost the asynchronous context. Wrap the callback that it continues with in AsyncResource.bind, as in AsyncResource.bind(next).`
+}

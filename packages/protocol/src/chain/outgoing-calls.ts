@@ -1,0 +1,40 @@
+import type { RelayResult } from '../messages/relay.ts'
+import type { Operation } from '../model/branch-list.ts'
+import type { ParticipantName } from '../model/names.ts'
+import type { Payload } from '../model/payload.ts'
+import type { After } from '../outbox/after.ts'
+import type { On } from './calls.ts'
+
+/** Makes a call in the transaction, without decoding its arguments or its value. Never rejects. */
+export type SendCall = (called: ParticipantName, operation: Operation) => Promise<RelayResult>
+
+/** Where a call comes from. */
+export interface CallOrigin {
+  /** The participant whose operation has made the call. Undefined if the owner of the transaction has made it. */
+  readonly caller?: ParticipantName | undefined
+  readonly metadata?: Payload | undefined
+  /** Sends the calls that the operation makes to other participants. Undefined if the owner does not relay them. */
+  readonly relay?: SendCall | undefined
+}
+
+/** The calls of an operation or a transaction callback, for code that finds them through the asynchronous context: HTTP clients and `verdict.join`. */
+export interface OutgoingCalls {
+  readonly on: On
+  readonly after: After
+  /**
+   * Begins a call whose operation is known later, and returns the function that sends it. Until the call has a result it counts as not awaited, so
+   * the transaction aborts if the operation or callback returns. The transaction also aborts if a savepoint around the call is rolled back.
+   * @param what names the call in messages, such as `a request to stock`
+   * @throws the error of `fail` if the code cannot make calls
+   */
+  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<RelayResult>
+  /** Aborts the transaction with this message, even if the returned error is caught. */
+  fail(message: string): Error
+  /** Like `fail`, but if the operation or callback throws, its own error is the reason. */
+  forbidCommit(message: string): void
+}
+
+/** Why a transaction aborts in which a savepoint was rolled back after this call had been made in it. */
+export function calledInSavepoint(what: string): string {
+  return `A nested transaction (a savepoint) was rolled back after ${what} had been made in it, and the rollback cannot undo the work of another service. Let the error abort the whole transaction, or make the call outside the nested transaction.`
+}

@@ -1,0 +1,59 @@
+import { subscribe } from 'node:diagnostics_channel'
+import { sharedValue } from '../context/copies.ts'
+import { currentContext } from '../context/current.ts'
+import { warnOnce } from '../warning.ts'
+
+/** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */
+const httpChannels = ['undici:request:create', 'http.client.request.start']
+
+const state = sharedValue('HTTP requests', () => ({ isSubscribed: false, isJoining: false, joined: new WeakSet() }))
+
+/** Whether this process has called `joinHttp`. */
+export const joinedHttp: { isActive: boolean } = sharedValue('joined HTTP', () => ({ isActive: false }))
+
+/** Marks a request of `node:http` as one that takes part in a transaction. */
+export function markJoined(request: object): void {
+  state.joined.add(request)
+}
+
+/** Runs a function that creates a request of undici which takes part in a transaction. Undici announces the request before the function returns. */
+export function whileJoining<T>(create: () => T): T {
+  state.isJoining = true
+  try {
+    return create()
+  } finally {
+    state.isJoining = false
+  }
+}
+
+/** Whether a request that a diagnostics channel announces now takes part in a transaction. */
+export function isJoined(request: object): boolean {
+  return state.isJoining || state.joined.has(request)
+}
+
+/**
+ * Warns once for each operation that sends an HTTP request over the network, and once for transaction callbacks. Such a request is not undone by an
+ * abort, and is sent again if the code runs again. It is not refused, since it may only read.
+ */
+export function warnOfHttpRequests(): void {
+  if (state.isSubscribed) return
+  state.isSubscribed = true
+  for (const channel of httpChannels) subscribe(channel, warnOfRequest)
+}
+
+function warnOfRequest(message: unknown): void {
+  const what = runningCode()
+  if (what === undefined || isJoined(Object(message).request)) return
+  warnOnce(
+    `${what} sends an HTTP request while it runs. The request is not undone if the transaction aborts, and is sent again if the transaction is retried. Send it after the commit instead, in an operation that you call with tx.after. If it goes to one of your services, declare that service with joinHttp.`,
+    { code: 'VERDICT_REQUEST', about: what },
+  )
+}
+
+/** Names the operation or transaction callback that is running. Undefined, too, for work that it has left behind, such as the export of spans. */
+function runningCode(): string | undefined {
+  const { kind, phase, operation } = currentContext()
+  if (phase !== 'running') return undefined
+  if (kind === 'callback') return 'The transaction callback'
+  return operation.isDeferred ? undefined : `${operation.participant}.${operation.operation}` // a deferred call runs after the commit
+}

@@ -1,0 +1,72 @@
+import { z } from 'zod'
+import { id, type TransactionId } from '../model/id.ts'
+import { maxCallsPerBranch, maxRelaysPerCall } from '../model/limits.ts'
+import { type ParticipantName, participant, type Token, token } from '../model/names.ts'
+import { type Payload, payloadOrHttp } from '../model/payload.ts'
+import { type Reason, reason } from '../model/reason.ts'
+import { type Kind, label, type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
+import { type TraceContext, trace } from '../model/trace.ts'
+
+/** The name under which a relayed call is sent. Releases before 0.4 refuse it as unknown. Otherwise they would take it for a call of the owner. */
+export const viaOperation = '(via)'
+
+/** The operation that gives an HTTP request to a participant's server. Its arguments and its value are the plain bytes of request and response. */
+export const httpOperation = '(http)'
+
+/** An interim reply to `call`: the operation is still running, and asks the owner of the transaction to call another participant (rule C1). */
+export interface RelayRequest {
+  readonly kind: 'relay'
+  /** 1 for the first call that this run of the operation makes, then 2, 3, … */
+  readonly k: number
+  /** The operation has received the results of all relays up to this number, so the owner may forget them. */
+  readonly confirmed: number
+  readonly called: ParticipantName
+  readonly operation: string
+  readonly args: Payload
+  readonly trace?: TraceContext
+}
+
+export const relayRequest: MessageSchema<RelayRequest> = objectOf<RelayRequest>()({
+  kind: z.literal('relay'),
+  k: wholeNumber(1, maxRelaysPerCall),
+  confirmed: wholeNumber(0, maxRelaysPerCall),
+  called: participant,
+  operation: label(),
+  args: payloadOrHttp,
+  trace: z.exactOptional(trace),
+})
+
+/** The result of a call, as the called participant has encoded it. */
+export type RelayResult =
+  | { readonly kind: 'value'; readonly value: Payload }
+  /** The transaction can only abort. `response` is the HTTP response with an error status that has caused this, if there is one. */
+  | { readonly kind: 'refused'; readonly reason: Reason; readonly response?: Payload }
+
+/** The owner's reply to a relay. It has no reply itself: if it is lost, the instance repeats the relay. */
+export interface Relayed {
+  readonly type: 'relayed'
+  readonly id: TransactionId
+  /** The opening of the branch whose operation has asked for the call. */
+  readonly token: Token
+  /** The number of the call that is running there. */
+  readonly n: number
+  /** The number of the relay within that call. */
+  readonly k: number
+  readonly result: RelayResult
+}
+
+export const relayed: MessageSchema<Relayed> = objectOf<Relayed>()({
+  type: z.literal('relayed'),
+  id,
+  token,
+  n: wholeNumber(1, maxCallsPerBranch),
+  k: wholeNumber(1, maxRelaysPerCall),
+  result: z.discriminatedUnion('kind', [
+    objectOf<Kind<RelayResult, 'value'>>()({ kind: z.literal('value'), value: payloadOrHttp }),
+    objectOf<Kind<RelayResult, 'refused'>>()({
+      kind: z.literal('refused'),
+      reason,
+      response: z.exactOptional(payloadOrHttp),
+    }),
+  ]),
+})
