@@ -1,4 +1,5 @@
 import type { Outcome } from '@verdict/protocol'
+import type { OperationRun } from './operation-run.ts'
 import type { CrashMoment } from './probe.ts'
 
 /** How the operation is sent: as a call before the commit request, or with the prepare. */
@@ -15,6 +16,8 @@ export interface TransactionPoint {
   readonly replaced?: { readonly after: 'answer' | 'vote' | 'acknowledgement'; readonly how: 'crash' | 'stop' }
   /** The new instance is not sent the outcome, and has to inquire. */
   readonly inquires?: true
+  /** A service that the operation calls, and that refuses. */
+  readonly refusing?: string
   /** Every message is sent twice. */
   readonly doubled?: true
 }
@@ -97,6 +100,25 @@ export function pointsOf(statements: readonly string[]): readonly CrashPoint[] {
     ...lonePoints(tried),
     ...otherPoints(tried),
   ]
+}
+
+/** Returns the crash points around the calls that an operation makes to other services. Like statements, only the first ones get their own. */
+export function relayPointsOf(calls: OperationRun['calls']): readonly CrashPoint[] {
+  const crashes = calls.slice(0, maxStatements).flatMap(({ called, operation }, index) =>
+    (['before', 'after'] as const).map((side) => ({
+      ...trial,
+      title: `crash in the operation, ${side} call ${index + 1} (${called}.${operation})`,
+      when: `After a crash ${side} its call of ${called}.${operation}`,
+      hold: `${side} call ${index + 1}` as const,
+    })),
+  )
+  const refusals = [...new Set(calls.map(({ called }) => called))].map((refusing) => ({
+    ...trial,
+    title: `${refusing} refuses its call`,
+    when: `When ${refusing} refuses`,
+    refusing,
+  }))
+  return [...crashes, ...refusals]
 }
 
 const madeAgain = 'When it is retried after a crash'

@@ -7,6 +7,7 @@ import {
   maxStatements,
   passedPoints,
   pointsOf,
+  relayPointsOf,
   trial,
 } from './crash-point.ts'
 import type { CrashTest, Example, TestedParticipant } from './example.ts'
@@ -74,8 +75,14 @@ async function runAll(environment: TestEnvironment, trials: Trials, test: Exampl
   const quiet = checkResult(trials) ?? check(first, { ...seen, again: undefined }, baseline)
   const lines = [lineOf(first.title, quiet)]
   const statements = seen.runs[0]?.statements.map(({ text }) => text) ?? []
-  const points = isDeferred(test) ? [...deferredPointsOf(statements), ...passedPoints()] : pointsOf(statements)
+  const calls = seen.runs[0]?.calls ?? []
+  const points = isDeferred(test)
+    ? [...deferredPointsOf(statements), ...passedPoints()]
+    : [...pointsOf(statements), ...relayPointsOf(calls)]
+  // A one-shot relays no calls, and has no metadata.
+  const needsOwner = calls.length > 0 || test.metadata !== undefined
   for (const point of points) {
+    if (needsOwner && 'path' in point && point.path === 'one-shot') continue
     const observed = await runPoint(environment, point, baseline.before)
     const title = observed.isReached ? point.title : `${point.title} (not reached)`
     const requests = point.kind === 'deferred' ? repeatedRequests(observed) : ''

@@ -1,5 +1,6 @@
 import type { AnyOperation, Resource } from '@verdict/participant'
 import type { CallRefusal, InputOf, OperationContract } from '@verdict/protocol'
+import type { Metadata } from '@verdict/protocol/internal'
 import type { FaultKind } from './fault.ts'
 
 /** A participant under test, as returned by `defineParticipant`. */
@@ -51,6 +52,25 @@ export interface Example {
    * @since 0.4
    */
   readonly refusedCall?: Pick<CallRefusal, 'participant' | 'operation' | 'key' | 'deferredBy' | 'byOperator'>
+  /**
+   * Functions that replace the services that the operation calls, by participant and operation: `{ ledger: { book: (entry) => ({ id: 1 }) } }`. A
+   * stand-in receives the input, and returns the result or throws `refuse(…)`. For an HTTP request, use the method and the path as the name.
+   * @default none
+   * @since 0.4
+   */
+  readonly standIns?: Readonly<Record<string, Readonly<Record<string, (input: never) => unknown>>>>
+  /**
+   * The service that begins the transactions. The operation receives it as `owner`.
+   * @default 'crash-kit'
+   * @since 0.4
+   */
+  readonly owner?: string
+  /**
+   * The metadata of the transactions, such as the tenant. The operation receives it as `metadata`.
+   * @default none
+   * @since 0.4
+   */
+  readonly metadata?: Metadata
   /**
    * The kinds of faults that are intentional. The report shows them, but they do not fail the test.
    * @default none

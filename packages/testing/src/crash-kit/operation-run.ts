@@ -10,6 +10,8 @@ export interface Statement {
 /** One run of the operation. */
 export interface OperationRun {
   readonly statements: Statement[]
+  /** Its calls to other services, in order. */
+  readonly calls: { readonly called: string; readonly operation: string }[]
   /** Members of the session in the operation's context, for example `sql`. */
   readonly session: readonly string[]
   /** Network connections and requests that it began, by their targets. */
@@ -26,7 +28,7 @@ export interface OperationRun {
 }
 
 export function newRun(session: readonly string[]): OperationRun {
-  return { session, statements: [], network: new Set(), end: undefined }
+  return { session, statements: [], calls: [], network: new Set(), end: undefined }
 }
 
 /** Returns the first statement that the run did not wait for. Undefined after a failure, which aborts the branch anyway. */

@@ -17,6 +17,8 @@ export type CrashMoment =
   | 'committed-job'
   /** The statement has run, and its reply never arrives. */
   | `statement ${number}`
+  /** A call to another service is about to be sent, or its result has arrived. */
+  | `${'before' | 'after'} call ${number}`
 
 /** What happens in one process of the service. */
 export interface Plan {

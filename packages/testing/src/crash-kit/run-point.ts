@@ -350,7 +350,8 @@ export async function runPoint(
   const isPassed = point.kind === 'deferred' && (point.isPassed === true || environment.isUndo)
   const isDeferred = point.kind === 'deferred' && !isPassed
   const callKind = isPassed ? 'passed call' : isDeferred ? 'deferred call' : 'call'
-  const tx = environment.transaction(isDeferred || point.kind === 'lone', callKind)
+  const refusing = point.kind === 'transaction' ? point.refusing : undefined
+  const tx = environment.transaction(isDeferred || point.kind === 'lone', callKind, refusing)
   const script = new Script(environment, before, tx)
   switch (point.kind) {
     case 'transaction':

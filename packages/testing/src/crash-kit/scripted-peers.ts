@@ -1,5 +1,4 @@
 import {
-  type CallRefusal,
   decodePacket,
   type Epoch,
   encodePacket,
@@ -22,8 +21,10 @@ import {
 } from '@verdict/protocol'
 import { callKey, encodeCallRefusal, encodeDeferredCalls, relayOwnerOf } from '@verdict/protocol/internal'
 import { type Bus, systemRandom } from '@verdict/runtime'
+import type { Example } from './example.ts'
 import { Mailbox } from './mailbox.ts'
 import { type ScriptContext, ScriptedTransaction, type ScriptNames } from './scripted-transaction.ts'
+import { callStandIn } from './stand-ins.ts'
 
 const of = subjects(namespace())
 const names: ScriptNames = {
@@ -34,13 +35,7 @@ const names: ScriptNames = {
 }
 const decidingGroup: GroupId = groupId(names.group, names.incarnation)
 
-export interface ScriptedCall {
-  readonly operation: string
-  readonly input: unknown
-  /** For a compensation, the code with which the original call was refused. */
-  readonly refusal?: string | undefined
-  readonly refusedCall?: Partial<CallRefusal> | undefined
-}
+const injectedRefusal = { code: 'crash-kit', message: 'The crash kit has refused this call.', retryable: false }
 
 /** How a scripted transaction delivers the example to the participant: as a direct call, or as a deferred call that runs after the commit. */
 export type CallKind = 'call' | 'deferred call' | 'passed call'
@@ -49,18 +44,19 @@ export type CallKind = 'call' | 'deferred call' | 'passed call'
 export class ScriptedPeers {
   readonly #bus: Bus
   readonly #participant: ParticipantName
-  readonly #call: ScriptedCall
+  readonly #example: Example
   readonly #names: ScriptNames
   readonly #inbox: string
   readonly #clientInbox = new Mailbox<Message>()
   readonly #groupInbox = new Mailbox<Message>()
 
-  constructor(bus: Bus, participant: string, call: ScriptedCall) {
+  constructor(bus: Bus, participant: string, example: Example) {
     this.#bus = bus
     this.#participant = participantName(participant)
-    this.#call = call
+    this.#example = example
     // A participant accepts a refusal only from the service that it names.
-    this.#names = { ...names, owner: ownerName(relayOwnerOf(call.refusedCall?.participant ?? names.owner)) }
+    const owner = example.refusedCall?.participant ?? example.owner ?? names.owner
+    this.#names = { ...names, owner: ownerName(relayOwnerOf(owner)) }
     const inbox = makeToken<InboxToken>(systemRandom.bytes(12))
     this.#inbox = of.inbox(this.#names.owner, inbox)
     bus.subscribe(of.answers(this.#names.owner, inbox), ({ payload }) =>
@@ -69,13 +65,20 @@ export class ScriptedPeers {
     bus.subscribe(of.vote(decidingGroup, '*'), ({ payload }) => this.#groupInbox.push(decodePacket(payload).message))
   }
 
-  /** Begins a new transaction. With `isLone` it has no other participant, and no group. */
-  begin(isLone = false, callKind: CallKind = 'call'): ScriptedTransaction {
+  /** Begins a new transaction. With `isLone` it has no other participant, and no group. `refusing` is a called service that refuses its calls. */
+  begin(isLone = false, callKind: CallKind = 'call', refusing?: string): ScriptedTransaction {
+    const { standIns, metadata } = this.#example
+    const chain = { relays: true, ...(metadata && { metadata: encodePayload(metadata, 'The metadata') }) }
     const context: ScriptContext = {
       names: this.#names,
       subjects: of,
       participant: this.#participant,
       operation: this.#operationFor(callKind),
+      chain: callKind === 'call' ? chain : {},
+      relay: async (request) =>
+        request.called === refusing
+          ? { kind: 'refused', reason: injectedRefusal }
+          : await callStandIn(standIns, request),
       clientInbox: this.#clientInbox,
       groupInbox: this.#groupInbox,
       sendAsClient: (subject, message) => this.#publish(subject, message, this.#inbox),
@@ -88,19 +91,23 @@ export class ScriptedPeers {
   }
 
   #operationFor(callKind: CallKind): Operation {
-    const { operation, input, refusal, refusedCall } = this.#call
+    const { refusal, refusedCall, owner = names.owner } = this.#example
+    const { operation, input } = this.#example.call
     const args = encodePayload(input, `The input of ${this.#participant}.${operation}`)
     if (callKind === 'call') return { name: operation, args }
     const call = { operation, input: args }
     const [deferring] = callKind === 'deferred call' ? encodeDeferredCalls([{ n: 1, ...call }]) : []
     if (deferring !== undefined) return deferring
-    const key = callKey(makeId({ ...names, mark: 'once' }, systemRandom.bytes(12)), 1)
+    const key = callKey(
+      makeId({ ...names, owner: ownerName(relayOwnerOf(owner)), mark: 'once' }, systemRandom.bytes(12)),
+      1,
+    )
     const undo = refusal && {
       undo: encodeCallRefusal({
         code: refusal,
         message: '',
         retryable: false,
-        participant: names.owner,
+        participant: owner,
         ...refusedCall,
       }),
     }

@@ -22,12 +22,14 @@ import {
   type ParticipantName,
   participantName,
   type ReadOnlyEnded,
+  type Reason,
   type Subjects,
   sealList,
   type Token,
   type TransactionId,
   type VoteMessage,
 } from '@verdict/protocol'
+import type { RelayRequest, RelayResult } from '@verdict/protocol/internal'
 import { systemRandom } from '@verdict/runtime'
 import type { Path } from './crash-point.ts'
 import type { Mailbox } from './mailbox.ts'
@@ -45,6 +47,9 @@ export interface ScriptContext {
   readonly subjects: Subjects
   readonly participant: ParticipantName
   readonly operation: Operation
+  /** The fields of a call that describe its chain. */
+  readonly chain: Pick<Call, 'relays' | 'via' | 'metadata'>
+  readonly relay: (request: RelayRequest) => Promise<RelayResult>
   readonly clientInbox: Mailbox<Message>
   readonly groupInbox: Mailbox<Message>
   readonly sendAsClient: (subject: string, message: Message) => void
@@ -59,6 +64,10 @@ export class ScriptedTransaction {
   readonly #isLone: boolean
   #opening: { readonly instance: InstanceId; readonly token: Token } | undefined
   #list: BranchList | undefined
+  /** The results of the relayed calls, by number. */
+  readonly #relayed: Promise<RelayResult>[] = []
+  /** The reason of the first relayed call that was refused. */
+  #refusal: Reason | undefined
 
   /** A transaction with two branches: that of the tested participant, and one of a participant that does not exist. With `isLone` only the first. */
   constructor(context: ScriptContext, isLone: boolean) {
@@ -70,17 +79,38 @@ export class ScriptedTransaction {
 
   /** Sends the call of the client. */
   call(leftMs: number): void {
-    const { participant, operation, sendAsClient, subjects, names } = this.#context
+    const { participant, operation, chain, sendAsClient, subjects, names } = this.#context
     const { name, args } = operation
     const message: Call = { type: 'call', id: this.#id, nonce: this.#nonce, n: 1, operation: name, args, leftMs }
-    sendAsClient(subjects.firstCall(participant, names.owner), message)
+    sendAsClient(subjects.firstCall(participant, names.owner), { ...message, ...chain })
   }
 
+  /** Waits for the result of the call, and relays the calls of its operation meanwhile. */
   async answer(withinMs: number, signal?: AbortSignal): Promise<CallResult | undefined> {
     const fits = (message: Message): message is CallResult => message.type === 'result' && message.id === this.#id
-    const result = await this.#context.clientInbox.take(fits, withinMs, signal)
-    if (result?.token !== undefined) this.#opening ??= { instance: result.instance, token: result.token }
-    return result
+    const endsAtMs = performance.now() + withinMs
+    while (!signal?.aborted) {
+      const reply = await this.#context.clientInbox.take(fits, Math.max(0, endsAtMs - performance.now()), signal)
+      if (reply?.token === undefined) return reply
+      const { instance, token, result } = reply
+      this.#opening ??= { instance, token }
+      if (result.kind === 'relay') void this.#relay(result, instance, token)
+      else if (this.#refusal === undefined) return reply
+      else {
+        this.release() // the transaction aborts even if the operation has caught the refusal (rule C4)
+        return { ...reply, result: { kind: 'refused', reason: this.#refusal } }
+      }
+    }
+    return undefined
+  }
+
+  /** Makes each relayed call once, and replies to every copy of its request (rule C3). */
+  async #relay(request: RelayRequest, instance: InstanceId, token: Token): Promise<void> {
+    const { k } = request
+    this.#relayed[k] ??= this.#context.relay(request)
+    const result = await this.#relayed[k]
+    if (result.kind === 'refused') this.#refusal ??= result.reason
+    this.#context.sendAsClient(this.#subjectOf(instance), { type: 'relayed', id: this.#id, token, n: 1, k, result })
   }
 
   /** Sends the release of a client that gives up before its commit. */

@@ -9,10 +9,11 @@ import {
   type Participant,
   type Resource,
 } from '@verdict/participant'
+import { isJoined } from '@verdict/protocol/internal'
 import type { TestedParticipant } from './example.ts'
 import { newRun, type OperationRun } from './operation-run.ts'
 import type { Probe } from './probe.ts'
-import { ofVerdict, tapSession } from './tapped-session.ts'
+import { ofVerdict, tapRelayedCalls, tapSession } from './tapped-session.ts'
 
 type Schemas = Readonly<Record<string, AnyOperation['input']>>
 type Outputs = Readonly<Record<string, unknown>>
@@ -162,6 +163,7 @@ function tapOperation(operation: AnyOperation, probe: Probe): AnyOperation {
         run.end = { failed, result, pending: run.statements.filter(({ hasEnded }) => !hasEnded) }
       }
       const tapped = tapSession(context, run, probe, withoutMonitor)
+      tapRelayedCalls(run, probe)
       try {
         const value = await monitorNetwork(run, () => operation.run(input, tapped))
         end(false, value)
@@ -190,8 +192,8 @@ const running = new AsyncLocalStorage<OperationRun>()
 
 // Node publishes these events for new connections and requests. The asynchronous context identifies which run began them.
 subscribe('net.client.socket', () => running.getStore()?.network.add('a separate connection'))
-subscribe('http.client.request.start', (message) => recordRequest(hostOf(message)))
-subscribe('undici:request:create', (message) => recordRequest(hostOf(message)))
+subscribe('http.client.request.start', recordRequest)
+subscribe('undici:request:create', recordRequest)
 
 /** Runs an operation, and records the connections and requests that it begins. */
 function monitorNetwork<T>(run: OperationRun, work: () => T): T {
@@ -203,15 +205,12 @@ function withoutMonitor<T>(work: () => T): T {
   return running.exit(work)
 }
 
-function recordRequest(host: string): void {
+/** Records a request, unless it takes part in the transaction. */
+function recordRequest(message: unknown): void {
   const run = running.getStore()
-  if (run === undefined) return
+  const request: object = Object(Object(message).request)
+  if (run === undefined || isJoined(request)) return
+  const host = String(Reflect.get(request, 'origin') ?? Reflect.get(request, 'host') ?? 'somewhere')
   run.network.delete('a separate connection')
   run.network.add(`a request to ${host}`)
-}
-
-function hostOf(message: unknown): string {
-  const request: unknown = typeof message === 'object' && message !== null ? Reflect.get(message, 'request') : undefined
-  if (typeof request !== 'object' || request === null) return 'somewhere'
-  return String(Reflect.get(request, 'origin') ?? Reflect.get(request, 'host') ?? 'somewhere')
 }

@@ -5,7 +5,18 @@ import { InjectedError, type Probe } from './probe.ts'
 const maxTextLength = 60 // enough to recognize a statement in one line of a report
 
 /** Members of an operation's context that are no part of its session. */
-export const ofVerdict: ReadonlySet<string> = new Set(['id', 'signal', 'after', 'key', 'dueAt', 'refusal'])
+export const ofVerdict: ReadonlySet<string> = new Set([
+  'id',
+  'signal',
+  'after',
+  'key',
+  'dueAt',
+  'refusal',
+  'on',
+  'caller',
+  'owner',
+  'metadata',
+])
 
 type Method = (...args: unknown[]) => unknown
 
@@ -39,6 +50,23 @@ export function tapSession(context: object, run: OperationRun, probe: Probe, uns
     return [name, typeof value === 'object' ? { ...member, value: tapMembers(value, tap) } : member]
   })
   return Object.defineProperties({}, Object.fromEntries(members))
+}
+
+/** Lets the probe see the calls that the running operation makes to other services, with `on` or by HTTP. */
+export function tapRelayedCalls(run: OperationRun, probe: Probe): void {
+  const calls = runningOperation()?.calls
+  if (calls === undefined) return
+  const begin = calls.begin.bind(calls)
+  calls.begin = (called, what) => {
+    const send = begin(called, what)
+    return async (operation) => {
+      const n = run.calls.push({ called, operation: operation.name })
+      await probe.reach(`before call ${n}`)
+      const result = await send(operation)
+      await probe.reach(`after call ${n}`)
+      return result
+    }
+  }
 }
 
 function tapMembers(member: object, tap: (name: string, method: Method) => Method): object {

@@ -33,11 +33,7 @@ export class TestEnvironment implements AsyncDisposable {
   constructor(test: Example, participant: string) {
     this.#test = test
     this.budgetMs = test.budgetMs ?? defaultBudgetMs
-    this.#peers = new ScriptedPeers(this.#bus, participant, {
-      ...test.call,
-      refusal: test.refusal,
-      refusedCall: test.refusedCall,
-    })
+    this.#peers = new ScriptedPeers(this.#bus, participant, test)
   }
 
   /** Runs of the operation since the last reset, in all processes. */
@@ -72,8 +68,8 @@ export class TestEnvironment implements AsyncDisposable {
     await this.#start()
   }
 
-  transaction(isLone = false, callKind?: CallKind): ScriptedTransaction {
-    return this.#peers.begin(isLone, callKind)
+  transaction(isLone = false, callKind?: CallKind, refusing?: string): ScriptedTransaction {
+    return this.#peers.begin(isLone, callKind, refusing)
   }
 
   /** A compensation comes from the service that has refused the call. */
@@ -115,7 +111,7 @@ export class TestEnvironment implements AsyncDisposable {
       case 'busy':
       case 'underway': // sent only to a client that queries all instances
       case 'free':
-      case 'relay': // sent only to a client that relays
+      case 'relay': // answered by the scripted transaction
         return { kind: 'busy' }
     }
   }
