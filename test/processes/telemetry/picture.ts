@@ -28,6 +28,7 @@ const shown = [
   'verdict.transaction.branches',
   'verdict.attempt',
   'verdict.inquired',
+  'verdict.caller',
 ]
 
 export function seenOf(span: ReadableSpan): Seen {

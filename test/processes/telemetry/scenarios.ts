@@ -98,6 +98,11 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       })
     },
   },
+  'relayed call': {
+    happen: async ({ client }) => {
+      await client.transaction((tx) => tx.on<Inventory>('inventory').sell({ cents: 70 }))
+    },
+  },
   'under a lock': {
     happen: async (shop) => {
       const lease = await shop.client.lock('stock')

@@ -63,6 +63,10 @@ function defineInventory(path: string) {
           await store.put(`reserved/${sku}`, true)
         },
       },
+      sell: {
+        input: z.object({ cents: z.number() }),
+        run: (charge, { on }): Promise<void> => on<Payments>('payments').charge(charge),
+      },
       reserved: {
         input: z.object({ sku: z.string() }),
         run: async ({ sku }, { store }) => (await store.get(`reserved/${sku}`)) === true,
@@ -75,6 +79,7 @@ function definePayments(connectionString: string) {
   return defineParticipant({
     name: 'payments',
     resource: postgres({ connectionString }),
+    callers: [owner, 'inventory'],
     operations: {
       charge: {
         input: z.object({ cents: z.number() }),

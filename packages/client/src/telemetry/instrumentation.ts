@@ -120,10 +120,17 @@ export class Instrumentation {
     return answer
   }
 
-  /** Returns a function that later runs code as a child of a span of another process, or without one in the context that is active now. */
+  /**
+   * Returns a function that later makes the relayed calls of the call that begins in this event-loop turn, as children of the participant's span. If the
+   * participant has no span, or one in another trace, they are children of the call itself, so that the transaction stays in one trace.
+   */
   continuation(): <T>(parent: TraceContext | undefined, run: () => T) => T {
-    const active = context.active()
-    return (parent, run) => context.with(contextOf(parent, active), run)
+    const [active, call] = [context.active(), this.#beginning?.span]
+    return (parent, run) => {
+      const remote = parent && contextOf(parent, active)
+      const isInTrace = remote && trace.getSpanContext(remote)?.traceId === call?.spanContext().traceId
+      return context.with(isInTrace ? remote : call ? trace.setSpan(active, call) : active, run)
+    }
   }
 
   /** Called when a request is opened. */

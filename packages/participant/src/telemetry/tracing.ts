@@ -118,7 +118,9 @@ export class Tracing {
   /** The span of a message, until its reply is sent. `branch`: the trace context in which the branch was opened, for a prepare. */
   request(message: Call | Prepare | EndReadOnly | Alone, branch: TraceContext | undefined): Work {
     const method = message.type === 'call' ? this.#call(message.operation) : this.#protocolMethods[message.type]
-    return this.#unrecorded(message.trace, branch) ?? this.#serve(method, message.id, message.trace)
+    const work = this.#unrecorded(message.trace, branch) ?? this.#serve(method, message.id, message.trace)
+    if (message.type === 'call' && message.via) work.span.setAttribute(spanAttributes.caller, message.via.caller)
+    return work
   }
 
   /** The span of one attempt to apply an outcome. Each further attempt starts a new trace. */

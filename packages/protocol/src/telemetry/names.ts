@@ -6,8 +6,8 @@ export const conventions = {
   /** Always `verdict`. */
   rpcSystem: 'rpc.system.name',
   /**
-   * `<participant>/<operation>`, `coordinator/commit`, and so on. Metrics use `_OTHER` for operations that do not exist and, on a client, for all
-   * operations after the first 100.
+   * `<participant>/<operation>`, `coordinator/commit`, and so on. An HTTP request in a transaction is `<participant>/(http)`, whatever its path is.
+   * Metrics use `_OTHER` for operations that do not exist and, on a client, for all operations after the first 100.
    */
   rpcMethod: 'rpc.method',
   /**
@@ -49,6 +49,8 @@ export const spanAttributes = {
   group: 'verdict.group',
   /** Token of the instance. */
   instance: 'verdict.instance',
+  /** In a relayed call, the participant whose operation or route has made it. It is absent if the owner of the transaction has made the call. */
+  caller: 'verdict.caller',
   /** The number of the attempt or resend. It is set from the second attempt on. */
   attempt: 'verdict.attempt',
   /** Why the branch was refused or the transaction aborted: your operation's own code, or one of Verdict's (docs/reference/errors.md#reasons). */
