@@ -1,5 +1,6 @@
 import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
 import { modelMutants } from '../protocol/model-mutants.ts'
+import { chainToolMutants } from './chain-tool-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
@@ -18,7 +19,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   model: modelMutants,
   formats: formatMutants,
   values: valueMutants,
-  services: serviceMutants,
+  services: [...serviceMutants, ...chainToolMutants],
   sessions: sessionMutants,
   functions: ownBranchMutants,
   tables: [...lostTableMutants, ...outboxTableMutants, ...mysqlOutboxMutants],

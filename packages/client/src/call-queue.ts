@@ -20,7 +20,14 @@ import {
 import { calledInSavepoint, currentContext, type RelayResult, type SendCall } from '@verdict/protocol/internal'
 import { OwnBranches } from './context/own-branches.ts'
 import { type CallOutcome, otherRun } from './core/answer.ts'
-import { type BranchReport, beginCall, noteAnswer, type Opening, setRollbackOnly } from './core/enlisted-branches.ts'
+import {
+  type BranchReport,
+  beginCall,
+  noteAnswer,
+  noteRelayed,
+  type Opening,
+  setRollbackOnly,
+} from './core/enlisted-branches.ts'
 import { ClientError } from './core/errors.ts'
 import { budgetOf } from './core/options.ts'
 import { callInBranch, callOperation, type Invocation } from './requests/call.ts'
@@ -264,6 +271,7 @@ export class CallQueue {
     // The callback may use this database directly later, which it can do only if the branch is in this process.
     const own = branches.byParticipant.has(participant) ? undefined : context.ambientInstance(participant)
     const { branch, n } = beginCall(branches, participant, here ?? own?.instance)
+    if (invocation.origin.caller) noteRelayed(branches, invocation.origin.caller, participant, operation.name)
     const onOpening = (opening: Opening, report: BranchReport): void => {
       noteAnswer(branch, opening, report)
       context.heldOpenings.add(opening.token)

@@ -415,7 +415,17 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
         return { type: 'commit', id, list, digest: digestOf(id, list), leftMs: 1, steps: encoded, wait: 'applied' }
       }),
     ),
-    { ageMs, ordered: isTrue, isolation, thenApplied: isTrue, about: labels },
+    {
+      ageMs,
+      ordered: isTrue,
+      isolation,
+      thenApplied: isTrue,
+      about: labels,
+      relayed: fc.array(
+        fc.record({ caller: participants, called: participants, operation: labels, count: fc.integer({ min: 1 }) }),
+        { minLength: 1, maxLength: 3 },
+      ),
+    },
   ),
   abort: also(
     fc.oneof(

@@ -48,7 +48,7 @@ class Timeline {
     // A service may begin transactions in which it takes part, and a replica may have the name of a service.
     const participants = new Set<string>([
       ...this.#lanes.values(),
-      ...notes.flatMap(({ participant = [] }) => participant),
+      ...notes.flatMap(({ participant = [], called = [] }) => [participant, called].flat()),
     ])
     this.#client = participants.has(client) ? `${client} (client)` : client
     this.#leader = participants.has(leader) || leader === client ? `${leader} (leader)` : leader
@@ -66,7 +66,7 @@ class Timeline {
   }
 
   eventsOf(note: TransactionNote): readonly PictureEvent[] {
-    const { atMs: at, what, detail = '', participant } = note
+    const { atMs: at, what, detail = '', participant, called } = note
     const [client, leader] = [this.#client, this.#leader]
     const moment = (text: string): readonly PictureEvent[] => [{ kind: 'moment', at, lane: leader, what: 'note', text }]
     switch (what) {
@@ -75,6 +75,11 @@ class Timeline {
         return [{ kind: 'message', at, arrived: at, from: client, to: leader, text: what }]
       case 'decided':
         return [{ kind: 'message', at, arrived: at, from: leader, to: client, text: `answer: ${detail}` }]
+      case 'relayed':
+        // The leader learns of these calls with the commit request, so they are drawn at its time.
+        return participant && called
+          ? [{ kind: 'message', at, arrived: at, from: participant, to: called, text: `called earlier: ${detail}` }]
+          : []
       case 'prepare':
       case 'outcome':
         return participant === undefined ? [] : [this.#request(note, participant)]

@@ -167,6 +167,7 @@ function rounded(pixels: number): number {
 
 function toneOf(event: PictureEvent): string {
   if (event.kind === 'message' && isLost(event)) return 'bad'
+  if (event.text.startsWith('called earlier: ')) return 'plain' // it has the names of services and operations, such as payroll
   if (/refused|abort|hazard|roll/i.test(event.text)) return 'bad'
   return /committed/i.test(event.text) ? 'good' : 'plain'
 }

@@ -65,6 +65,7 @@ export interface SealedTransaction {
   readonly signal: AbortSignal | undefined
   /** What the caller calls the transaction. */
   readonly about?: string | undefined
+  readonly relayed?: Commit['relayed'] | undefined
   readonly costs: CostCounter
   /** Requests an abort for this reason, instead of the commit. An outcome that is recorded already stands, and is returned. */
   readonly abort?: Reason
@@ -322,6 +323,7 @@ async function requestCommit(
     costs,
     abort,
     about,
+    relayed,
   } = sealed
   let partial: TransactionResult | undefined
   // With `visible` the client first requests the outcome, and then waits for the branches. So it knows the outcome early.
@@ -347,6 +349,7 @@ async function requestCommit(
             ...(ordered && { ordered }),
             ...(isolation && { isolation }),
             ...(about && { about }),
+            ...(relayed && { relayed }),
             // Missing results arrive with acknowledgements. Once the budget is spent, the client asks for the outcome alone.
             wait: nowMs >= endsAtMs ? 'decided' : partial === undefined ? first : 'applied',
             ...(wait === 'visible' && { thenApplied: true as const }),

@@ -9,6 +9,7 @@ import type {
   TransactionId,
   TransactionNotes,
 } from '@verdict/protocol'
+import type { RelayedCalls } from '@verdict/protocol/internal'
 import { type SpanStarter, spanEvents, tracerOf } from '@verdict/protocol/telemetry'
 import type { ReplicaId } from '@verdict/raft'
 import type { Clock } from '@verdict/runtime'
@@ -48,6 +49,8 @@ export class Instrumentation {
   /** The outcomes that are being delivered. */
   readonly #deliveries = new Map<TransactionId, DeliveryTracing>()
   readonly #notes: NoteStore | undefined
+  /** The relayed calls that the latest request has reported. */
+  #relayed: readonly RelayedCalls[] | undefined
 
   /** @param notesEvery as in the settings; without it no notes are made */
   constructor(replica: ReplicaId, clock: Clock, gauges: CoordinatorGauges, notesEvery = 0) {
@@ -64,6 +67,7 @@ export class Instrumentation {
     existing?.span.addEvent(spanEvents.repeated)
     const call = existing ?? startRequestSpan(this.#tracer, requestKey, request)
     this.#latest = call
+    this.#relayed = request.type === 'commit' ? request.relayed : undefined
     this.#callsByReplyTo.set(replyTo, call)
     if (requestKey !== undefined) this.#calls.set(requestKey, call)
   }
@@ -113,7 +117,7 @@ export class Instrumentation {
 
   /** The core of a commit has processed an event. Its effects are not carried out yet. */
   commitStepped(commit: Commit, event: CommitEvent, effects: readonly CommitEffect[]): void {
-    this.#notes?.stepped(commit.id, event, effects)
+    this.#notes?.stepped(commit.id, event, effects, this.#relayed)
     const tracing = this.#commitOf(commit, event)
     if (tracing === undefined) return
     if (event.kind === 'voted') {

@@ -7,6 +7,7 @@ import {
   type TransactionNote,
   type TransactionNotes,
 } from '@verdict/protocol'
+import type { RelayedCalls } from '@verdict/protocol/internal'
 import type { Clock } from '@verdict/runtime'
 import { BoundedMap } from '@verdict/runtime/internal'
 import type { CommitEffect, CommitEvent } from '../core/commit.ts'
@@ -55,9 +56,14 @@ export class NoteStore {
     if (noted.notes.length < maxNotes) noted.notes.push({ atMs: this.#clock.nowMs(), ...note })
   }
 
-  /** The core of a commit has processed an event. The first one begins the notes. */
-  stepped(id: TransactionId, event: CommitEvent, effects: readonly CommitEffect[]): void {
-    if (event.kind === 'commitRequested') this.#begin(id, { what: 'commit' })
+  /** The core of a commit has processed an event. The first one begins the notes. `relayed` comes with a commit request. */
+  stepped(
+    id: TransactionId,
+    event: CommitEvent,
+    effects: readonly CommitEffect[],
+    relayed?: readonly RelayedCalls[],
+  ): void {
+    if (event.kind === 'commitRequested') this.#begin(id, { what: 'commit' }, false, relayed)
     else if (event.kind === 'abortRequested') this.#begin(id, { what: 'abort' })
     else if (event.kind === 'inquired') this.#begin(id, { what: 'resume', participant: event.holder.participant }, true)
     if (effects.some(({ kind }) => kind === 'readOnly')) this.end(id)
@@ -125,9 +131,25 @@ export class NoteStore {
   deposed(): void {
     this.#open.clear()
   }
-  #begin(id: TransactionId, note: Omit<TransactionNote, 'atMs'>, isUnusual = false): void {
+
+  #begin(
+    id: TransactionId,
+    note: Omit<TransactionNote, 'atMs'>,
+    isUnusual = false,
+    relayed?: readonly RelayedCalls[],
+  ): void {
     if (!this.#open.has(id)) this.#open.set(id, { id, sinceMs: Math.round(this.#clock.wallMs()), notes: [], isUnusual })
+    if (relayed !== undefined) this.#addRelayed(id, relayed)
     this.add(id, note, isUnusual)
+  }
+
+  /** Notes the relayed calls once, although every repetition of the commit request has them. */
+  #addRelayed(id: TransactionId, relayed: readonly RelayedCalls[]): void {
+    if (this.#find(id)?.notes.some(({ what }) => what === 'relayed')) return
+    for (const { caller, called, operation, count } of relayed) {
+      const detail = `${called}.${operation}${count > 1 ? ` ×${count}` : ''}`
+      this.add(id, { what: 'relayed', participant: caller, called, detail })
+    }
   }
 
   #find(id: TransactionId): Noted | undefined {

@@ -13,6 +13,7 @@ import { type Epoch, epoch, id, parseId, type TransactionId } from '../model/id.
 import { type Revision, revision } from '../model/key.ts'
 import { maxBranches } from '../model/limits.ts'
 import { checkForGroup, checkLogOperations, checkOperations, logOperationsOf } from '../model/list-check.ts'
+import { type ParticipantName, participant } from '../model/names.ts'
 import { type Outcome, outcome } from '../model/outcome.ts'
 import { branchResults, type Payload } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
@@ -22,16 +23,36 @@ import {
   index,
   isolation,
   type Kind,
+  label,
   leftMs,
   listOf,
   type MessageSchema,
   objectOf,
   refuse,
+  wholeNumber,
 } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 
 /** Values by branch, for a one-shot. */
 const results = z.union([listOf(branchResults, 0, maxBranches), z.literal('pending')])
+
+/** How often the operations of one participant have called an operation of another. */
+export interface RelayedCalls {
+  readonly caller: ParticipantName
+  readonly called: ParticipantName
+  readonly operation: string
+  readonly count: number
+}
+
+/** Entries in `relayed` of a commit. Each is a row of the transaction's picture, which the leader keeps in memory. */
+export const maxRelayedInCommit = 32
+
+const relayedCalls = objectOf<RelayedCalls>()({
+  caller: participant,
+  called: participant,
+  operation: label(),
+  count: wholeNumber(1),
+})
 
 /** Requests the commit of a transaction from the group. */
 export interface Commit {
@@ -61,6 +82,11 @@ export interface Commit {
   readonly trace?: TraceContext
   /** The client's label for the transaction. It is shown next to the id. */
   readonly about?: string
+  /**
+   * The calls that the owner has relayed, for the picture of the transaction. It decides nothing, and is not stored. Absent if there were none.
+   * @since 0.4
+   */
+  readonly relayed?: readonly RelayedCalls[]
 }
 
 export const commit: MessageSchema<Commit> = objectOf<Commit>()({
@@ -78,6 +104,7 @@ export const commit: MessageSchema<Commit> = objectOf<Commit>()({
   thenApplied: z.exactOptional(z.literal(true)),
   trace: z.exactOptional(trace),
   about,
+  relayed: z.exactOptional(listOf(relayedCalls, 1, maxRelayedInCommit)),
 }).superRefine((message, context) => {
   checkForGroup(message, context)
   if (message.list.length === 0 && parseId(message.id).mark !== 'kept')

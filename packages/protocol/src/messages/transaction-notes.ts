@@ -19,11 +19,16 @@ export const maxNotes = 1_000
 export interface TransactionNote {
   /** The time on the leader's clock. Only differences between readings are meaningful. */
   readonly atMs: number
-  /** The type of the message; `propose` and `decide` for the decision. */
+  /** The type of the message; `propose` and `decide` for the decision; `relayed` for calls between participants. */
   readonly what: string
   /** The participant at the other end. Absent if that is the client. */
   readonly participant?: ParticipantName
   readonly instance?: InstanceId
+  /**
+   * For relayed calls, the participant that `participant` has called.
+   * @since 0.4
+   */
+  readonly called?: ParticipantName
   /** The vote, the outcome or the answer, and why. */
   readonly detail?: string
   readonly times?: ClockReadings
@@ -46,6 +51,7 @@ export const transactionNotes: z.ZodType<TransactionNotes> = objectOf<Transactio
       what: label(),
       participant: z.exactOptional(participant),
       instance: z.exactOptional(instance),
+      called: z.exactOptional(participant),
       detail: z.exactOptional(boundedText(0, maxTextLength)),
       times: z.exactOptional(clockReadings),
     }),
