@@ -21,7 +21,7 @@ import {
 } from '@verdict/protocol'
 import { callKey, encodeCallRefusal, encodeDeferredCalls, relayOwnerOf } from '@verdict/protocol/internal'
 import { type Bus, systemRandom } from '@verdict/runtime'
-import type { Example } from './example.ts'
+import type { Example as WholeExample } from './example.ts'
 import { Mailbox } from './mailbox.ts'
 import { type ScriptContext, ScriptedTransaction, type ScriptNames } from './scripted-transaction.ts'
 import { callStandIn } from './stand-ins.ts'
@@ -34,6 +34,9 @@ const names: ScriptNames = {
   epoch: 1 as Epoch,
 }
 const decidingGroup: GroupId = groupId(names.group, names.incarnation)
+
+/** The part of an example that describes its call. */
+type Example = Omit<WholeExample, 'define' | 'reset' | 'state'>
 
 const injectedRefusal = { code: 'crash-kit', message: 'The crash kit has refused this call.', retryable: false }
 

@@ -33,7 +33,7 @@ async function heldAt(
   const [bus, database] = [new CountingBus(), memoryDatabase({ anna: 100 })]
   const define = () => defineParticipant({ name: 'bank', resource: memoryResource(database), operations: { debit } })
   const service = await ServiceProcess.start(define, bus, { hold })
-  const tx = new ScriptedPeers(bus, 'bank', { operation: 'debit', input: {} }).begin(isLone)
+  const tx = new ScriptedPeers(bus, 'bank', { call: { operation: 'debit', input: {} } }).begin(isLone)
   tx.call(10_000)
   const first = await Promise.race([service.probe.held, tx.answer(10_000)])
   if (first !== 'held') {
@@ -89,7 +89,7 @@ describe('a service process that crashes', () => {
     const define = () => defineParticipant({ name: 'bank', resource: memoryResource(database), operations: { debit } })
     const next = await ServiceProcess.start(define, bus)
     for (let n = 0; n < 3; n += 1) {
-      const tx = new ScriptedPeers(bus, 'bank', { operation: 'debit', input: {} }).begin()
+      const tx = new ScriptedPeers(bus, 'bank', { call: { operation: 'debit', input: {} } }).begin()
       tx.call(10_000)
       expect(await tx.answer(10_000)).toMatchObject({ instance: next.instance, result: { kind: 'value' } })
       tx.release()
