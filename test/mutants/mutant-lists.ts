@@ -7,6 +7,7 @@ import type { Mutant } from './mutant.ts'
 import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
+import { permissionMutants } from './permission-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
@@ -19,7 +20,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   model: modelMutants,
   formats: formatMutants,
   values: valueMutants,
-  services: [...serviceMutants, ...chainToolMutants],
+  services: [...serviceMutants, ...chainToolMutants, ...permissionMutants],
   sessions: sessionMutants,
   functions: ownBranchMutants,
   tables: [...lostTableMutants, ...outboxTableMutants, ...mysqlOutboxMutants],

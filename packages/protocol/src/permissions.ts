@@ -5,7 +5,16 @@ import { answerSubject, type Namespace, subjects } from './subjects.ts'
 export type Role =
   | { readonly kind: 'replica'; readonly group: GroupId; readonly replica: string }
   | { readonly kind: 'participant'; readonly participant: ParticipantName }
-  | { readonly kind: 'client' | 'tool' | 'operator'; readonly owner: OwnerName }
+  | {
+      readonly kind: 'client' | 'tool' | 'operator'
+      readonly owner: OwnerName
+      /**
+       * The only participants that a client may send calls to; all by default. The owner makes every call of a chain, so the list must include the
+       * participants that its operations call.
+       * @since 0.4
+       */
+      readonly calls?: readonly ParticipantName[]
+    }
 
 /** The subjects that a role publishes on and subscribes to, and no others. */
 export interface Permissions {
@@ -21,6 +30,9 @@ export interface Permissions {
 
 /** Matches any one token of a subject. */
 const any = '*' as never
+
+/** The token with which a process tests a permission for `any` when it connects. It is no valid name, so no participant receives messages under it. */
+const probe = '_' as never
 
 /**
  * The NATS permissions of a role. The sender's name is a token of each subject, so with these permissions no user can send in another's name, or
@@ -81,11 +93,13 @@ export function permissionsOf(role: Role, namespace: Namespace): Permissions {
       }
     }
     case 'client': {
-      const { owner } = role
-      const transactions = [of.firstCall(any, owner), of.call(any, any, owner), of.group(any, owner)]
+      const { owner, calls } = role
+      // With `probe`, a client that is restricted on purpose does not warn of a missing permission at every start.
+      const called = calls === undefined ? [any] : [...calls, probe]
+      const callSubjects = called.flatMap((each) => [of.firstCall(each, owner), of.call(each, any, owner)])
       return {
         holder: 'a client',
-        publish: [of.hello(any, owner), of.look(any, owner), ...transactions],
+        publish: [of.hello(any, owner), of.look(any, owner), ...callSubjects, of.group(any, owner)],
         subscribe: [answersTo(owner)],
         dispensable: [],
       }

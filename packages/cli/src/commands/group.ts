@@ -1,7 +1,7 @@
 import { defaultSettings, type Manifest, ManifestError, makeManifest } from '@verdict/coordinator'
 import { groupName } from '@verdict/protocol'
 import type { Random } from '@verdict/runtime'
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { findGroup } from '../requests/group.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
@@ -12,6 +12,7 @@ import { addMemberCommands } from './members.ts'
 import { consensusName, type GroupOptions, jsonOption, list, minutes, replicaIds, withGroupOptions } from './options.ts'
 import { passwordLines } from './passwords.ts'
 import {
+  type ClientCalls,
   describeForNsc,
   describeForServer,
   type GroupUsers,
@@ -35,6 +36,18 @@ interface PermissionOptions extends ServiceNames, GroupOptions {
   readonly for: 'server' | 'nsc'
   readonly passwords?: string
 }
+
+const permissionsHelp = `
+Call chains:
+  The client that begins a transaction makes every call in it. If orders calls
+  stock, and stock calls ledger, then orders needs the permission to call both,
+  and stock needs no client role. A client may call every participant unless you
+  pass --calls. That option does not restrict submit or deferred calls, so use
+  the callers option of defineParticipant to protect a service.
+
+Examples:
+  verdict group permissions --manifest main/manifest.json --participants payments,stock --clients checkout --operators ops
+  verdict group permissions --participants stock,ledger,mail --clients orders --calls orders=stock,ledger`
 
 /** Adds `verdict group` with its subcommands. */
 export function addGroupCommand(program: Command, context: CommandContext): void {
@@ -70,6 +83,11 @@ export function addGroupCommand(program: Command, context: CommandContext): void
       'names of the services that begin transactions (the `owner` option of `connect`)',
       list,
     )
+    .option(
+      '--calls <client=names>',
+      'let a client call only these participants, which must include every service in its call chains; repeat for each client',
+      addCalls,
+    )
     .option('--tools <names>', '`--owner` names that may run read-only commands', list)
     .option('--operators <names>', '`--owner` names that may also run commands that change state', list)
     .option('--no-replica-operator', "do not give each replica's login the rights of an operator")
@@ -82,10 +100,7 @@ export function addGroupCommand(program: Command, context: CommandContext): void
       '--passwords <file>',
       'include the passwords from this file; missing passwords are generated and added to it',
     )
-    .addHelpText(
-      'after',
-      '\nExample:\n  verdict group permissions --manifest main/manifest.json --participants payments,stock --clients checkout --operators ops',
-    )
+    .addHelpText('after', permissionsHelp)
     .action(async (options: PermissionOptions) => {
       const { passwords } = options
       if (passwords !== undefined && options.for === 'nsc')
@@ -118,6 +133,14 @@ export function addGroupCommand(program: Command, context: CommandContext): void
       )
       print(context, options.json, upgraded, describeUpgraded)
     })
+}
+
+/** Reads one `--calls` option. */
+function addCalls(text: string, earlier: readonly ClientCalls[] = []): ClientCalls[] {
+  const [client = '', names = '', ...rest] = text.split('=').map((part) => part.trim())
+  const called = list(names)
+  if (rest.length === 0 && ![client, ...called].includes('')) return [...earlier, { client, called }]
+  throw new InvalidArgumentError('Expected one client and the participants that it calls, such as orders=stock,ledger.')
 }
 
 function newManifest({ name, replicas, retentionMinutes }: InitOptions, random: Random): Manifest {

@@ -10,6 +10,7 @@ import {
 } from '@verdict/protocol'
 import { relayOwnerOf } from '@verdict/protocol/internal'
 import { hasName, nameOf } from '../replica/replica-id.ts'
+import { CommandError } from '../terminal/exit-codes.ts'
 
 /** Owner of the commands that log in as a replica, for example inside its container. */
 const commandsOfReplicas = ownerName('replica')
@@ -19,12 +20,20 @@ export interface FoundingMembers extends Pick<Manifest, 'name' | 'incarnation'> 
   readonly replicas: readonly string[]
 }
 
+/** One `--calls` option. */
+export interface ClientCalls {
+  readonly client: string
+  readonly called: readonly string[]
+}
+
 /** Names of the services and people that use an installation. */
 export interface ServiceNames {
   /** The replicas of the manifest by default. */
   readonly replicas?: readonly string[]
   readonly participants?: readonly string[]
   readonly clients?: readonly string[]
+  /** The clients that may call only some participants. Every other client may call all. */
+  readonly calls?: readonly ClientCalls[]
   readonly tools?: readonly string[]
   readonly operators?: readonly string[]
   /** Whether the login of each replica is also an operator, with the owner `replica`. True by default. */
@@ -50,7 +59,7 @@ export interface GroupUsers {
 
 /**
  * Returns the NATS users for a group and all that use it.
- * @throws ProtocolError for an invalid name
+ * @throws ProtocolError for an invalid name, CommandError if `calls` has a name that is not listed
  */
 export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUsers {
   const group = groupId(manifest.name, manifest.incarnation)
@@ -58,14 +67,15 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
   // All replicas with the same name share one user.
   const loginOf = (replica: string): string =>
     `${manifest.name}-${manifest.replicas.find((founder) => hasName(replica, founder)) ?? nameOf(replica)}`
-  const owners = (kind: 'client' | 'tool' | 'operator', names: readonly string[]): [string, Role][] =>
-    names.map((name) => [name, { kind, owner: ownerName(kind === 'client' ? clientOwner(name, parts) : name) }])
+  const owners = (kind: 'tool' | 'operator', names: readonly string[]): [string, Role][] =>
+    names.map((name) => [name, { kind, owner: ownerName(name) }])
+  checkCalls(parts)
   const operatingReplicas = parts.replicaOperator === false ? [] : replicas
   const roles: readonly (readonly [user: string, role: Role])[] = [
     ...replicas.map((replica) => [loginOf(replica), { kind: 'replica', group, replica }] as const),
     ...operatingReplicas.map((replica) => [loginOf(replica), { kind: 'operator', owner: commandsOfReplicas }] as const),
     ...participants.map((name) => [name, { kind: 'participant', participant: participantName(name) }] as const),
-    ...owners('client', clients),
+    ...clients.map((name) => [name, clientRole(name, parts)] as const),
     ...owners('tool', tools),
     ...owners('operator', operators),
   ]
@@ -83,6 +93,31 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
     })
   }
   return { group, users: [...users.values()] }
+}
+
+/** @throws CommandError `usage`, because a misspelled client would otherwise keep the permission to call every participant */
+function checkCalls({ calls = [], clients = [], participants = [] }: ServiceNames): void {
+  const check = (name: string, listed: readonly string[], option: string): void => {
+    if (listed.includes(name)) return
+    throw new CommandError(
+      'usage',
+      `--calls names ${name}, which is not in ${option}. Add it there, or correct the name.`,
+    )
+  }
+  for (const { client, called } of calls) {
+    check(client, clients, '--clients')
+    for (const name of called) check(name, participants, '--participants')
+  }
+}
+
+function clientRole(name: string, parts: ServiceNames): Role {
+  const { calls = [], participants = [] } = parts
+  const owner = ownerName(clientOwner(name, parts))
+  const listed = calls.flatMap(({ client, called }) => (client === name ? called : []))
+  if (listed.length === 0) return { kind: 'client', owner }
+  // A service reaches its own database by a call, too.
+  const own = participants.includes(name) ? [name] : []
+  return { kind: 'client', owner, calls: [...listed, ...own].map(participantName) }
 }
 
 /**
