@@ -316,7 +316,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'an operation calls another service': {
     make: () => bank('beginsTransaction'),
     cause: 'inside the operation bank.beginsTransaction',
-    cure: 'Make the call from the client that began the transaction',
+    cure: 'Call other participants with the `on` of its context',
     code: 'nested-call',
   },
   'an operation commits by hand': {
