@@ -81,7 +81,7 @@ const missing = (driver, entry) => `try { require('${driver}') } catch (cause) {
   if (cause.code !== 'MODULE_NOT_FOUND' || !cause.message.includes("'${driver}'")) throw cause
   throw Object.assign(new Error('${entry} needs the package ${driver}: npm install ${driver}', { cause }), { code: cause.code })
 }`
-const drivers = { mysql2: 'verdict/mysql', pg: 'verdict/postgres' }
+const drivers = { mysql2: 'verdict/mysql', pg: 'verdict/postgres', undici: 'verdict/http' }
 
 const peerChecks = 'chunks/optional-peers'
 

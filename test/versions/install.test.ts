@@ -28,9 +28,10 @@ test.each([
   ['yarn 4', addBy('@yarnpkg/cli-dist@4.18.0')],
 ])("installed by %s, it runs the README's program, and the command `verdict`", async (_, add) => {
   using user = newProject()
-  await add(user, `verdict@file:${packed.tarballs.get('verdict')}`, 'zod', 'pg')
+  await add(user, `verdict@file:${packed.tarballs.get('verdict')}`, 'zod', 'pg', 'undici')
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
   expect(await user.run('node', 'common.cjs')).toBe('function function function function function\n')
+  expect(await user.run('node', 'routes.cjs')).toBe('1 2 3 TransactionAborted 3\n')
   expect(await user.run('node', 'node_modules/verdict/dist/bin.cjs', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/)
 })
 
@@ -40,7 +41,8 @@ describe('in a project with the oldest Node, and with TypeScript 5', () => {
 
   beforeAll(async () => {
     user = newProject()
-    const tools = ['zod', 'pg', '@types/node@24', 'typescript@5.9', `${nodePackage}@${oldestNode}`]
+    // undici 8 needs a newer Node.
+    const tools = ['zod', 'pg', 'undici@7', '@types/node@24', 'typescript@5.9', `${nodePackage}@${oldestNode}`]
     await user.run('npm', 'install', '--no-audit', '--no-fund', ...packed.tarballs.values(), ...tools)
   })
 
@@ -49,6 +51,10 @@ describe('in a project with the oldest Node, and with TypeScript 5', () => {
   test('transactions run', async () => {
     // LMDB is durable only on a disk, and the system's folder for temporary files may lie in memory.
     expect(await user.run(node(), 'transfer.cjs')).toBe(`${oldestNode} [ 105, 3 ]\n`)
+  })
+
+  test('HTTP requests take part in transactions', async () => {
+    expect(await user.run(node(), 'routes.cjs')).toBe('1 2 3 TransactionAborted 3\n')
   })
 
   test('a replica starts, and `verdict status` sees it lead', async () => {
@@ -80,6 +86,7 @@ describe('in a project with the oldest Node, and with TypeScript 5', () => {
       'node',
       ...settings,
       'typed.ts',
+      'typed-http.ts',
     )
   })
 })

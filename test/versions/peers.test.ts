@@ -49,12 +49,12 @@ const supported = {
   'of late 2024': [
     ...['pg@8.11.0', 'mysql2@3.11.0', '@nestjs/common@10.4.0', '@nestjs/core@10.4.0', 'rxjs@7.2.0'],
     ...['@opentelemetry/sdk-node@0.54.0', '@opentelemetry/resources@1.27.0'],
-    '@opentelemetry/instrumentation-runtime-node@0.12.2',
+    ...['@opentelemetry/instrumentation-runtime-node@0.12.2', 'undici@6.19.0'],
   ],
   'of mid 2025': [
     ...['pg@8.16.0', 'mysql2@3.14.2', '@nestjs/common@11.1', '@nestjs/core@11.1', 'rxjs@7.8'],
     ...['@opentelemetry/sdk-node@0.203.0', '@opentelemetry/resources@2.0.1'],
-    '@opentelemetry/instrumentation-runtime-node@0.17.0',
+    ...['@opentelemetry/instrumentation-runtime-node@0.17.0', 'undici@7.10.0'],
   ],
   'in their newest versions': Object.keys(optionalPeers),
 }
@@ -68,6 +68,11 @@ describe.each(Object.entries(supported))('beside peers %s', (_, packages) => {
 
   test("the types of verdict/mysql accept the service's pools", async () => {
     await user().run(tsc, '--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', 'mysql-pools.ts')
+  })
+
+  test('requests of fetch, undici and node:http take part, and the types of verdict/http accept their agents', async () => {
+    expect(await user().run('node', 'routes.cjs')).toBe('1 2 3 TransactionAborted 3\n')
+    await user().run(tsc, '--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', 'typed-http.ts')
   })
 
   test("the service's SDK exports Verdict's spans in the trace of the request, and its metrics", () =>
@@ -91,7 +96,7 @@ describe.each(Object.entries(supported))('beside peers %s', (_, packages) => {
 describe('beside peers that are too old', () => {
   const user = projectWith([
     ...['pg@8.7.3', 'mysql2@2.3.3', '@nestjs/common@9.4.3', '@nestjs/core@9.4.3', 'rxjs@7.1.0'],
-    ...['@opentelemetry/sdk-node@0.41.2', '@opentelemetry/api@1.4.1'],
+    ...['@opentelemetry/sdk-node@0.41.2', '@opentelemetry/api@1.4.1', 'undici@5.29.0'],
   ])
 
   test('a service that uses none of them through Verdict runs', async () => {
@@ -101,6 +106,7 @@ describe('beside peers that are too old', () => {
   test.each([
     ['verdict/postgres', 'pg >=8.11.0 <9.0.0, but version 8.7.3'],
     ['verdict/mysql', 'mysql2 >=3.11.0 <4.0.0, but version 2.3.3'],
+    ['verdict/http', 'undici >=6.19.0 <9.0.0, but version 5.29.0'],
     ['verdict/nestjs', '@nestjs/common >=10.4.0 <13.0.0, but version 9.4.3'],
   ])('%s names the supported range and the installed version', async (entry, versions) => {
     await expect(user().run('node', '-e', `require('${entry}')`)).rejects.toThrow(`${entry} supports ${versions}`)

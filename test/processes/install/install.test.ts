@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { existsSync, globSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
@@ -28,6 +28,26 @@ test('without `pg` and `mysql2` only what needs them is refused, with the comman
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
   await expect(user.run('node', '-e', "require('verdict/postgres')")).rejects.toThrow('npm install pg')
   await expect(user.run('node', '-e', "require('verdict/mysql')")).rejects.toThrow('npm install mysql2')
+})
+
+test('without undici, or with an unsupported version, `verdict/http` is refused with the command that installs it', async () => {
+  const imported = () => user.run('node', '--input-type=module', '-e', "import { joinHttp } from 'verdict/http'")
+  await expect(imported()).rejects.toThrow('verdict/http needs the package undici: npm install undici')
+  const undici = user.path('node_modules/undici')
+  using end = new DisposableStack()
+  end.defer(() => rmSync(undici, { recursive: true }))
+  mkdirSync(undici)
+  writeFileSync(join(undici, 'package.json'), '{ "name": "undici", "version": "5.29.0" }')
+  writeFileSync(join(undici, 'index.js'), '')
+  await expect(imported()).rejects.toThrow('but version 5.29.0 is installed. Install a supported version: npm install')
+})
+
+test('only the code and the types of `verdict/http` refer to undici', () => {
+  const dist = user.path('node_modules/verdict/dist')
+  const importing = globSync('**/*.{cjs,cts}', { cwd: dist }).filter((file) =>
+    /(?:require\(|import\(|from )"undici["/]/.test(readFileSync(join(dist, file), 'utf8')),
+  )
+  expect(importing.toSorted()).toEqual(['http.cjs', 'http.d.cts'])
 })
 
 test('the bundle contains only the libraries for which the installation page gives a reason', () => {
@@ -116,13 +136,20 @@ test('with the tools of a usual project, programs run, types are right, and test
   const tsc = (...args: string[]) => user.run('node', 'node_modules/typescript/bin/tsc', '--singleThreaded', ...args)
   expect(await user.run('node', 'common.cjs')).toBe('function function function function function\n')
   expect(await user.run('node', 'old-names.mts')).toBe('true true object\n')
+  expect(await user.run('node', 'routes.cjs')).toBe('1 2 3 TransactionAborted 3\n')
+  await user.run(
+    'node',
+    '--input-type=module',
+    '-e',
+    "import { joinAgent, joinDispatcher, joinHttp } from 'verdict/http'",
+  )
   expect(await user.run('npx', 'verdict', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/)
   for (const [module, resolution] of [
     ['nodenext', 'nodenext'],
     ['esnext', 'bundler'],
   ]) {
     const settings = ['--module', `${module}`, '--moduleResolution', `${resolution}`, '--target', 'es2022']
-    await tsc('--noEmit', '--strict', '--types', 'node', ...settings, 'deposit.ts', 'typed.ts')
+    await tsc('--noEmit', '--strict', '--types', 'node', ...settings, 'deposit.ts', 'typed.ts', 'typed-http.ts')
   }
   const older = ['--strict', '--target', 'es2021', '--module', 'nodenext', '--types', 'node']
   await tsc('--noEmit', ...older, 'cause.ts')

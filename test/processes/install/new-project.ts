@@ -34,7 +34,7 @@ export function newProject() {
     /** Runs a command in the project, and returns what it prints. */
     run: async (command: string, ...args: string[]) => (await run(command, args, { cwd: folder.path, env })).stdout,
     /**
-     * Adds NestJS, Vitest, TypeScript and Jest, for which npm would need many seconds. All but Jest are links to the copies in this repository. Jest is
+     * Adds NestJS, undici, Vitest, TypeScript and Jest, for which npm would need many seconds. All but Jest are links to the copies in this repository. Jest is
      * installed by pnpm in a separate folder, so that the packages from npm stay as they are.
      */
     addTools: async () => {
@@ -45,6 +45,7 @@ export function newProject() {
         }
       }
       link(join(root, 'packages/nestjs'), '@nestjs', 'reflect-metadata', 'rxjs')
+      link(join(root, 'packages/http'), 'undici')
       link(join(root, 'infra'), '@types/node', 'typescript', 'vitest')
       const cwd = path('.jest')
       mkdirSync(cwd)
