@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import {
   cutReason,
   deferOperation,
+  describeError,
   encodePayload,
   forbidNested,
   type InstanceId,
@@ -190,6 +191,7 @@ export class CallQueue {
       return await outsideOperations(() => this.#callNow(call, operation))
     } catch (error) {
       this.#state.context.instrumentation.metrics.refused(error)
+      if (call.caller !== undefined) setRollbackOnly(this.#state.branches, notRelayed(call, error))
       throw this.#state.fail(error)
     } finally {
       if (edge !== undefined) this.#waits.delete(edge)
@@ -224,6 +226,12 @@ export class CallQueue {
     const relay = own === undefined ? this.#relayFor(participant) : this.#relayInOwnBranch(participant)
     const origin = { caller: call.caller, metadata: state.plan.metadata, relay }
     const decodes = call.onResponse === undefined
+    // A savepoint of the callback would undo this call, but not the work of the operation that relies on it.
+    if (own !== undefined && call.caller !== undefined) {
+      state.callbacks.noteCall(() => {
+        state.forbiddenCommit ??= calledInSavepoint(`the call of ${participant}.${operation.name} by ${call.caller}`)
+      })
+    }
     const result =
       own === undefined
         ? await this.#send(call, { operation, origin, decodes })
@@ -265,7 +273,7 @@ export class CallQueue {
     }
   }
 
-  async #send({ participant, here, begun }: QueuedCall, invocation: Invocation): Promise<CallOutcome> {
+  async #send({ participant, here, begun, caller }: QueuedCall, invocation: Invocation): Promise<CallOutcome> {
     const { operation } = invocation
     const { context, plan, nonce, branches, requests } = this.#state
     // The callback may use this database directly later, which it can do only if the branch is in this process.
@@ -277,7 +285,8 @@ export class CallQueue {
       context.heldOpenings.add(opening.token)
     }
     const sinceMs = context.world.clock.nowMs()
-    const pending: PendingCall = { label: `${participant}.${operation.name}`, sinceMs, hasNoResponders: false }
+    const label = `${participant}.${operation.name}${caller === undefined ? '' : ` (called by ${caller})`}`
+    const pending: PendingCall = { label, sinceMs, hasNoResponders: false }
     this.#pendingCalls.set(participant, pending)
     const onReply = (): void => {
       if (this.#pendingCalls.get(participant) === pending) this.#pendingCalls.delete(participant)
@@ -333,6 +342,12 @@ function cycle({ waiter, target }: WaitEdge): Reason {
   const why = waiter === target ? 'itself' : `${target}, which is waiting for ${waiter} in this transaction`
   const message = `${waiter} called ${why}. A participant runs one call of a transaction at a time, so this cycle could never end. Pass the data along with the first call, or defer this call with after.`
   return { code: reasonCodes.nestedCall, message, retryable: false }
+}
+
+/** Returns the abort reason for a relayed call that the owner could not send, for example because of a limit. */
+function notRelayed({ caller, participant, name }: QueuedCall, error: unknown): Reason {
+  const message = `${caller} could not call ${participant}.${name}: ${describeError(error)}`
+  return cutReason({ ...reasonOf(error), message })
 }
 
 /** Adds how to await a call: this reason ends the process if the caller has not awaited it. */

@@ -19,7 +19,7 @@ export class CallbackCalls implements OutgoingCalls {
   readonly #transaction: TransactionScope
   readonly #state: TransactionState
   readonly #queue: CallQueue
-  /** Names the calls that have no result yet. */
+  /** Names the calls that have no result yet, and other work that must be awaited. */
   readonly #open = new Set<{ readonly what: string }>()
 
   constructor(transaction: TransactionScope & { on: On; after: After }, state: TransactionState, queue: CallQueue) {
@@ -36,14 +36,21 @@ export class CallbackCalls implements OutgoingCalls {
         `The transaction callback had already ended, so ${what} was not made. Await it inside the callback, or start it in afterCommit.`,
       )
     }
-    const call = { what }
-    this.#open.add(call)
+    const end = this.track(what)
     this.#state.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
     return async (operation) => {
       const result = await this.#queue.sendEncoded(called, operation)
-      this.#open.delete(call)
-      if (this.#transaction.hasReturned) surviveRejectionsOf(this.#transaction)
+      end()
       return result
+    }
+  }
+
+  track(what: string): () => void {
+    const work = { what }
+    this.#open.add(work)
+    return () => {
+      this.#open.delete(work)
+      if (this.#transaction.hasReturned) surviveRejectionsOf(this.#transaction)
     }
   }
 
@@ -59,13 +66,13 @@ export class CallbackCalls implements OutgoingCalls {
   }
 
   /**
-   * The callback has returned. A request that is still open aborts the transaction, because it may be incomplete, or lead to more requests.
+   * The callback has returned. A request or a `join` that is still running aborts the transaction, because only a part of its work might be committed.
    * @throws TransactionAborted
    */
   returned(): void {
     const [open] = this.#open
     if (open === undefined) return
-    const message = `The transaction callback returned, but ${open.what} was still running. Await every request before returning.`
+    const message = `The transaction callback returned, but ${open.what} was still running. Await it before returning.`
     setRollbackOnly(this.#state.branches, cutReason({ code: reasonCodes.clientAborted, message, retryable: false }))
     this.#state.checkNotAborted()
   }

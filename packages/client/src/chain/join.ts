@@ -13,14 +13,22 @@ export async function joinOrBegin<T>(
   work: Work<T>,
   begin: (work: Work<T>) => Promise<{ readonly value: T }>,
 ): Promise<T> {
-  const calls = currentCalls()
+  const { kind, phase, operation } = currentContext()
+  const calls = kind === 'operation' ? operation.calls : currentCalls()
   if (calls === undefined) return await runAlone(work, begin)
-  if (currentContext().phase !== 'running') {
+  if (phase !== 'running') {
     const message =
       'verdict.join was called by code that its transaction has left behind. Await it inside the transaction, or start it in afterCommit or in outside(() => …).'
     calls.fail(message)
     throw new ClientError('transaction-over', message)
   }
+  // Its HTTP requests would take the network, and commit by themselves.
+  if (kind === 'operation' && operation.isDeferred) {
+    throw calls.fail(
+      `${operation.participant}.${operation.operation} called verdict.join in a deferred call, which belongs to no transaction and cannot begin one. Defer the calls to other services with \`after\`. For a transaction that commits independently of the deferred call, use outside(() => verdict.join(…)).`,
+    )
+  }
+  const end = calls.track('verdict.join')
   try {
     return await work({ on: calls.on, after: calls.after })
   } catch (error) {
@@ -28,6 +36,8 @@ export async function joinOrBegin<T>(
       `The callback of verdict.join threw, and its work cannot be undone separately, although the error was caught: ${describeError(error)}`,
     )
     throw error
+  } finally {
+    end()
   }
 }
 

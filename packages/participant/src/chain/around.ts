@@ -32,13 +32,19 @@ export function readAround(participant: string, option: unknown, refusals: unkno
   const hook = localOperation(participant, refusals, option as AnyOperation['run']) // its errors refuse like those of operations
   return async (call, operation) => {
     let result: Promise<unknown> | undefined
-    await hook.run(call, (): Promise<unknown> => {
-      result ??= (async () => await operation())()
-      result.catch(() => undefined) // it is thrown below
-      return result
-    })
+    let hasHookEnded = false
+    try {
+      await hook.run(call, (): Promise<unknown> => {
+        // If the hook has ended without `run`, the call has failed, and the operation must not start.
+        if (hasHookEnded) return result ?? Promise.resolve()
+        result ??= (async () => await operation())()
+        result.catch(() => undefined) // it is thrown below
+        return result
+      })
+    } finally {
+      hasHookEnded = true
+    }
     if (result !== undefined) return await result
-    result = Promise.resolve() // a later `run` must not start the operation
     throw new Error('around returned without calling run. Return run() from it, or throw refuse(…) to deny the call.')
   }
 }

@@ -6,6 +6,7 @@ import {
   type ParticipantName,
   participantName,
   reasonCodes,
+  receiveOperation,
 } from '@verdict/protocol'
 import { httpOperation, relayOwnerOf } from '@verdict/protocol/internal'
 import { localName } from '../context/local-code.ts'
@@ -35,6 +36,9 @@ export function describeOrigin({ id, origin, job }: Run): Omit<CallContext, 'on'
   return { caller, owner: job === undefined ? ownerOf(id) : caller, metadata }
 }
 
+/** `tx.local` needs a key that only this process knows, and the requests of operators do not come from a service. */
+const needsNoListing: readonly string[] = [localName, callsOperation]
+
 /**
  * Checks that the participant accepts a call. NATS proves the owner of a transaction, and the caller of a relayed call is the owner's word. So both must
  * be listed (rule C7).
@@ -42,29 +46,35 @@ export function describeOrigin({ id, origin, job }: Run): Omit<CallContext, 'on'
  */
 export function checkCaller(participant: ParticipantName, callers: Callers, { id, operation, origin, job }: Run): void {
   const { name } = operation
-  const refuse = (message: string): never => {
-    throw new Refusal(reasonCodes.notAllowed, message)
-  }
-  // A participant forwards its deferred calls under an owner name, which may be shorter than its own.
-  const isListed = (service: string): boolean =>
-    [participant, ...(callers ?? [])].some((listed) => listed === service || relayOwnerOf(listed) === service)
-  const check = (service: string | undefined, role: string): void => {
-    if (service === undefined || isListed(service)) return
-    refuse(
-      `${participant} does not accept calls from ${service}, which ${role}. To allow them, add '${service}' to the callers of defineParticipant in ${participant}.`,
-    )
-  }
+  const listed: readonly string[] = [participant, ...(callers ?? [])]
+  // An owner name is shorter than a participant name may be, so a service with a long name acts as an owner under a prefix.
+  const isUnlistedOwner = (owner: string): boolean =>
+    !listed.some((one) => one === owner || relayOwnerOf(one) === owner)
+  /** What each service that is not listed has done. */
+  const unlisted = new Map<string, string>()
+  const caller = origin?.caller
   if (job !== undefined) {
     // Its sender was checked when the job was stored. A compensation is sent by the service that refused, on the word of the one that deferred it.
-    if (callers !== undefined) check(job.refusal?.deferredBy, 'has planned this compensation')
-    return
+    const planner = callers && job.refusal?.deferredBy
+    if (planner !== undefined && isUnlistedOwner(planner)) unlisted.set(planner, 'has planned this compensation')
+  } else if (caller !== undefined) {
+    // These operations act in the name of the owner.
+    if (name.startsWith('(') && name !== httpOperation) {
+      const message = `${caller} called ${participant}.${name}, which only the owner of a transaction can call.`
+      throw new Refusal(reasonCodes.notAllowed, message)
+    }
+    if (!listed.includes(caller)) unlisted.set(caller, `has called ${name}`)
+    if (isUnlistedOwner(ownerOf(id))) unlisted.set(ownerOf(id), 'has begun the transaction')
+  } else if (callers !== undefined && !needsNoListing.includes(name) && isUnlistedOwner(ownerOf(id))) {
+    unlisted.set(ownerOf(id), name === receiveOperation ? 'has forwarded a deferred call' : 'has begun the transaction')
   }
-  const caller = origin?.caller
-  // These operations act in the name of the owner.
-  if (caller !== undefined && name.startsWith('(') && name !== httpOperation)
-    refuse(`${caller} called ${participant}.${name}, which only the owner of a transaction can call.`)
-  // `tx.local` needs a key that only this process knows, and the requests of operators do not come from a service.
-  if (caller === undefined && (callers === undefined || name === localName || name === callsOperation)) return
-  check(caller, `has called ${name}`)
-  check(ownerOf(id), 'has begun the transaction')
+  if (unlisted.size === 0) return
+  const from = [...unlisted].map(([service, role]) => `from ${service}, which ${role}`).join(', or ')
+  const names = [...unlisted.keys()].map((service) => `'${service}'`).join(' and ')
+  const others =
+    callers === undefined ? ` Once ${participant} has that list, it must also name every other caller.` : ''
+  throw new Refusal(
+    reasonCodes.notAllowed,
+    `${participant} does not accept calls ${from}. To allow them, add ${names} to the callers of defineParticipant in ${participant}.${others}`,
+  )
 }

@@ -35,6 +35,8 @@ export class ChainError extends Error {
 
 const inJob = 'A deferred call belongs to no transaction. Defer this call too, with the `after` of the context.'
 
+const afterReturn = 'It has already returned. Await every call, or defer it with the `after` of the context.'
+
 const withoutRelay =
   'The operation was called by submit, or by a client older than Verdict 0.4, and neither relays calls. Call the operation in verdict.transaction, upgrade the service that begins the transaction, or defer the call with `after`.'
 
@@ -46,7 +48,7 @@ export class NestedCalls implements OutgoingCalls {
   readonly #scope: OperationRun
   readonly #run: Run
   readonly #onLate: (error: Error) => void
-  /** Names the calls that have no result yet. */
+  /** Names the calls that have no result yet, and other work that must be awaited. */
   readonly #open = new Set<{ readonly what: string }>()
   #forbidden: Error | undefined
   #made = 0
@@ -72,20 +74,28 @@ export class NestedCalls implements OutgoingCalls {
     if (this.#made >= maxRelaysPerCall)
       throw refuse(`An operation can make at most ${maxRelaysPerCall} calls (not configurable). Combine several calls.`)
     this.#made += 1
-    const call = { what }
-    this.#open.add(call)
+    const end = this.track(what)
     branch.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
     return async (operation) => {
       const result = await relay(called, operation)
-      this.#open.delete(call)
-      if (this.#scope.hasEnded) surviveRejectionsOf(this.#scope)
+      end()
       return result
+    }
+  }
+
+  track(what: string): () => void {
+    const work = { what }
+    this.#open.add(work)
+    return () => {
+      this.#open.delete(work)
+      if (this.#scope.hasEnded) surviveRejectionsOf(this.#scope)
     }
   }
 
   fail(message: string): ChainError {
     const error = new ChainError(message)
     this.failure ??= error
+    this.#run.origin?.onFailedCall?.(error)
     surviveRejectionsOf(this.#scope)
     this.#forbid(error)
     return error
@@ -117,7 +127,9 @@ export class NestedCalls implements OutgoingCalls {
   async #call(participant: string, name: string, input: unknown): Promise<unknown> {
     try {
       const what = `${participant}.${name}`
-      if (name.length > maxLabelLength) throw this.fail(`The name ${what} has more than ${maxLabelLength} characters.`)
+      if (name.length === 0 || name.length > maxLabelLength)
+        throw this.fail(`${what} is not a valid operation name: expected 1 to ${maxLabelLength} characters.`)
+      if (this.#scope.hasEnded) throw this.fail(`${this.#name} cannot make the call of ${what}. ${afterReturn}`)
       const operation = { name, args: encodePayload(input, `The arguments of ${what}`) }
       const result = await this.begin(participantName(participant), `the call of ${what}`)(operation)
       if (result.kind === 'value') return decodePayload(result.value, `The value of ${what}`)
@@ -126,6 +138,7 @@ export class NestedCalls implements OutgoingCalls {
     } catch (error) {
       // The owner knows of a refusal, and aborts with its reason (rule C4).
       if (!(error instanceof Refusal)) this.#forbid(error instanceof Error ? error : new Error(describeError(error)))
+      surviveRejectionsOf(this.#scope) // the transaction reports the error, even if the code that made the call was not awaited
       startStackAtCaller(error)
       throw error
     }

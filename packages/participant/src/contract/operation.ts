@@ -51,7 +51,11 @@ export interface CallContext {
    * calls.
    */
   readonly on: On
-  /** The service that has made this call: the owner, or the participant whose operation has used `on`. In a deferred call, the service that deferred it. */
+  /**
+   * The service that has made this call: the owner, or the participant whose operation has used `on`. In a deferred call it is the service that deferred
+   * it. If the call was forwarded from another service's database, it is that service, whose name may be cut to 24 characters. In a compensation it is
+   * the service that refused, and in a scheduled call the participant itself.
+   */
   readonly caller: string
   /** The service that has begun the transaction. In a deferred call it is the same as `caller`. */
   readonly owner: string

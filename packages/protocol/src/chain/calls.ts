@@ -16,10 +16,14 @@ export type On = <P extends ParticipantContract>(participant: P['name']) => Call
  * have both sides checked:
  *
  * ```ts
+ * import 'verdict'
+ *
  * declare module 'verdict' {
  *   interface Metadata { tenant: string }
  * }
  * ```
+ *
+ * `verdict/client` and `verdict/participant` work too, but TypeScript 5 merges several declarations only if they name the same module.
  * @since 0.4
  */
 export interface Metadata {}

@@ -15,6 +15,8 @@ export interface CallOrigin {
   readonly metadata?: Payload | undefined
   /** Sends the calls that the operation makes to other participants. Undefined if the owner does not relay them. */
   readonly relay?: SendCall | undefined
+  /** Gets the error of each call that the operation cannot make, which the operation may catch and replace by another. */
+  readonly onFailedCall?: (error: Error) => void
 }
 
 /** The calls of an operation or a transaction callback, for code that finds them through the asynchronous context: HTTP clients and `verdict.join`. */
@@ -28,6 +30,8 @@ export interface OutgoingCalls {
    * @throws the error of `fail` if the code cannot make calls
    */
   begin(called: ParticipantName, what: string): (operation: Operation) => Promise<RelayResult>
+  /** Counts some work as not awaited, until the returned function is called. */
+  track(what: string): () => void
   /** Aborts the transaction with this message, even if the returned error is caught. */
   fail(message: string): Error
   /** Like `fail`, but if the operation or callback throws, its own error is the reason. */
