@@ -1,6 +1,8 @@
 import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
 import { modelMutants } from '../protocol/model-mutants.ts'
+import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
+
 import { formatMutants } from './format-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
@@ -23,6 +25,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   services: [...serviceMutants, ...chainToolMutants, ...permissionMutants],
   sessions: sessionMutants,
   functions: ownBranchMutants,
+  chains: chainMutants,
   tables: [...lostTableMutants, ...outboxTableMutants, ...mysqlOutboxMutants],
 }
 

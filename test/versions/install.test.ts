@@ -87,6 +87,7 @@ describe('in a project with the oldest Node, and with TypeScript 5', () => {
       ...settings,
       'typed.ts',
       'typed-http.ts',
+      'metadata.ts',
     )
   })
 })

@@ -149,7 +149,17 @@ test('with the tools of a usual project, programs run, types are right, and test
     ['esnext', 'bundler'],
   ]) {
     const settings = ['--module', `${module}`, '--moduleResolution', `${resolution}`, '--target', 'es2022']
-    await tsc('--noEmit', '--strict', '--types', 'node', ...settings, 'deposit.ts', 'typed.ts', 'typed-http.ts')
+    await tsc(
+      '--noEmit',
+      '--strict',
+      '--types',
+      'node',
+      ...settings,
+      'deposit.ts',
+      'typed.ts',
+      'typed-http.ts',
+      'metadata.ts',
+    )
   }
   const older = ['--strict', '--target', 'es2021', '--module', 'nodenext', '--types', 'node']
   await tsc('--noEmit', ...older, 'cause.ts')
