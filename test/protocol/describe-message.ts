@@ -41,6 +41,8 @@ export function describeMessage(mail: ModelMessage, listName: ListName): string 
       const { n, result, token } = message
       return `answer to call ${n}: ${result.kind === 'value' ? `done in ${token}` : result.kind}`
     }
+    case 'relayed':
+      return `result of relay ${message.k} of call ${message.n} in ${message.token}`
     case 'release':
       return `release ${message.token}`
     case 'finish':

@@ -5,6 +5,7 @@ import {
   type ParticipantName,
   type ReadOnlyEnded,
 } from '@verdict/protocol'
+import { reachedInChain, violationOfChain } from './chain-invariants.ts'
 import type { DeferredCall } from './deferred-call.ts'
 import type { ModelMessage, ParticipantMail } from './message.ts'
 import type { Participant } from './participant-state.ts'
@@ -21,6 +22,10 @@ export function violationOf(world: StateSpace, state: State): string | undefined
     const what = violationOfCall(participant)
     if (what !== undefined) return what
   }
+  const failed = world.scenario.mustCommit && runs.find(({ finalResult = 'committed' }) => finalResult !== 'committed')
+  if (failed) return `run ${failed.number} returned "${failed.finalResult}" without a reason`
+  const chained = world.isChain ? violationOfChain(participants, record, runs) : undefined
+  if (chained !== undefined) return chained
   if (world.isLone) return violationOfOnePhaseRow(participants, record, runs)
   const read = violationOfReads(participants, record, runs)
   if (read !== undefined) return read
@@ -261,6 +266,7 @@ export function reachedIn(world: StateSpace, state: State): readonly string[] {
   return [
     ...recorded,
     ...calls,
+    ...(world.isChain ? reachedInChain(world.participants(state), record, world.runs(state)) : []),
     ...world.runs(state).flatMap(({ finalResult }) => (finalResult === undefined ? [] : [`returned ${finalResult}`])),
   ]
 }

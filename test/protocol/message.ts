@@ -22,6 +22,7 @@ import type {
   Release,
   VoteMessage,
 } from '@verdict/protocol'
+import type { Relayed } from '@verdict/protocol/internal'
 
 /** A command that a leader proposes. It may reach the log late, or never, whichever replica leads by then. */
 export interface Proposal {
@@ -51,7 +52,7 @@ export interface ToParticipant {
   readonly to: 'participant'
   readonly participant: ParticipantName
   readonly instance: InstanceId | 'all' | undefined
-  readonly message: Prepare | OutcomeMessage | InquiryAnswer | Call | Release | EndReadOnly | Alone
+  readonly message: Prepare | OutcomeMessage | InquiryAnswer | Call | Relayed | Release | EndReadOnly | Alone
   /** The run that gets the reply. */
   readonly run?: number
 }
@@ -101,9 +102,13 @@ function describeDetail(message: Exclude<ModelMessage, Proposal>['message']): st
     case 'prepare':
       return shortDigest(message)
     case 'call':
-      return ` ${message.n}`
-    case 'result':
-      return ` ${message.n} ${message.result.kind}`
+      return ` ${message.n}${message.relays ? ` (${message.operation})` : ''}`
+    case 'result': {
+      const { n, result, token } = message
+      return ` ${n} ${result.kind}${result.kind === 'relay' ? ` ${result.k}` : ''}${token ? ` of ${token}` : ''}`
+    }
+    case 'relayed':
+      return ` ${message.token}/${message.n}/${message.k}`
     case 'decided':
     case 'finished':
     case 'loneDecided':

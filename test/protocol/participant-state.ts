@@ -1,6 +1,7 @@
 import { type Branch, branchWakeAtMs } from '@verdict/participant/internal'
-import type { InstanceId, ParticipantName, TransactionId } from '@verdict/protocol'
+import type { InstanceId, ParticipantName, Token, TransactionId } from '@verdict/protocol'
 import { type BranchesInDoubt, noBranchesInDoubt } from './branches-in-doubt.ts'
+import type { OpeningHistory, Relaying } from './chain-operation.ts'
 import type { Choose } from './choice.ts'
 import { type Maker, mayTake, mayTry } from './deferred-call.ts'
 import { limits } from './limits.ts'
@@ -25,6 +26,8 @@ export interface Participant {
   readonly instances: Instance[]
   /** The number of openings so far. Each gets a new token. */
   openings: number
+  /** What each opening has done in a call chain. Absent until a call of such a chain arrives. */
+  histories?: Map<Token, OpeningHistory>
 }
 
 /** What may happen at a participant beside its protocol. */
@@ -46,6 +49,14 @@ export interface Behavior {
   readonly calls?: readonly ('reads' | 'writes' | 'writes unseen')[]
   /** What the branch does with a deferred call. */
   readonly handles?: CallHandling
+  /** The calls that its operations make to another participant. */
+  readonly relays?: Relaying
+  /** A relay is lost when it is sent for the first time, so that only its repetition can arrive. */
+  readonly losesFirstRelays?: true
+  /** An instance may forget a branch that it has rolled back. A copy of the first call then opens another one. */
+  readonly forgets?: true
+  /** An open branch never times out, so a transaction that is stuck cannot end by aborting. */
+  readonly neverTimesOut?: true
 }
 
 export type ParticipantEvent =
@@ -54,7 +65,7 @@ export type ParticipantEvent =
   /** `lost`: the database loses its prepared branch. `stopped`, `passed on`: an operator, or another transaction, has done that with the call. */
   | { readonly kind: 'lost' | 'stopped' | 'passed on' }
   /** `tried`: the next step of a try of the deferred call. */
-  | { readonly kind: 'inquired' | 'swept' | 'ranOut' | 'worked' | 'tried'; readonly instance: number }
+  | { readonly kind: 'inquired' | 'swept' | 'ranOut' | 'worked' | 'tried' | 'forgot'; readonly instance: number }
 
 export function newParticipant(name: ParticipantName, instances: number, handles?: CallHandling): Participant {
   const lives = Array.from({ length: instances }, (_, life) => newInstance(name, life))
@@ -75,16 +86,17 @@ export function isWriting({ stage }: Branch): boolean {
 }
 
 /** The events that may happen at a participant without a message. */
-export function participantIdles(participant: Participant): readonly ParticipantEvent[] {
+export function participantIdles(participant: Participant, behavior: Behavior): readonly ParticipantEvent[] {
   const { instances, resource } = participant
   const own = instances.flatMap((one, instance): ParticipantEvent[] => {
     const { isAlive, branch, doubts } = one
     if (!isAlive) return []
     const works = branch !== undefined && (isWriting(branch) || branch.stage === 'opening' || branch.running)
-    const runsOut = branch !== undefined && branchWakeAtMs(branch, limits) !== undefined
+    const runsOut = branch !== undefined && !behavior.neverTimesOut && branchWakeAtMs(branch, limits) !== undefined
     return [
       ...(works ? [{ kind: 'worked', instance } as const] : []),
       ...(runsOut ? [{ kind: 'ranOut', instance } as const] : []),
+      ...(behavior.forgets && branch?.stage === 'rolled-back' ? [{ kind: 'forgot', instance } as const] : []),
       ...(mayTry(resource.call, one, instances) ? [{ kind: 'tried', instance } as const] : []),
       ...(doubts.watched.size > 0 ? [{ kind: 'inquired', instance } as const] : []),
       ...(resource.row.state === 'prepared' && doubts.watched.size === 0 ? [{ kind: 'swept', instance } as const] : []),

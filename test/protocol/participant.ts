@@ -34,9 +34,11 @@ import {
   type Alone,
   branchOf,
   type Call,
+  type CallResult,
   type Digest,
   type EndReadOnly,
   type Outcome,
+  type Payload,
   type Prepare,
   parseId,
   type Reason,
@@ -45,6 +47,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import { noBranchesInDoubt, recover } from './branches-in-doubt.ts'
+import { ChainOperation } from './chain-operation.ts'
 import type { Choose } from './choice.ts'
 import { advanceTry, passByOther, stopCall } from './deferred-call.ts'
 import { limits } from './limits.ts'
@@ -142,6 +145,9 @@ class InstanceShell {
       case 'tried':
         this.#try()
         return
+      case 'forgot':
+        this.#at.instance.branch = undefined
+        return
     }
   }
 
@@ -155,6 +161,12 @@ class InstanceShell {
       case 'call':
         this.#call(message, run ?? 0)
         return
+      case 'relayed': {
+        const { branch } = this.#at.instance
+        const { token, n, k, result } = message
+        if (branch !== undefined && !hasEnded(branch)) this.#apply(branch, { kind: 'relay-answered', token, n, k, result })
+        return
+      }
       case 'release': {
         const { branch } = this.#at.instance
         if (branch !== undefined && !hasEnded(branch))
@@ -183,7 +195,8 @@ class InstanceShell {
     }
   }
 
-  #call({ n, token, nonce, operation, args, leftMs }: Call, run: number): void {
+  #call({ n, token, nonce, operation, args, leftMs, relays }: Call, run: number): void {
+    if (relays) this.#at.participant.histories ??= new Map()
     const { branch, ended } = this.#at.instance
     const call = { n, operation: { name: operation, args }, leftMs, replyTo: { inbox: String(run), request: n } }
     const refuse = (result: { kind: 'busy' } | { kind: 'refused'; reason: Reason }): void =>
@@ -271,6 +284,7 @@ class InstanceShell {
 
   #apply(branch: Branch, event: BranchEvent, nowMs = 0): void {
     const effects = advanceBranch(branch, event, nowMs, limits)
+    if (event.kind === 'relay-requested' && this.#at.behavior.losesFirstRelays) return
     const { instance } = this.#at
     if (branch.stage === 'released' && instance.branch === branch) instance.branch = undefined
     for (const effect of effects) this.#perform(branch, effect)
@@ -286,6 +300,13 @@ class InstanceShell {
         if (!this.#at.behavior.isSlow) this.#work()
         return
       case 'rollback':
+        this.#at.participant.histories?.delete(branch.token)
+        return
+      case 'relay':
+        this.#answer(Number(effect.replyTo.inbox), effect.n, branch, effect.request)
+        return
+      case 'resume':
+        this.#operationOf(branch)?.resume(effect.k, effect.result)
         return
       case 'answer':
         this.#answer(Number(effect.replyTo.inbox), effect.n, branch, effect.result)
@@ -331,7 +352,24 @@ class InstanceShell {
         kind: 'end-read-only-completed',
         result: endReadOnlyIn(this.#at.participant.resource, branch.token),
       })
-    else if (branch.running) this.#apply(branch, this.#ran(branch))
+    else if (branch.running) this.#run(branch)
+  }
+
+  #run(branch: Branch): void {
+    const { histories } = this.#at.participant
+    if (histories?.has(branch.token) === false) histories.set(branch.token, { made: [], ran: [] })
+    const operation = this.#operationOf(branch)
+    if (operation === undefined) this.#apply(branch, this.#ran(branch, nothing))
+    else operation.work(this.#at.choose)
+  }
+
+  /** Undefined unless the branch is open, and part of a call chain. */
+  #operationOf(branch: Branch): ChainOperation | undefined {
+    const { participant, behavior } = this.#at
+    const history = participant.histories?.get(branch.token)
+    const apply = (event: BranchEvent): void => this.#apply(branch, event)
+    const end = (value: Payload): void => apply(this.#ran(branch, value))
+    return history && new ChainOperation(branch, history, behavior.relays, apply, end)
   }
 
   /** With an idempotency key, another run may have prepared the branch here (rule R17). */
@@ -340,7 +378,7 @@ class InstanceShell {
     return isRerun && this.#look().state !== 'nothing' ? { kind: 'journal-row-found' } : { kind: 'opened' }
   }
 
-  #ran({ started: n, token }: Branch): BranchEvent {
+  #ran({ started: n, token }: Branch, returned: Payload): BranchEvent {
     const { behavior, choose, participant } = this.#at
     const outcome = behavior.callsFail ? choose('the call succeeds', 'the call fails') : undefined
     if (outcome === 'the call fails') return { kind: 'ran', n, result: { kind: 'refused', reason: refusal } }
@@ -349,7 +387,7 @@ class InstanceShell {
       if (!isFreeToPass(participant)) return { kind: 'ran', n, result: { kind: 'refused', reason: refusal } }
       call.passing.takenBy = token
     }
-    const value = { kind: 'value', value: nothing, ...(n === 1 && { takesLastCall: true }) } as const
+    const value = { kind: 'value', value: returned, ...(n === 1 && { takesLastCall: true }) } as const
     if (behavior.calls === undefined) return { kind: 'ran', n, result: value }
     const does = choose(...behavior.calls)
     const { written } = participant.resource
@@ -529,7 +567,7 @@ class InstanceShell {
     run: number,
     n: number,
     branch: Branch | undefined,
-    result: Extract<BranchEffect, { kind: 'answer' }>['result'],
+    result: CallResult['result'],
   ): void {
     const { id, instance, participant } = this.#at
     const token = branch === undefined || result.kind === 'busy' ? {} : { token: branch.token }

@@ -59,7 +59,7 @@ export class Parts {
         new Steps(
           this.mails,
           (participant, event, send, choose) => advanceParticipant(participant, event, id, behavior, send, choose),
-          participantIdles,
+          (participant) => participantIdles(participant, behavior),
         ),
     )
     this.runSteps = scenario.runs.map(
@@ -99,6 +99,11 @@ export class Parts {
   /** Whether the client holds a lock, and commits under it. */
   get isUnderLease(): boolean {
     return this.scenario.runs.some(({ isUnderLease }) => isUnderLease)
+  }
+
+  /** Whether operations call other participants. */
+  get isChain(): boolean {
+    return this.scenario.runs.some(({ relays }) => relays)
   }
 
   /** Whether the lock is still the client's, as the log has it. */

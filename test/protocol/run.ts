@@ -40,6 +40,7 @@ import {
   sealList,
   type TransactionId,
 } from '@verdict/protocol'
+import { type ChainCalls, ChainShell, newChainCalls } from './chain-calls.ts'
 import { logOperationsUnderLease } from './lease.ts'
 import type { ModelMessage, ToRun } from './message.ts'
 import { budgetMs, nonceOf, nothing, refusal } from './names.ts'
@@ -62,6 +63,8 @@ export interface Plan {
   readonly isCareless: boolean
   /** Whether it commits only as long as its client holds a lock (rule R20). */
   readonly isUnderLease: boolean
+  /** Whether it relays the calls that operations make (rule C6). `first results lost`: only the repetition of a relayed call's result can arrive. */
+  readonly relays?: true | 'first results lost'
 }
 
 /** The final result that the caller gets. */
@@ -90,6 +93,8 @@ export interface Run {
     | 'looking at conflict'
     | 'over'
   branches: EnlistedBranches
+  /** Its calls, if it relays those of operations. */
+  chain?: ChainCalls | undefined
   /** What the branches replied that were to end if they had only read. */
   readonly ends: Map<ParticipantName, BranchEnd>
   /** A call has found another run of this id. */
@@ -214,7 +219,26 @@ class ClientShell {
       return
     }
     this.#run.stage = 'calling'
-    for (const participant of participants) this.#call(participant)
+    if (this.#plan.relays === undefined) for (const participant of participants) this.#call(participant)
+    else this.#beginChain()
+  }
+
+  #beginChain(): void {
+    const { participants, calls, operation } = this.#plan
+    this.#run.chain = newChainCalls()
+    const shell = this.#shellOf(this.#run.chain)
+    for (const participant of participants) for (let n = 1; n <= calls; n += 1) shell.enqueue(participant, { operation })
+  }
+
+  #shellOf(chain: ChainCalls): ChainShell {
+    const { branches, number: run } = this.#run
+    return new ChainShell(chain, {
+      id: this.#id,
+      branches,
+      losesFirstResults: this.#plan.relays === 'first results lost',
+      call: (branch, n, operation) => this.#sendCall(branch, n, operation),
+      notify: (participant, instance, message) => this.#send({ to: 'participant', participant, instance, run, message }),
+    })
   }
 
   #call(participant: ParticipantName, isSurplus = false): void {
@@ -222,7 +246,7 @@ class ClientShell {
     this.#sendCall(branch, n)
   }
 
-  #sendCall({ participant, opening }: ReturnType<typeof beginCall>['branch'], n: number): void {
+  #sendCall({ participant, opening }: ReturnType<typeof beginCall>['branch'], n: number, operation = this.#operation.name): void {
     this.#send({
       to: 'participant',
       participant,
@@ -233,10 +257,11 @@ class ClientShell {
         id: this.#id,
         nonce: nonceOf(this.#run.number),
         n,
-        operation: this.#operation.name,
+        operation,
         args: this.#operation.args,
         leftMs: budgetMs,
         ...(opening && { token: opening.token }),
+        ...(this.#plan.relays && { relays: true }),
       },
     })
   }
@@ -247,10 +272,17 @@ class ClientShell {
     return { branch, n: branch.sent + 1 }
   }
 
-  #result(participant: ParticipantName, { n, instance, token, result }: CallResult): void {
-    const { branches } = this.#run
+  #result(participant: ParticipantName, reply: CallResult): void {
+    const { n, instance, token, result } = reply
+    const { branches, chain } = this.#run
     const branch = branches.byParticipant.get(participant)
     if (branch === undefined || n !== branch.sent || branch.answered === branch.sent) return
+    if (chain !== undefined) {
+      const progress = this.#shellOf(chain).read(branch, reply)
+      if (progress === 'drained') this.#endReaders()
+      else if (progress === 'failed') this.#giveUp()
+      return
+    }
     switch (result.kind) {
       case 'value': {
         const { opening } = branch
@@ -467,6 +499,7 @@ class ClientShell {
   #giveUp(): void {
     const { branches, number } = this.#run
     branches.sealed = true
+    this.#run.chain = undefined
     for (const { participant, opening } of openings(branches)) {
       const message = { type: 'release', id: this.#id, token: opening.token } as const
       this.#send({ to: 'participant', participant, instance: opening.instance, run: number, message })

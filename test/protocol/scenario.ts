@@ -35,6 +35,8 @@ export interface Scenario {
   readonly mayStayUndecided: boolean
   /** Messages are sent again to other addresses. */
   readonly resends: boolean
+  /** Nothing in it is a reason to abort, so every run that ends must have committed. */
+  readonly mustCommit?: true
   /**
    * Whether every state must be able to reach, without further faults, a state in which nothing is in doubt or unsettled. `without its clients`: even if no
    * further message of a client arrives (rule R6).

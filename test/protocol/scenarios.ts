@@ -1,3 +1,4 @@
+import type { Relaying } from './chain-operation.ts'
 import { p, q, r } from './names.ts'
 import type { Behavior } from './participant-state.ts'
 import type { Plan } from './run.ts'
@@ -390,6 +391,97 @@ export const deferring: readonly Scenario[] = [
   },
 ]
 
+/** `p` only reads in most chains. Then `q` commits in one phase, which has far fewer states than a commit in the log. */
+const callsQ = (...ways: Relaying['ways']): Scenario['participants'][number] => ({
+  ...atP,
+  calls: ['reads'],
+  relays: { to: q, ways },
+})
+const writesAtQ: Scenario['participants'][number] = { ...atQ, calls: ['writes'] }
+const relaying: Plan = { ...patientAtP, relays: true }
+const chain: Omit<Scenario, 'name' | 'shows' | 'participants'> = {
+  ...plain,
+  reaches: ['returned committed', 'returned gave up', 'committed relayed calls: 1'],
+  runs: [relaying],
+  isCalled: false,
+  mustEnd: 'with its clients',
+}
+
+export const chains: readonly Scenario[] = [
+  {
+    ...chain,
+    name: 'chain',
+    shows: 'an operation calls another participant once or twice, that call may fail, and the log decides',
+    reaches: [...chain.reaches, 'committed relayed calls: 2', 'committed, settled', 'aborted, settled'],
+    participants: [
+      { ...atP, relays: { to: q, ways: ['calls once', 'calls twice in turn', 'calls twice at once'] } },
+      { ...atQ, callsFail: true },
+    ],
+    runs: [{ ...relaying, timesOut: true }],
+  },
+  {
+    ...chain,
+    name: 'chain, two copies',
+    shows: 'two instances run copies of the first call, and each may relay: only the calls of one copy are committed',
+    reaches: [...chain.reaches, 'committed one of two copies that relayed', 'committed relayed calls: 2'],
+    participants: [{ ...callsQ('makes no call', 'calls once', 'calls twice at once'), instances: 2, openings: 2 }, writesAtQ],
+  },
+  {
+    ...chain,
+    name: 'chain, copy released',
+    shows: 'the owner releases the copy that it has not pinned, and its refusal does not abort the transaction',
+    reaches: ['returned committed'],
+    participants: [{ ...callsQ('calls once'), instances: 2, openings: 2, neverTimesOut: true }, { ...writesAtQ, neverTimesOut: true }],
+    mustCommit: true,
+    mustEnd: 'never',
+  },
+  {
+    ...chain,
+    name: 'chain, branch forgotten',
+    shows: 'an instance forgets the branch that has relayed, and opens another one for a copy of the first call',
+    participants: [{ ...callsQ('makes no call', 'calls once', 'calls twice at once'), openings: 2, forgets: true }, writesAtQ],
+    runs: [{ ...relaying, timesOut: true }],
+  },
+  {
+    ...chain,
+    name: 'chain, instance gone',
+    shows: 'the instance that relays, or the one that it calls, dies at any moment, and another one runs the call again',
+    participants: [
+      { ...callsQ('calls once'), openings: 2, dies: 'at any time' },
+      { ...writesAtQ, openings: 2, dies: 'at any time' },
+    ],
+    faults: { ...none, instanceCrashes: 1 },
+    mustEnd: 'never',
+  },
+  {
+    ...chain,
+    name: 'chain, repeated',
+    shows: 'each relay and each result is lost once and nothing times out, so only their repetitions lead to the commit',
+    reaches: ['returned committed', 'committed relayed calls: 2'],
+    participants: [
+      { ...callsQ('calls twice in turn', 'calls twice at once'), losesFirstRelays: true, neverTimesOut: true },
+      { ...writesAtQ, neverTimesOut: true },
+    ],
+    runs: [{ ...relaying, relays: 'first results lost' }],
+    mustCommit: true,
+  },
+  {
+    ...chain,
+    name: 'chain, not awaited',
+    shows: 'an operation returns before its call has a result, or makes the call afterwards',
+    reaches: [...chain.reaches, 'committed relayed calls: 0'],
+    participants: [callsQ('does not await its call', 'calls after it has returned'), writesAtQ],
+  },
+  {
+    ...chain,
+    name: 'chain, diamond',
+    shows: 'the owner calls both participants twice, and each call to the first one also calls the second one',
+    reaches: ['returned committed', 'committed relayed calls: 2'],
+    participants: [callsQ('calls once'), writesAtQ],
+    runs: [{ ...relaying, participants: [p, q], calls: 2 }],
+  },
+]
+
 /** Small enough that all of them together are searched whenever the tests run. */
 export const scenarios: readonly Scenario[] = [
   ...interactiveOnes,
@@ -399,6 +491,7 @@ export const scenarios: readonly Scenario[] = [
   ...underLeases,
   ...overlapping,
   ...deferring,
+  ...chains,
 ]
 
 /** Minutes, and gigabytes, each. */
@@ -450,5 +543,25 @@ export const largeScenarios: readonly Scenario[] = [
     participants: [twiceAtP, { ...atQ, openings: 2 }],
     runs: [interactive, interactive],
     isCalled: false,
+  },
+  {
+    ...chain,
+    name: 'chain, two writers',
+    shows: 'two copies of the first call relay, an instance may forget its copy, and the log decides',
+    participants: [
+      { ...atP, instances: 2, openings: 2, forgets: true, relays: { to: q, ways: ['calls once', 'calls twice at once'] } },
+      atQ,
+    ],
+    mustEnd: 'never',
+  },
+  {
+    ...chain,
+    name: 'chain of three',
+    shows: 'p calls q, which calls r, and the first calls of p and q have two copies each',
+    participants: [
+      { ...callsQ('calls once'), instances: 2, openings: 2 },
+      { ...atQ, calls: ['reads'], instances: 2, openings: 2, relays: { to: r, ways: ['calls once', 'calls twice at once'] } },
+      { ...writesAtQ, name: r },
+    ],
   },
 ]

@@ -9,6 +9,7 @@ import { loneMutants } from './lone-mutants.ts'
 import { oneWriterMutants } from './one-writer-mutants.ts'
 import { outcomeMutants } from './outcome-mutants.ts'
 import { passedCallMutants } from './passed-call-mutants.ts'
+import { relayMutants } from './relay-mutants.ts'
 import { resourceMutants } from './resource-mutants.ts'
 import { restoringMutants } from './restoring-mutants.ts'
 import type { ProtocolMutant } from './rule.ts'
@@ -32,4 +33,5 @@ export const protocolMutants: readonly ProtocolMutant[] = [
   ...authorityMutants,
   ...restoringMutants,
   ...coordinationMutants,
+  ...relayMutants,
 ]

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { id, type TransactionId } from '../model/id.ts'
-import { maxCallsPerBranch, maxPayloadBytes } from '../model/limits.ts'
+import { maxCallsPerBranch } from '../model/limits.ts'
 import {
   type InstanceId,
   instance,
@@ -15,7 +15,7 @@ import { type Payload, payload, payloadOrHttp } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
 import { ageMs, type Kind, label, leftMs, type MessageSchema, objectOf, refuse, wholeNumber } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
-import { httpOperation, type RelayRequest, relayRequest } from './relay.ts'
+import { checkArguments, type RelayRequest, relayRequest } from './relay.ts'
 
 /** Runs one operation inside a branch. The first call (n = 1) opens the branch and has no token; later ones go to the instance that holds it. */
 export interface Call {
@@ -66,8 +66,7 @@ export const call: MessageSchema<Call> = objectOf<Call>()({
   via: z.exactOptional(objectOf<NonNullable<Call['via']>>()({ caller: participant, operation: label() })),
   metadata: z.exactOptional(payload),
 }).superRefine((message, context) => {
-  if (message.args.length > maxPayloadBytes && (message.via ?? message).operation !== httpOperation)
-    refuse(context, 'args', `expected 1 to ${maxPayloadBytes} bytes`)
+  checkArguments(context, (message.via ?? message).operation, message.args)
   if ((message.n === 1) === (message.token === undefined)) return
   refuse(context, 'token', 'expected none with call 1, and the one that call 1 was answered with every later call')
 })

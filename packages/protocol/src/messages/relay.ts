@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { id, type TransactionId } from '../model/id.ts'
-import { maxCallsPerBranch, maxRelaysPerCall } from '../model/limits.ts'
+import { maxCallsPerBranch, maxPayloadBytes, maxRelaysPerCall } from '../model/limits.ts'
 import { type ParticipantName, participant, type Token, token } from '../model/names.ts'
 import { type Payload, payloadOrHttp } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
-import { type Kind, label, type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
+import { type Kind, label, type MessageSchema, objectOf, refuse, wholeNumber } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 
 /** The name under which a relayed call is sent. Releases before 0.4 refuse it as unknown. Otherwise they would take it for a call of the owner. */
@@ -13,6 +13,12 @@ export const viaOperation = '(via)'
 /** The operation that gives an HTTP request to a participant's server. Its arguments and its value are the plain bytes of request and response. */
 export const httpOperation = '(http)'
 
+/** Only an HTTP request may be larger than a payload (rule H7). */
+export function checkArguments(context: z.RefinementCtx<unknown>, operation: string, args: Payload): void {
+  if (args.length > maxPayloadBytes && operation !== httpOperation)
+    refuse(context, 'args', `expected 1 to ${maxPayloadBytes} bytes`)
+}
+
 /** An interim reply to `call`: the operation is still running, and asks the owner of the transaction to call another participant (rule C1). */
 export interface RelayRequest {
   readonly kind: 'relay'
@@ -20,6 +26,7 @@ export interface RelayRequest {
   readonly k: number
   /** The operation has received the results of all relays up to this number, so the owner may forget them. */
   readonly confirmed: number
+  /** The participant to call. */
   readonly called: ParticipantName
   readonly operation: string
   readonly args: Payload
@@ -34,7 +41,7 @@ export const relayRequest: MessageSchema<RelayRequest> = objectOf<RelayRequest>(
   operation: label(),
   args: payloadOrHttp,
   trace: z.exactOptional(trace),
-})
+}).superRefine(({ operation, args }, context) => checkArguments(context, operation, args))
 
 /** The result of a call, as the called participant has encoded it. */
 export type RelayResult =
@@ -42,7 +49,10 @@ export type RelayResult =
   /** The transaction can only abort. `response` is the HTTP response with an error status that has caused this, if there is one. */
   | { readonly kind: 'refused'; readonly reason: Reason; readonly response?: Payload }
 
-/** The owner's reply to a relay. It has no reply itself: if it is lost, the instance repeats the relay. */
+/**
+ * The owner's reply to a relay. It has no reply itself: if it is lost, the instance repeats the relay.
+ * @since 0.4
+ */
 export interface Relayed {
   readonly type: 'relayed'
   readonly id: TransactionId

@@ -1,0 +1,4 @@
+import { chains } from './scenarios.ts'
+import { testEach } from './test-scenarios.ts'
+
+testEach(chains)
