@@ -69,7 +69,10 @@ function countedOpening({ name, resource: { row, ended } }: Participant, runs: r
   return listed?.kind === 'called' ? listed.token : ended[0]
 }
 
-function countedCalls(participants: readonly Participant[], runs: readonly Run[]): Pick<OpeningHistory, 'made' | 'ran'> {
+function countedCalls(
+  participants: readonly Participant[],
+  runs: readonly Run[],
+): Pick<OpeningHistory, 'made' | 'ran'> {
   const counted = participants.flatMap((participant) => {
     const token = countedOpening(participant, runs)
     return (token && participant.histories?.get(token)) ?? []

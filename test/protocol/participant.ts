@@ -164,7 +164,8 @@ class InstanceShell {
       case 'relayed': {
         const { branch } = this.#at.instance
         const { token, n, k, result } = message
-        if (branch !== undefined && !hasEnded(branch)) this.#apply(branch, { kind: 'relay-answered', token, n, k, result })
+        if (branch !== undefined && !hasEnded(branch))
+          this.#apply(branch, { kind: 'relay-answered', token, n, k, result })
         return
       }
       case 'release': {
@@ -563,12 +564,7 @@ class InstanceShell {
     this.#sendToGroup({ type: 'vote', id, digest, vote: { ...vote, ...durability, instance: instance.name } as never })
   }
 
-  #answer(
-    run: number,
-    n: number,
-    branch: Branch | undefined,
-    result: CallResult['result'],
-  ): void {
+  #answer(run: number, n: number, branch: Branch | undefined, result: CallResult['result']): void {
     const { id, instance, participant } = this.#at
     const token = branch === undefined || result.kind === 'busy' ? {} : { token: branch.token }
     const message = { type: 'result', id, n, instance: instance.name, ...token, result } as const

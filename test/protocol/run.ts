@@ -227,7 +227,8 @@ class ClientShell {
     const { participants, calls, operation } = this.#plan
     this.#run.chain = newChainCalls()
     const shell = this.#shellOf(this.#run.chain)
-    for (const participant of participants) for (let n = 1; n <= calls; n += 1) shell.enqueue(participant, { operation })
+    for (const participant of participants)
+      for (let n = 1; n <= calls; n += 1) shell.enqueue(participant, { operation })
   }
 
   #shellOf(chain: ChainCalls): ChainShell {
@@ -237,7 +238,8 @@ class ClientShell {
       branches,
       losesFirstResults: this.#plan.relays === 'first results lost',
       call: (branch, n, operation) => this.#sendCall(branch, n, operation),
-      notify: (participant, instance, message) => this.#send({ to: 'participant', participant, instance, run, message }),
+      notify: (participant, instance, message) =>
+        this.#send({ to: 'participant', participant, instance, run, message }),
     })
   }
 
@@ -246,7 +248,11 @@ class ClientShell {
     this.#sendCall(branch, n)
   }
 
-  #sendCall({ participant, opening }: ReturnType<typeof beginCall>['branch'], n: number, operation = this.#operation.name): void {
+  #sendCall(
+    { participant, opening }: ReturnType<typeof beginCall>['branch'],
+    n: number,
+    operation = this.#operation.name,
+  ): void {
     this.#send({
       to: 'participant',
       participant,

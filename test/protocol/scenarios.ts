@@ -424,14 +424,20 @@ export const chains: readonly Scenario[] = [
     name: 'chain, two copies',
     shows: 'two instances run copies of the first call, and each may relay: only the calls of one copy are committed',
     reaches: [...chain.reaches, 'committed one of two copies that relayed', 'committed relayed calls: 2'],
-    participants: [{ ...callsQ('makes no call', 'calls once', 'calls twice at once'), instances: 2, openings: 2 }, writesAtQ],
+    participants: [
+      { ...callsQ('makes no call', 'calls once', 'calls twice at once'), instances: 2, openings: 2 },
+      writesAtQ,
+    ],
   },
   {
     ...chain,
     name: 'chain, copy released',
     shows: 'the owner releases the copy that it has not pinned, and its refusal does not abort the transaction',
     reaches: ['returned committed'],
-    participants: [{ ...callsQ('calls once'), instances: 2, openings: 2, neverTimesOut: true }, { ...writesAtQ, neverTimesOut: true }],
+    participants: [
+      { ...callsQ('calls once'), instances: 2, openings: 2, neverTimesOut: true },
+      { ...writesAtQ, neverTimesOut: true },
+    ],
     mustCommit: true,
     mustEnd: 'never',
   },
@@ -439,13 +445,17 @@ export const chains: readonly Scenario[] = [
     ...chain,
     name: 'chain, branch forgotten',
     shows: 'an instance forgets the branch that has relayed, and opens another one for a copy of the first call',
-    participants: [{ ...callsQ('makes no call', 'calls once', 'calls twice at once'), openings: 2, forgets: true }, writesAtQ],
+    participants: [
+      { ...callsQ('makes no call', 'calls once', 'calls twice at once'), openings: 2, forgets: true },
+      writesAtQ,
+    ],
     runs: [{ ...relaying, timesOut: true }],
   },
   {
     ...chain,
     name: 'chain, instance gone',
-    shows: 'the instance that relays, or the one that it calls, dies at any moment, and another one runs the call again',
+    shows:
+      'the instance that relays, or the one that it calls, dies at any moment, and another one runs the call again',
     participants: [
       { ...callsQ('calls once'), openings: 2, dies: 'at any time' },
       { ...writesAtQ, openings: 2, dies: 'at any time' },
@@ -456,7 +466,8 @@ export const chains: readonly Scenario[] = [
   {
     ...chain,
     name: 'chain, repeated',
-    shows: 'each relay and each result is lost once and nothing times out, so only their repetitions lead to the commit',
+    shows:
+      'each relay and each result is lost once and nothing times out, so only their repetitions lead to the commit',
     reaches: ['returned committed', 'committed relayed calls: 2'],
     participants: [
       { ...callsQ('calls twice in turn', 'calls twice at once'), losesFirstRelays: true, neverTimesOut: true },
@@ -549,7 +560,13 @@ export const largeScenarios: readonly Scenario[] = [
     name: 'chain, two writers',
     shows: 'two copies of the first call relay, an instance may forget its copy, and the log decides',
     participants: [
-      { ...atP, instances: 2, openings: 2, forgets: true, relays: { to: q, ways: ['calls once', 'calls twice at once'] } },
+      {
+        ...atP,
+        instances: 2,
+        openings: 2,
+        forgets: true,
+        relays: { to: q, ways: ['calls once', 'calls twice at once'] },
+      },
       atQ,
     ],
     mustEnd: 'never',
@@ -560,7 +577,13 @@ export const largeScenarios: readonly Scenario[] = [
     shows: 'p calls q, which calls r, and the first calls of p and q have two copies each',
     participants: [
       { ...callsQ('calls once'), instances: 2, openings: 2 },
-      { ...atQ, calls: ['reads'], instances: 2, openings: 2, relays: { to: r, ways: ['calls once', 'calls twice at once'] } },
+      {
+        ...atQ,
+        calls: ['reads'],
+        instances: 2,
+        openings: 2,
+        relays: { to: r, ways: ['calls once', 'calls twice at once'] },
+      },
       { ...writesAtQ, name: r },
     ],
   },

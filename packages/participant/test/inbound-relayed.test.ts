@@ -31,7 +31,9 @@ describe('the result of a relay (R15)', () => {
   })
 
   test('is rejected from a group', () => {
-    expect(readGroup(to, arrived(of.controlInstance(group, me, instance), relayed))).toEqual(rejected('groups may not send'))
+    expect(readGroup(to, arrived(of.controlInstance(group, me, instance), relayed))).toEqual(
+      rejected('groups may not send'),
+    )
   })
 })
 

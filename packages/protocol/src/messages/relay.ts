@@ -19,7 +19,10 @@ export function checkArguments(context: z.RefinementCtx<unknown>, operation: str
     refuse(context, 'args', `expected 1 to ${maxPayloadBytes} bytes`)
 }
 
-/** An interim reply to `call`: the operation is still running, and asks the owner of the transaction to call another participant (rule C1). */
+/**
+ * An interim reply to `call`: the operation is still running, and asks the owner of the transaction to call another participant (rule C1).
+ * @since 0.4
+ */
 export interface RelayRequest {
   readonly kind: 'relay'
   /** 1 for the first call that this run of the operation makes, then 2, 3, … */
