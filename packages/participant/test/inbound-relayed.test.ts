@@ -10,7 +10,11 @@ const to = { namespace: namespace(), participant: me, instance }
 const result = { kind: 'value', value: payloadOf(1) } as const
 const relayed: Message = { type: 'relayed', id, token: tokenOf(1), n: 1, k: 1, result }
 const rejected = (why: string) => ({ kind: 'rejected', code: 'malformed-message', why: expect.stringContaining(why) })
-const arrived = (subject: string, message: Message) => ({ subject, payload: encodePacket({ request: 0, message }) })
+const arrived = (subject: string, message: Message) => ({
+  subject,
+  payload: encodePacket({ request: 0, message }),
+  replyTo: undefined,
+})
 
 describe('the result of a relay (R15)', () => {
   test('is taken from the owner of the transaction, and needs no inbox', () => {
