@@ -9,6 +9,7 @@ import {
   type ParticipantSettings,
   type Resource,
   refuse,
+  type ServeOptions,
   type Serving,
 } from '@verdict/participant'
 import { encodePayload, type OperationContract, participantName, type TransactionId } from '@verdict/protocol'
@@ -123,7 +124,7 @@ export function countedCall(
 }
 
 /** Counts how often a deferred call, or an undo, took effect. */
-const counting = (end: CallEnd, isRefused: () => boolean = () => false) =>
+export const counting = (end: CallEnd, isRefused: () => boolean = () => false) =>
   operation({
     input: z.object({ n: z.number() }),
     async run({ n }, { table, id }: SimulatedSession & DeferredCallContext) {
@@ -192,6 +193,13 @@ function defineBank(
 
 export type BankContract = ReturnType<typeof defineBank>
 
+/** Serves an instance of the named bank with other operations than the usual ones. If it rejects, it is called again. */
+export type CustomService = (
+  name: string,
+  resource: Resource<SimulatedSession>,
+  options: ServeOptions & { readonly world: SimulatedWorld },
+) => Promise<Serving>
+
 /** One participant of the simulation: a database, and several instances that share it. */
 export class Bank {
   readonly name: string
@@ -209,6 +217,7 @@ export class Bank {
   /** The mutex of each instance's operations, by the instance's name. */
   readonly #mutexes = new Map<string, Mutex>()
   readonly #logins: number
+  readonly #custom: CustomService | undefined
   #isAway = false
 
   constructor(
@@ -216,7 +225,9 @@ export class Bank {
     name: string,
     { instances, logins }: { readonly instances: number; readonly logins: number },
     settings: Partial<ParticipantSettings>,
+    custom?: CustomService,
   ) {
+    this.#custom = custom
     this.name = name
     this.#settings = settings
     this.#logins = logins
@@ -307,6 +318,10 @@ export class Bank {
     const serve = async (): Promise<void> => {
       const resource = observeStore(this.#connect(instance, world), observe)
       const options = { world, settings: this.#settings, onEvent }
+      if (this.#custom !== undefined) {
+        this.#serving.set(world.name, await this.#custom(this.name, resource, options))
+        return
+      }
       this.#serving.set(world.name, await defineBank(this.name, resource, surroundings).serve(options))
       // Another participant uses the same resource, which is refused.
       await defineParticipant({ name: `${this.name}-reports`, resource })

@@ -40,6 +40,9 @@ export interface ClientResult {
   readonly deferred?: readonly DeferredByClient[]
 }
 
+/** What the system, its faults and its invariants need of a client. */
+export type ObservedClient = Pick<Client, 'process' | 'results' | 'isDone'>
+
 export interface DeferredByClient extends NumberedCall {
   /** The bank whose database keeps the call first. */
   readonly storingBank: string

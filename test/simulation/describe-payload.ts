@@ -16,8 +16,12 @@ function describeMessage(message: Message): string {
   const id = 'id' in message ? ` …${message.id.slice(-4)}` : ''
   switch (message.type) {
     case 'call':
-      return `call${id} n=${message.n} ${message.operation}`
+      return `call${id} n=${message.n} ${message.operation}${message.via ? ` ${message.via.caller}` : ''}`
+    case 'relayed':
+      return `relayed${id} n=${message.n} k=${message.k} ${message.result.kind}`
     case 'result':
+      if (message.result.kind === 'relay')
+        return `result${id} n=${message.n} relay k=${message.result.k} to ${message.result.called}`
       return `result${id} n=${message.n} ${message.result.kind === 'refused' ? message.result.reason.code : message.result.kind}`
     case 'decided':
       return `decided${id} ${message.answer.kind}`

@@ -1,5 +1,6 @@
 import type { TransactionId } from '@verdict/protocol'
 import { accounts, type Bank, openingBalance } from './bank.ts'
+import { isChainRow } from './chains/rows.ts'
 import { InvariantError } from './invariant-error.ts'
 import type { System } from './system.ts'
 
@@ -61,6 +62,7 @@ export class EffectChecker {
       const balances = new Map<string, number>(accounts.map((account) => [account, openingBalance]))
       for (const { name, writes } of this.#seen.get(bank.name) ?? []) {
         for (const [account, value] of writes) {
+          if (isChainRow(account)) continue
           const delta = Number(value) - (balances.get(account) ?? 0)
           moved.set(name.id, (moved.get(name.id) ?? 0) + delta)
           balances.set(account, Number(value))

@@ -84,6 +84,20 @@ export interface FaultRates {
   readonly maxDownMs: number
 }
 
+/** Faults that are aimed at relayed calls. A tree takes only milliseconds, so faults at random times rarely hit one. All are probabilities. */
+export interface RelayFaultRates {
+  /** That an instance is slow: its replies come so late that the owner sends a copy of the first call to another instance. */
+  readonly slowInstance: number
+  /** That a relay or its result is lost. */
+  readonly relayLost: number
+  /** That a relay or its result arrives after later repetitions. */
+  readonly relayLate: number
+  /** That an instance dies after it has sent a relay. */
+  readonly instanceDiesAtRelay: number
+  /** That the owner dies after it has sent the result of a relay. */
+  readonly ownerDiesAtResult: number
+}
+
 /**
  * Draws the rates for one seed: most faults are absent, others have a random rate (swarm testing, Groce and others,
  * 2012). A frequent fault hides others, so most histories have few.

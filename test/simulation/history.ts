@@ -15,7 +15,7 @@ import { System } from './system.ts'
  * Once faults have stopped: how long until everything must be decided and settled. Several times the longest pause
  * between retries.
  */
-const restWithinMs = 90_000
+export const restWithinMs = 90_000
 /** Pause between two checks whether the system is idle. A check costs more than a simulated event. */
 const lookPauseMs = 25
 /** How long an idle system runs on, to show whether it starts anything by itself. */
@@ -136,7 +136,8 @@ export async function runHistory(
   }
 }
 
-async function rest(
+/** Runs the simulation until the system is at rest. If that takes too long, the error lists what is left. */
+export async function rest(
   simulation: Simulation,
   isAtRest: () => boolean,
   withinMs: number,

@@ -9,7 +9,7 @@ import {
 import type { DepartingMessage } from '@verdict/runtime/simulated'
 import { AttemptChecker } from './attempt-checker.ts'
 import { accounts, customer, isDenied, openingBalance } from './bank.ts'
-import type { Client, ClientResult } from './clients.ts'
+import type { ClientResult, ObservedClient } from './clients.ts'
 import { checkDeferredCalls } from './deferred-call-checker.ts'
 import { EffectChecker } from './effect-checker.ts'
 import { removedOperation } from './faulty-operations.ts'
@@ -66,7 +66,7 @@ export class Invariants {
   #calmSinceMs: number | undefined
   #nextJobCheckMs = 0
   /** How many results of each client are checked already. */
-  readonly #checked = new Map<Client, number>()
+  readonly #checked = new Map<ObservedClient, number>()
   readonly #counts = { committed: 0, aborted: 0, lone: 0 }
 
   constructor(system: System) {

@@ -2,7 +2,7 @@ import type { TransactionId } from '@verdict/protocol'
 import type { DepartingMessage, SeededRandom, SimulatedProcess } from '@verdict/runtime/simulated'
 import type { Bank } from './bank.ts'
 import { DatabaseFaults, databaseFaults } from './database-faults.ts'
-import type { FaultRates } from './fault-rates.ts'
+import type { FaultRates, RelayFaultRates } from './fault-rates.ts'
 import { outcomesIn, readMessage } from './read-message.ts'
 import { Replayer, replayerName } from './replayer.ts'
 import type { System } from './system.ts'
@@ -46,6 +46,7 @@ type TriggeredFault =
   | 'powerCutAfterTelling'
   | 'voteLost'
   | 'answerLost'
+  | keyof RelayFaultRates
 
 type TimedFault = (typeof timedFaults)[number]
 
@@ -80,23 +81,23 @@ export class Nemesis {
       maxDelayMs,
     })
     this.#databaseFaults.start()
-    for (const bank of this.#system.banks) bank.diesAtStore = () => this.#happens('dieAtStore', dieAtStore)
+    for (const bank of this.#system.banks) bank.diesAtStore = () => this.happens('dieAtStore', dieAtStore)
     this.#setClocks()
     network.observe((message) => {
       if (this.#rates.powerCutAfterTelling === 0 || outcomesIn(message).length === 0) return
-      if (this.#happens('powerCutAfterTelling', this.#rates.powerCutAfterTelling)) this.#cutPower()
+      if (this.happens('powerCutAfterTelling', this.#rates.powerCutAfterTelling)) this.#cutPower()
     })
     network.observe((message) => {
       const { leaderDiesAtVote, databaseDiesAtWord, reopening } = this.#rates
       if (leaderDiesAtVote + databaseDiesAtWord + reopening === 0 || message.from === replayerName) return
       const sent = readMessage(message)
       const type = sent?.type
-      if ((sent?.type === 'commit' || sent?.type === 'alone') && this.#happens('reopening', reopening))
+      if ((sent?.type === 'commit' || sent?.type === 'alone') && this.happens('reopening', reopening))
         this.#reopen(sent.id)
-      if (type === 'vote' && this.#happens('leaderDiesAtVote', leaderDiesAtVote)) this.#killLeaders()
+      if (type === 'vote' && this.happens('leaderDiesAtVote', leaderDiesAtVote)) this.#killLeaders()
       if (type !== 'vote' && type !== 'ack' && type !== 'loneDecided') return
       const bank = this.#bankOf(message.from)
-      if (bank === undefined || !this.#happens('databaseDiesAtWord', databaseDiesAtWord)) return
+      if (bank === undefined || !this.happens('databaseDiesAtWord', databaseDiesAtWord)) return
       bank.database.crash()
       this.#later(() => bank.database.restart())
     })
@@ -109,9 +110,9 @@ export class Nemesis {
     })
     network.intercept((message) => this.#intercept(message))
     network.intercept(({ from }) => {
-      if (!this.#happens('dieSending', this.#rates.dieSending)) return 'pass'
+      if (!this.happens('dieSending', this.#rates.dieSending)) return 'pass'
       const sender = this.#system.processes().find(({ name }) => name === from)
-      if (sender !== undefined) this.#kill(sender)
+      if (sender !== undefined) this.kill(sender)
       return this.#random.chance(0.5) ? 'lose' : 'pass'
     })
     this.#tick()
@@ -140,8 +141,8 @@ export class Nemesis {
     if (voteLost + answerLost === 0 || message.from === replayerName) return 'pass'
     const sent = readMessage(message)
     const isAnswer = sent?.type === 'decided' || sent?.type === 'loneDecided' || sent?.type === 'result'
-    if (isAnswer) return this.#happens('answerLost', answerLost) ? 'lose' : 'pass'
-    if (sent?.type !== 'vote' || sent.vote.kind !== 'prepared' || !this.#happens('voteLost', voteLost)) return 'pass'
+    if (isAnswer) return this.happens('answerLost', answerLost) ? 'lose' : 'pass'
+    if (sent?.type !== 'vote' || sent.vote.kind !== 'prepared' || !this.happens('voteLost', voteLost)) return 'pass'
     const bank = this.#bankOf(message.from)
     if (bank !== undefined) this.#databaseFaults.unprepare(bank, sent.id)
     return 'lose'
@@ -170,19 +171,19 @@ export class Nemesis {
     this.#count(name)
     switch (name) {
       case 'replicaCrash':
-        this.#kill(random.pick(replicas))
+        this.kill(random.pick(replicas))
         return
       case 'replicaPowerCut':
-        this.#kill(random.pick(replicas), 'power cut')
+        this.kill(random.pick(replicas), 'power cut')
         return
       case 'blackout':
-        for (const replica of replicas) this.#kill(replica, 'power cut')
+        for (const replica of replicas) this.kill(replica, 'power cut')
         return
       case 'replicaPause':
         this.#pause(random.pick(replicas))
         return
       case 'instanceCrash':
-        this.#kill(random.pick(random.pick(banks).instances))
+        this.kill(random.pick(random.pick(banks).instances))
         return
       case 'instancePause':
         this.#pause(random.pick(random.pick(banks).instances))
@@ -199,7 +200,7 @@ export class Nemesis {
         this.#move(random.pick(replicas))
         return
       case 'clientCrash':
-        this.#kill(random.pick(clients).process)
+        this.kill(random.pick(clients).process)
         return
       case 'clientPause':
         this.#pause(random.pick(clients).process)
@@ -226,7 +227,8 @@ export class Nemesis {
     }
   }
 
-  #kill(process: SimulatedProcess, how: 'crash' | 'power cut' = 'crash'): void {
+  /** Ends a process, and starts it again after a while. */
+  kill(process: SimulatedProcess, how: 'crash' | 'power cut' = 'crash'): void {
     if (!process.running) return
     const bank = this.#system.banks.find(({ instances }) => instances.includes(process))
     if (how === 'power cut') process.powerCut()
@@ -301,7 +303,7 @@ export class Nemesis {
   /** Cuts the power of replicas just after an outcome was sent. Only flushed data survive. */
   #cutPower(): void {
     const all = this.#random.chance(0.5)
-    for (const replica of this.#system.replicas) if (all || this.#random.chance(0.4)) this.#kill(replica, 'power cut')
+    for (const replica of this.#system.replicas) if (all || this.#random.chance(0.4)) this.kill(replica, 'power cut')
   }
 
   /**
@@ -328,7 +330,7 @@ export class Nemesis {
     const leading = this.#system.running().filter((coordinator) => coordinator.status().role === 'leader')
     for (const { replica } of leading.map((coordinator) => coordinator.status())) {
       const process = this.#system.replicas.find(({ name }) => name === replica)
-      if (process !== undefined) this.#kill(process)
+      if (process !== undefined) this.kill(process)
     }
   }
 
@@ -343,7 +345,8 @@ export class Nemesis {
     for (const process of this.#system.processes()) set(process)
   }
 
-  #happens(name: TriggeredFault, chance: number): boolean {
+  /** Draws whether a fault happens, and counts it. */
+  happens(name: TriggeredFault, chance: number): boolean {
     if (this.#stopped || chance === 0 || !this.#random.chance(chance)) return false
     this.#count(name)
     return true

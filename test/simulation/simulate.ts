@@ -3,6 +3,8 @@
  * --trace`. `--with voteLost=0.5` sets the rate of one fault in all of them. With `--picture` it draws one transaction.
  */
 import { parseArgs } from 'node:util'
+import { chainStates } from './chains/chain-coverage.ts'
+import { runChainHistory } from './chains/chain-history.ts'
 import { addReached, coverageReport, unknown } from './coverage-report.ts'
 import { draw } from './draw.ts'
 import { runHistory } from './history.ts'
@@ -19,6 +21,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
              --transaction END  the one whose id has this end (default: the first that the group decides)
              --transcript NAME  the scenario of test/protocol/transcripts whose name begins so, instead of a seed
   --with N=V set a fault's rate, or a value of the workload or the size (fault-rates.ts, clients.ts, system.ts)
+  --with chains=1  run histories of call chains instead; further --with set the rates of their faults
 `
 
 const { values, positionals } = parseArgs({
@@ -42,8 +45,10 @@ const isOne = values.trace || values.seed !== undefined
 const seeds = Number(values.seeds ?? (isOne ? 1 : 100))
 const withinMs = values.within === undefined ? Number.POSITIVE_INFINITY : 1_000 * Number(values.within)
 const given = values.with.map((text) => text.split('=')).map(([name = '', value]) => [name, Number(value)] as const)
+const hasChains = given.some(([name, value]) => name === 'chains' && value > 0)
 if (
   values.help ||
+  (hasChains && values.picture) ||
   !Number.isSafeInteger(first) ||
   !Number.isSafeInteger(seeds) ||
   seeds < 1 ||
@@ -65,6 +70,9 @@ async function simulate(from: number, count: number, trace: boolean): Promise<nu
   const faults: Record<string, number> = {}
   const orders: Record<string, number> = {}
   const reached = new Map<string, number>()
+  const [runOne, states] = hasChains ? [runChainHistory, chainStates] : [runHistory, undefined]
+  const overrides = given.filter(([name]) => name !== 'chains')
+  const mix = values.with.map((text) => ` --with ${text}`).join('')
   let failed = 0
   let run = 0
   const startedMs = performance.now()
@@ -72,7 +80,10 @@ async function simulate(from: number, count: number, trace: boolean): Promise<nu
     if ((values.first && failed > 0) || performance.now() - startedMs > withinMs) break
     run += 1
     try {
-      const history = await runHistory(seed, { given, ...(trace && { print: (line: string) => console.log(line) }) })
+      const history = await runOne(seed, {
+        given: overrides,
+        ...(trace && { print: (line: string) => console.log(line) }),
+      })
       for (const key of Object.keys(sums) as (keyof typeof sums)[]) sums[key] += history[key]
       add(faults, history.faults)
       add(orders, history.orders)
@@ -81,7 +92,7 @@ async function simulate(from: number, count: number, trace: boolean): Promise<nu
     } catch (error) {
       failed += 1
       console.log(`${error instanceof Error ? error.message : String(error)}`)
-      console.log(`To repeat it: npm run simulate -- --from ${seed} --trace\n`)
+      console.log(`To repeat it: npm run simulate -- --from ${seed}${mix} --trace\n`)
     }
   }
   const seconds = (performance.now() - startedMs) / 1_000
@@ -92,9 +103,9 @@ async function simulate(from: number, count: number, trace: boolean): Promise<nu
     `outcomes: ${sums.committed} committed (${sums.lone} of them alone), ${sums.aborted} aborted, ${sums.forgotten} of them forgotten; ${sums.expired} expired; ${sums.clientResults} answers to clients`,
   )
   console.log(`faults: ${describe(faults)}`)
-  console.log(`operator commands: ${describe(orders)}`)
-  console.log(coverageReport(reached))
-  const strange = unknown(reached)
+  if (!hasChains) console.log(`operator commands: ${describe(orders)}`)
+  console.log(coverageReport(reached, states))
+  const strange = unknown(reached, states)
   if (strange.length > 0) console.log(`Reached, but missing in the table of states: ${strange.join(', ')}`)
   return failed === 0 ? 0 : 1
 }

@@ -2,9 +2,9 @@ import { type Coordinator, type CoordinatorEvent, groupIdOf } from '@verdict/coo
 import type { TransactionId } from '@verdict/protocol'
 import type { SeededRandom, SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import { Administrator } from './administrator.ts'
-import { Bank } from './bank.ts'
+import { Bank, type CustomService } from './bank.ts'
 import { CallOperator } from './call-operator.ts'
-import { Client, type SharedNotes, type Workload } from './clients.ts'
+import { Client, type ObservedClient, type SharedNotes, type Workload } from './clients.ts'
 import { Disaster } from './disaster.ts'
 import { Group } from './group.ts'
 import { JobClient } from './job-client.ts'
@@ -44,7 +44,14 @@ const maxAwaitedMs = 5_000
 /** No clock runs faster than this (`clockSpread`), with a margin. */
 const fastestClock = 1.6
 
-const bankNames = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'] as const
+export const bankNames = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'] as const
+
+/** Services and clients that replace the usual ones. */
+export interface CustomWorkload {
+  readonly serve: CustomService
+  /** Creates the clients. A client may run in the process of an instance. */
+  readonly createClients: (banks: readonly Bank[]) => readonly ObservedClient[]
+}
 
 /** The whole of Verdict in one simulation: a group of replicas, banks with databases and instances, and clients. */
 export class System {
@@ -52,7 +59,7 @@ export class System {
   readonly group: Group
   readonly members: Members
   readonly banks: readonly Bank[]
-  readonly clients: readonly Client[]
+  readonly clients: readonly ObservedClient[]
   readonly operator: Operator
   /** Ends deferred calls, in histories that have some. */
   readonly callOperator: CallOperator | undefined
@@ -69,7 +76,7 @@ export class System {
   readonly #roles: RoleSettings
   readonly #notes: SharedNotes = { openKeys: new Map(), doubts: [], guarded: new Set() }
 
-  constructor(simulation: Simulation, size: Size, workload: Workload, roles: RoleSettings) {
+  constructor(simulation: Simulation, size: Size, workload: Workload | CustomWorkload, roles: RoleSettings) {
     this.simulation = simulation
     this.#roles = roles
     const { changesPerSecond, backupsPerSecond } = size
@@ -78,16 +85,22 @@ export class System {
     const raft = areReplaced ? { retainedEntries: simulation.random.fork('log').pick([1, 20, 100_000]) } : {}
     this.group = new Group(simulation, size, roles, raft)
     this.members = new Members(this.group)
-    this.banks = bankNames.slice(0, size.banks).map((name) => new Bank(simulation, name, size, roles.participant))
-    this.clients = Array.from(
-      { length: size.clients },
-      (_, index) =>
-        new Client(simulation, `client-${index + 1}`, this.banks, workload, this.#notes, () => this.horizon),
-    )
+    const isCustom = 'serve' in workload
+    const serve = isCustom ? workload.serve : undefined
+    this.banks = bankNames
+      .slice(0, size.banks)
+      .map((name) => new Bank(simulation, name, size, roles.participant, serve))
+    this.clients = isCustom
+      ? workload.createClients(this.banks)
+      : Array.from(
+          { length: size.clients },
+          (_, index) =>
+            new Client(simulation, `client-${index + 1}`, this.banks, workload, this.#notes, () => this.horizon),
+        )
     const participants = this.banks.map(({ name }) => name)
     const { group, members } = this
     this.operator = new Operator(simulation, groupIdOf(group.manifest), participants, size.ordersPerSecond)
-    const { deferring, faultyJobs } = workload
+    const { deferring, faultyJobs } = isCustom ? { deferring: 0, faultyJobs: 0 } : workload
     this.jobClient = faultyJobs > 0 ? new JobClient(simulation, this.banks, faultyJobs) : undefined
     this.callOperator =
       deferring + faultyJobs > 0 ? new CallOperator(simulation, this.banks, () => this.isCalm) : undefined
@@ -151,13 +164,14 @@ export class System {
   }
 
   processes(): SimulatedProcess[] {
-    return [
+    const processes = [
       ...this.replicas,
       ...this.banks.flatMap(({ instances }) => instances),
       ...this.clients.map((client) => client.process),
       this.operator.process,
       ...[this.callOperator, this.jobClient, this.administrator].flatMap((role) => role?.process ?? []),
     ]
+    return [...new Set(processes)]
   }
 
   bank(name: string): Bank {

@@ -1,0 +1,124 @@
+import type { Catcher, Mutant } from '../mutant.ts'
+
+/** Some histories of call chains. `npm test` runs them without a mutant. */
+function chains(from: number, count = 3): readonly Catcher[] {
+  return [{ kind: 'histories', simulator: 'test/simulation/simulate.ts', from, count, given: [['chains', 1]] }]
+}
+
+/** Rules of call chains that random call trees notice the lack of. */
+export const chainHistoryMutants: readonly Mutant[] = [
+  {
+    fault: 'C2, in call trees: the copy of a first call that has relayed last replaces the pinned one',
+    package: 'client',
+    code: 'const isSameInstance = instance === branch.opening.instance',
+    replacement: `if (n === 1 && result.kind === 'relay' && token !== undefined) branch.opening = { instance, token }
+  const isSameInstance = instance === branch.opening.instance`,
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C2, in call trees: the owner also makes the calls of a copy that is not pinned',
+    package: 'client',
+    code: 'const isSameInstance = instance === branch.opening.instance',
+    replacement: `if (result.kind === 'relay') return { meaning: 'underway', effects: takeRelay(relays, result) }
+  const isSameInstance = instance === branch.opening.instance`,
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C2, in call trees: the owner takes the value of a copy that is not pinned',
+    package: 'client',
+    code: 'const isSameInstance = instance === branch.opening.instance',
+    replacement: `if (n === 1 && result.kind === 'value' && token !== undefined) branch.opening = { instance, token }
+  const isSameInstance = instance === branch.opening.instance`,
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C3, in call trees: a repeated relay is made again while its call is running',
+    package: 'client',
+    code: "return result === undefined ? [] : [{ kind: 'reply', k, result }]",
+    replacement: "return result === undefined ? [{ kind: 'call', request }] : [{ kind: 'reply', k, result }]",
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C3, in call trees: a relay that follows a gap is made, and the missing one never is',
+    package: 'client',
+    code: 'if (k === relays.started + 1) {',
+    replacement: 'if (k > relays.started) {',
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C3, in call trees: the owner does not store the result of a relay',
+    package: 'client',
+    code: 'relays.results.set(k, result)',
+    replacement: '',
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C3, in call trees: a repeated call does not repeat its open relays',
+    package: 'participant',
+    code: 'return repeatRelays(call, { n, replyTo })',
+    replacement: 'return []',
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C3, in call trees: the result of a relay goes to the call that has waited longest',
+    package: 'participant',
+    code: `this.#waiting.get(k)?.(result)
+    this.#waiting.delete(k)`,
+    replacement: `const [oldest = k] = this.#waiting.keys()
+    this.#waiting.get(oldest)?.(result)
+    this.#waiting.delete(oldest)`,
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C4, in call trees: a transaction goes on without the branch of a relayed call that has failed',
+    package: 'client',
+    code: "return { kind: 'refused', reason, ...(response && { response }) }",
+    replacement: `this.#state.branches.rollbackReason = undefined
+      this.#state.branches.byParticipant.delete(participant)
+      return { kind: 'refused', reason, ...(response && { response }) }`,
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C4, in call trees: a relayed call does not wait for its turn',
+    package: 'client',
+    code: '(previous) => this.#callAfter(previous, call, waiter)',
+    replacement: '(previous) => this.#callAfter(call.caller ? undefined : previous, call, waiter)',
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C5, in call trees: a cycle of relayed calls waits for the budget',
+    package: 'client',
+    code: 'const waiter = call.caller ?? local',
+    replacement: 'const waiter = local',
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C5, in call trees: a cycle through the callback of tx.local waits for the budget',
+    package: 'client',
+    code: 'const waiter = call.caller ?? local',
+    replacement: 'const waiter = call.caller',
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C5, in call trees: a call that has ended still counts as part of a cycle',
+    package: 'client',
+    code: 'if (edge !== undefined) this.#waits.delete(edge)',
+    replacement: '',
+    caughtBy: chains(1),
+  },
+  {
+    // The state machine of the branch checks this again, so the replacement also hides the relays from it.
+    fault: 'C6, in call trees: an operation may return while one of its relays is open',
+    package: 'participant',
+    code: "if (open !== undefined) throw new UnawaitedWorkError(open.what, 'had no answer')",
+    replacement: 'if (open !== undefined) for (const call of this.#run.branch.branch.calls) delete call.relays',
+    caughtBy: chains(1),
+  },
+  {
+    fault: 'C6, in call trees: an operation waits for ever for a relay of a branch that has ended',
+    package: 'participant',
+    code: "for (const k of this.#waiting.keys()) this.resume(k, { kind: 'refused', reason })",
+    replacement: '',
+    caughtBy: chains(1),
+  },
+]

@@ -1,0 +1,75 @@
+import { localInstances } from '@verdict/protocol/internal'
+import { Simulation } from '@verdict/runtime/simulated'
+import { describePayload } from '../describe-payload.ts'
+import { type History, rest, restWithinMs } from '../history.ts'
+import type { Overrides } from '../history-config.ts'
+import { Invariants } from '../invariants.ts'
+import { Nemesis } from '../nemesis.ts'
+import { System } from '../system.ts'
+import { ChainChecker, releasedWithinMs } from './chain-checker.ts'
+import { drawChainConfig } from './chain-config.ts'
+import { ChainCoverage } from './chain-coverage.ts'
+import { ChainWorkload } from './chain-workload.ts'
+import { injectRelayFaults, lateMs } from './relay-faults.ts'
+
+/** How long an idle system runs on, so that late messages arrive and the checks that follow an abort run. */
+const afterglowMs = Math.max(lateMs[1], releasedWithinMs)
+
+/**
+ * Runs random call trees through one history that the seed decides. Checks the invariants of all histories, and those of `ChainChecker`.
+ * @throws SimulationError or Error, with the seed
+ */
+export async function runChainHistory(
+  seed: number,
+  options: { readonly print?: (line: string) => void; readonly given?: Overrides } = {},
+): Promise<History> {
+  localInstances.clear() // simulated processes that were killed have left theirs
+  const trace = { describe: describePayload, ...(options.print && { print: options.print }) }
+  const simulation = new Simulation({ seed, trace })
+  const config = drawChainConfig(simulation.random.fork('chains'), options.given)
+  const { size, workload, roles, rates, isMild } = config
+  const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined)
+  const system = new System(simulation, size, new ChainWorkload(simulation, checker, workload), roles)
+  checker.banks = system.banks
+  const coverage = new ChainCoverage(system)
+  const invariants = new Invariants(system)
+  simulation.afterEachStep(() => {
+    checker.step()
+    invariants.step()
+  })
+  const nemesis = new Nemesis(system, rates)
+  system.start()
+  // Faults begin with the first tree, because those before it would only delay the start.
+  await simulation.runUntil(() => checker.trees.size > 0, { withinMs: restWithinMs })
+  nemesis.start()
+  injectRelayFaults(system, nemesis, rates, config.maxLosses)
+  const isDone = (): boolean => system.clients.every((client) => client.isDone)
+  let isOver = false
+  simulation.plan(config.faultPeriodMs, () => {
+    isOver = true
+  })
+  await simulation.runUntil(() => isOver || isDone(), { withinMs: restWithinMs })
+  nemesis.stop()
+  const leftovers = (): string[] => [...checker.leftovers(), ...invariants.leftovers()]
+  const isAtRest = (): boolean => isDone() && leftovers().length === 0
+  await rest(simulation, isAtRest, restWithinMs, leftovers)
+  await simulation.run({ untilMs: simulation.nowMs + afterglowMs })
+  await rest(simulation, () => isAtRest() && invariants.replicasAgree(), restWithinMs, leftovers)
+  // As a check of a step, a failure is reported with the seed and the last events.
+  simulation.afterEachStep(() => {
+    checker.atRest()
+    invariants.atRest()
+  })
+  await simulation.runUntil(() => true, { withinMs: 0 })
+  coverage.atRest(checker.trees.values())
+  return {
+    seed,
+    ...invariants.counts,
+    clientResults: system.clients.reduce((sum, { results }) => sum + results.length, 0),
+    faults: nemesis.injected,
+    orders: {},
+    reached: coverage.reached,
+    virtualMs: simulation.nowMs,
+    traceHash: simulation.trace.hash,
+  }
+}
