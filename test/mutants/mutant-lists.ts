@@ -10,6 +10,7 @@ import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
+import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
@@ -18,7 +19,7 @@ import { valueMutants } from './value-mutants.ts'
 /** All mutants, by the names that `npm run mutants` takes. */
 export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   raft: raftMutants,
-  protocol: protocolMutants,
+  protocol: [...protocolMutants, ...chainHistoryMutants],
   model: modelMutants,
   formats: formatMutants,
   values: valueMutants,

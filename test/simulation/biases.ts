@@ -145,3 +145,9 @@ export const biases = {
     seeds: 15,
   },
 } as const satisfies Readonly<Record<string, Bias>>
+
+/** Rates for histories of call chains, in which most first calls have two copies that both relay. */
+export const manyCopies: Overrides = [
+  ['slowInstance', 1],
+  ['relayLost', 0.3],
+]

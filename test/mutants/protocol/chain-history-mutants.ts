@@ -1,11 +1,15 @@
+import { manyCopies } from '../../simulation/biases.ts'
+import type { Overrides } from '../../simulation/history-config.ts'
 import type { Catcher, Mutant } from '../mutant.ts'
 
 /** Some histories of call chains. `npm test` runs them without a mutant. */
-function chains(from: number, count = 3): readonly Catcher[] {
-  return [{ kind: 'histories', simulator: 'test/simulation/simulate.ts', from, count, given: [['chains', 1]] }]
+function chains(from: number, count = 10, rates: Overrides = []): readonly Catcher[] {
+  return [
+    { kind: 'histories', simulator: 'test/simulation/simulate.ts', from, count, given: [['chains', 1], ...rates] },
+  ]
 }
 
-/** Rules of call chains that random call trees notice the lack of. */
+/** Rules of call chains, each taken out. Random call trees catch these mutants. */
 export const chainHistoryMutants: readonly Mutant[] = [
   {
     fault: 'C2, in call trees: the copy of a first call that has relayed last replaces the pinned one',
@@ -13,7 +17,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     code: 'const isSameInstance = instance === branch.opening.instance',
     replacement: `if (n === 1 && result.kind === 'relay' && token !== undefined) branch.opening = { instance, token }
   const isSameInstance = instance === branch.opening.instance`,
-    caughtBy: chains(1),
+    caughtBy: chains(14),
   },
   {
     fault: 'C2, in call trees: the owner also makes the calls of a copy that is not pinned',
@@ -21,7 +25,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     code: 'const isSameInstance = instance === branch.opening.instance',
     replacement: `if (result.kind === 'relay') return { meaning: 'underway', effects: takeRelay(relays, result) }
   const isSameInstance = instance === branch.opening.instance`,
-    caughtBy: chains(1),
+    caughtBy: chains(241, 1, manyCopies),
   },
   {
     fault: 'C2, in call trees: the owner takes the value of a copy that is not pinned',
@@ -43,21 +47,21 @@ export const chainHistoryMutants: readonly Mutant[] = [
     package: 'client',
     code: 'if (k === relays.started + 1) {',
     replacement: 'if (k > relays.started) {',
-    caughtBy: chains(1),
+    caughtBy: chains(62, 1),
   },
   {
     fault: 'C3, in call trees: the owner does not store the result of a relay',
     package: 'client',
     code: 'relays.results.set(k, result)',
     replacement: '',
-    caughtBy: chains(1),
+    caughtBy: chains(18),
   },
   {
     fault: 'C3, in call trees: a repeated call does not repeat its open relays',
     package: 'participant',
     code: 'return repeatRelays(call, { n, replyTo })',
     replacement: 'return []',
-    caughtBy: chains(1),
+    caughtBy: chains(5),
   },
   {
     fault: 'C3, in call trees: the result of a relay goes to the call that has waited longest',
@@ -67,7 +71,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     replacement: `const [oldest = k] = this.#waiting.keys()
     this.#waiting.get(oldest)?.(result)
     this.#waiting.delete(oldest)`,
-    caughtBy: chains(1),
+    caughtBy: chains(6),
   },
   {
     fault: 'C4, in call trees: a transaction goes on without the branch of a relayed call that has failed',
@@ -76,35 +80,35 @@ export const chainHistoryMutants: readonly Mutant[] = [
     replacement: `this.#state.branches.rollbackReason = undefined
       this.#state.branches.byParticipant.delete(participant)
       return { kind: 'refused', reason, ...(response && { response }) }`,
-    caughtBy: chains(1),
+    caughtBy: chains(10),
   },
   {
     fault: 'C4, in call trees: a relayed call does not wait for its turn',
     package: 'client',
     code: '(previous) => this.#callAfter(previous, call, waiter)',
     replacement: '(previous) => this.#callAfter(call.caller ? undefined : previous, call, waiter)',
-    caughtBy: chains(1),
+    caughtBy: chains(6),
   },
   {
     fault: 'C5, in call trees: a cycle of relayed calls waits for the budget',
     package: 'client',
     code: 'const waiter = call.caller ?? local',
     replacement: 'const waiter = local',
-    caughtBy: chains(1),
+    caughtBy: chains(6),
   },
   {
     fault: 'C5, in call trees: a cycle through the callback of tx.local waits for the budget',
     package: 'client',
     code: 'const waiter = call.caller ?? local',
     replacement: 'const waiter = call.caller',
-    caughtBy: chains(1),
+    caughtBy: chains(59, 2),
   },
   {
     fault: 'C5, in call trees: a call that has ended still counts as part of a cycle',
     package: 'client',
     code: 'if (edge !== undefined) this.#waits.delete(edge)',
     replacement: '',
-    caughtBy: chains(1),
+    caughtBy: chains(82, 1),
   },
   {
     // The state machine of the branch checks this again, so the replacement also hides the relays from it.
@@ -112,13 +116,13 @@ export const chainHistoryMutants: readonly Mutant[] = [
     package: 'participant',
     code: "if (open !== undefined) throw new UnawaitedWorkError(open.what, 'had no answer')",
     replacement: 'if (open !== undefined) for (const call of this.#run.branch.branch.calls) delete call.relays',
-    caughtBy: chains(1),
+    caughtBy: chains(13),
   },
   {
-    fault: 'C6, in call trees: an operation waits for ever for a relay of a branch that has ended',
+    fault: 'C6, in call trees: an operation waits forever for a relay of a branch that has ended',
     package: 'participant',
     code: "for (const k of this.#waiting.keys()) this.resume(k, { kind: 'refused', reason })",
     replacement: '',
-    caughtBy: chains(1),
+    caughtBy: chains(3),
   },
 ]

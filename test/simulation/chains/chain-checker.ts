@@ -184,7 +184,9 @@ export class ChainChecker {
       const seen = accepted.flatMap(({ key, tally }) => (this.planOf(key).to === name ? (tally ?? []) : []))
       const stored = database.value(tallyRow(tree.key)) ?? 0
       if (stored !== seen.length || seen.toSorted((a, b) => a - b).some((tally, index) => tally !== index + 1))
-        throw new InvariantError(`the calls of ${tree.key} saw the tallies [${seen}] at ${name}, which has ${stored}`)
+        throw new InvariantError(
+          `the calls of ${tree.key} saw the tallies [${seen.join()}] at ${name}, which has ${stored}`,
+        )
     }
   }
 

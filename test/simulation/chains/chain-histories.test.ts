@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
+import { manyCopies } from '../biases.ts'
 import { addReached, type Reached, unreached } from '../coverage-report.ts'
 import { chainStates } from './chain-coverage.ts'
 import { runChainHistory } from './chain-history.ts'
 
-/** The mutants of call chains cite seeds of this range. */
-const seeds = 80
+/** The mutants of call chains cite seeds of this range, and the single seeds below. */
+const seeds = 60
 const seedsPerTest = 20
 
 describe('random call trees, under lost, doubled and late messages and dying processes', () => {
@@ -19,6 +20,16 @@ describe('random call trees, under lost, doubled and late messages and dying pro
       expect(ofTest.get('trees committed')).toBeGreaterThan(seedsPerTest / 2)
     })
   }
+
+  test.each([
+    ['a relay follows a gap', 62, []],
+    ['a call reverses the direction of one that has ended', 82, []],
+    ['a copy that is not pinned sends the next relay first', 241, manyCopies],
+  ])('keep every promise if %s', async (_, seed, given) => {
+    const history = await runChainHistory(seed, { given })
+    expect(history.reached.get('C1 first call relayed')).toBeGreaterThan(1)
+    addReached(reached, history.reached)
+  })
 
   test('reach every counted state of the relay', () => {
     expect(unreached(reached, chainStates)).toEqual([])
