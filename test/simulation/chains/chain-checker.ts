@@ -236,7 +236,7 @@ export class ChainChecker {
   }
 }
 
-/** The runs that make up a committed tree. Every call of it must have returned a value, whoever has ignored its error (rules C4, C6). */
+/** The runs that make up a committed tree. Every call of it must have returned a value, even if its caller ignores errors (rules C4, C6). */
 function acceptedRuns(caller: Run): Run[] {
   return caller.calls.flatMap((call) => {
     const run = caller.received.get(call.key)
