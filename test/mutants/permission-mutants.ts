@@ -26,7 +26,7 @@ export const permissionMutants: readonly Mutant[] = [
     package: 'cli',
     code: "check(client, clients, '--clients')",
     replacement: '',
-    caughtBy: [test('cli/permissions', '--calls chekout=stock is a usage error')],
+    caughtBy: [test('cli/restricted-clients', 'odrers=stock is a usage error')],
   },
   {
     fault: 'a client that --calls does not restrict may answer the relayed calls of another owner',

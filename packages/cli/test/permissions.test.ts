@@ -67,30 +67,6 @@ test('a service with a long name gets the client role under the prefix with whic
   expect(shared).toMatchObject({ out: '', err: expect.stringContaining(`the same as those of ${us}`) })
 })
 
-test('--calls restricts the named clients to the listed participants and their own, and changes no other user', async () => {
-  const all = ['--participants', 'orders,stock,ledger,mail', '--clients', 'orders,desk', '--replicas', 'n1', '--json']
-  const usersWith = async (...calls: string[]) =>
-    (JSON.parse((await printed('--manifest', manifest, ...all, ...calls)).out) as GroupUsers).users
-  const calledBy = (users: GroupUsers['users'], name: string) =>
-    new Set(users.find(({ user }) => user === name)?.publish.flatMap((each) => /\.call\.([^.]+)/.exec(each)?.[1] ?? []))
-  const [open, restricted] = [await usersWith(), await usersWith('--calls', 'orders=stock', '--calls', 'orders=ledger')]
-  expect(calledBy(open, 'orders')).toEqual(new Set(['*']))
-  expect(calledBy(restricted, 'orders')).toEqual(new Set(['stock', 'ledger', 'orders', '_']))
-  const others = (users: GroupUsers['users']) => users.filter(({ user }) => user !== 'orders')
-  expect(others(restricted)).toEqual(others(open))
-})
-
-test.each([
-  ['chekout=stock', 'chekout, which is not in --clients'],
-  ['checkout=stock,*', '*, which is not in --participants'],
-  ['checkout', 'such as orders=stock,ledger'],
-  ['checkout=', 'such as orders=stock,ledger'],
-  ['checkout=stock,ops=payments', 'such as orders=stock,ledger'],
-])('--calls %s is a usage error', async (calls, message) => {
-  const ended = await printed('--manifest', manifest, ...names, '--replicas', 'n1', '--calls', calls)
-  expect(ended).toEqual({ code: 2, out: '', err: expect.stringContaining(message) })
-})
-
 test.each([
   [[], ['replica', 'operator']],
   [['--no-replica-operator'], ['replica']],
