@@ -2,7 +2,6 @@ import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
 import { modelMutants } from '../protocol/model-mutants.ts'
 import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
-
 import { formatMutants } from './format-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
