@@ -3,6 +3,7 @@ import https from 'node:https'
 import { faultInOptions, kindOf, type OptionNames } from '@verdict/protocol'
 import { joinedHttp, warnOfHttpRequests } from '@verdict/protocol/internal'
 import { guardNodeRequests, joinAgent } from './node-http.ts'
+import { guardHttp2Requests } from './node-http2.ts'
 import { declarations, declareServices, readBaseUrl } from './services.ts'
 import { guardUndiciRequests, joinGlobalDispatcher } from './undici.ts'
 
@@ -39,16 +40,17 @@ export function joinHttp(
 ): void {
   const fault = faultInServices(services) ?? faultInOptions('joinHttp', options, optionNames) ?? faultInStrict(options)
   if (fault !== undefined) throw new TypeError(fault)
-  const allowed = options.allow && [options.allow].flat().map((url) => readBaseUrl('An element of allow', url).origin)
+  const allowed = [options.allow ?? []].flat().map((url) => readBaseUrl('An element of allow', url).origin)
   declareServices(services)
   declarations.isStrict = options.strict ?? declarations.isStrict
-  if (allowed !== undefined) declarations.allowed = new Set(allowed)
+  if (options.allow !== undefined) declarations.allowed = new Set(allowed)
   joinAgent(http.globalAgent)
   joinAgent(https.globalAgent)
   joinGlobalDispatcher()
   if (joinedHttp.isActive) return
   joinedHttp.isActive = true
   guardNodeRequests()
+  guardHttp2Requests()
   guardUndiciRequests()
   warnOfHttpRequests()
 }

@@ -1,9 +1,10 @@
+import { AsyncResource } from 'node:async_hooks'
 import { subscribe } from 'node:diagnostics_channel'
 import { Agent, type ClientRequest, type RequestOptions } from 'node:http'
-import type { ClientHttp2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
 import { kindOf } from '@verdict/protocol'
 import { isJoined, MemorySocket, markJoined, sharedValue } from '@verdict/protocol/internal'
-import { checkNetworkRequest, socketFor, urlsOf } from './route-request.ts'
+import { checkNetworkRequest, mayBeInTransaction, socketFor, urlsOf } from './route-request.ts'
 import { declarations } from './services.ts'
 
 /** Node does not document this method, but proxy agents depend on it. If Node stops calling it, `guardNodeRequests` refuses the requests. */
@@ -12,6 +13,9 @@ interface AddsRequests {
 }
 
 const joinedAgents = sharedValue('joined agents', () => new WeakSet<object>())
+
+/** Where the requests go that a joined agent has left to the network. */
+const realOrigins = sharedValue('origins of requests', () => new WeakMap<object, string>())
 
 /**
  * Lets the requests of a custom agent take part in transactions: `axios.create({ httpAgent: joinAgent(new Agent({ keepAlive: true })) })`. It changes
@@ -27,9 +31,15 @@ export function joinAgent<A extends Agent>(agent: A): A {
   joinedAgents.add(agent)
   const joining: AddsRequests = {
     addRequest(request, options, ...others) {
-      const found = socketFor(() => urlsOf(request.path, originOf(request, options), originInHeader(request)))
-      if (found === undefined) return addRequest.call(this, request, options, ...others)
+      if (!mayBeInTransaction()) return addRequest.call(this, request, options, ...others)
+      const origin = originOf(request, options.port)
+      const found = socketFor(urlsOf(request.path, origin, originInHeader(request)))
+      if (found === undefined) {
+        realOrigins.set(request, origin)
+        return addRequest.call(this, request, options, ...others)
+      }
       markJoined(request)
+      surviveErrors(request)
       const socket = found instanceof Error ? new MemorySocket({ write: (_, __, done) => done(found) }) : found
       // A new agent applies the request's timeout as usual, and shares its socket with no other request.
       const single = Object.assign(new Agent(), { createConnection: () => socket }) as unknown as AddsRequests
@@ -40,7 +50,7 @@ export function joinAgent<A extends Agent>(agent: A): A {
   return Object.assign(agent, joining)
 }
 
-function originOf({ protocol, host }: ClientRequest, { port }: RequestOptions): string {
+function originOf({ protocol, host }: ClientRequest, port: RequestOptions['port']): string {
   return `${protocol}//${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
@@ -48,29 +58,45 @@ function originInHeader(request: ClientRequest): string {
   return `${request.protocol}//${String(request.getHeader('host'))}`
 }
 
-/** A request shows its port only in the `Host` header. If that names another host or is missing, every declared port of the real host is possible. */
-function possibleUrls(request: ClientRequest): URL[] {
-  const named = originInHeader(request)
-  const real = URL.parse(originOf(request, { port: 1 }))?.hostname
-  const isNamed = URL.parse(named)?.hostname === real
-  const declared = isNamed ? [] : declarations.services.map(({ origin }) => origin)
-  return urlsOf(request.path, named, ...declared.filter((origin) => new URL(origin).hostname === real))
+/** Returns the declared origins on the host to which a request connects. A request does not show its port. */
+function originsOnHost(request: ClientRequest): string[] {
+  const real = URL.parse(originOf(request, 1))?.hostname
+  return declarations.services.map(({ origin }) => origin).filter((origin) => new URL(origin).hostname === real)
 }
 
-/** Stops the requests of `node:http` and `node:http2` that must not use the network. */
+/** An `error` event without a listener would end the process, although the request works on the network. The transaction reports the error too. */
+function surviveErrors(request: ClientRequest): void {
+  request.on('error', () => undefined)
+}
+
+/** Stops the requests of `node:http` that must not use the network. */
 export function guardNodeRequests(): void {
   subscribe('http.client.request.created', (message) => {
     const { request } = message as { readonly request: ClientRequest }
-    if (isJoined(request)) return
-    const remedy = 'It has a custom agent. Wrap that agent in joinAgent(…) from verdict/http.'
-    const error = checkNetworkRequest(request.method, () => possibleUrls(request), remedy)
-    if (error !== undefined) request.destroy(error)
+    if (!isJoined(request) && mayBeInTransaction()) guard(request)
   })
-  subscribe('http2.client.stream.created', (message) => {
-    const { stream, headers } = message as { readonly stream: ClientHttp2Stream; readonly headers: NodeJS.Dict<string> }
-    const origin = `${headers[':scheme']}://${headers[':authority'] ?? headers['host']}`
-    const remedy = 'It uses HTTP/2, which cannot take part. Use HTTP/1.1 for this service.'
-    const error = checkNetworkRequest(`${headers[':method']}`, () => urlsOf(`${headers[':path']}`, origin), remedy)
-    if (error !== undefined) stream.destroy(error)
+}
+
+function guard(request: ClientRequest): void {
+  const named = originInHeader(request)
+  const check = (...origins: readonly string[]): void => {
+    const remedy = 'It has a custom agent. Wrap that agent in joinAgent(…) from verdict/http.'
+    const error = checkNetworkRequest(request.method, urlsOf(request.path, named, ...origins), remedy)
+    if (error === undefined) return
+    surviveErrors(request)
+    request.destroy(error)
+  }
+  const known = realOrigins.get(request)
+  if (known !== undefined) return check(known)
+  const possible = originsOnHost(request)
+  // If the `Host` header names another host or is missing, each declared port of the real host is possible.
+  if (possible.some((origin) => new URL(origin).hostname !== URL.parse(named)?.hostname)) return check(...possible)
+  check()
+  if (possible.length === 0) return
+  // The header may also name a wrong port. The socket shows the real one before anything is written to it.
+  const checkPort = AsyncResource.bind((socket: Socket) => check(originOf(request, socket.remotePort)))
+  request.once('socket', (socket) => {
+    if (socket.connecting) socket.prependOnceListener('connect', () => checkPort(socket))
+    else checkPort(socket)
   })
 }

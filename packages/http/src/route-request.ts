@@ -5,11 +5,16 @@ import { declarations, isDeclared, serviceAt } from './services.ts'
 
 // Decides what becomes of a request. `urls` are those that it may be meant for, since a request names its destination in several places.
 
+/** False for most requests of a process, which then need no further look. */
+export function mayBeInTransaction(): boolean {
+  return currentCalls() !== undefined || hasOtherVersions()
+}
+
 /** Returns the socket for a request that takes part in the surrounding transaction, the error for one that is refused, or undefined to use the network. */
-export function socketFor(urls: () => readonly URL[]): RequestSocket | Error | undefined {
+export function socketFor(urls: readonly URL[]): RequestSocket | Error | undefined {
   const calls = currentCalls()
   if (calls === undefined) return undefined
-  const url = urls().find(isDeclared)
+  const url = urls.find(isDeclared)
   if (url === undefined) return undefined
   const participant = serviceAt(url)
   if (participant === undefined)
@@ -29,21 +34,20 @@ export function socketFor(urls: () => readonly URL[]): RequestSocket | Error | u
  * @param remedy says how the request's client can take part
  * @returns the error with which the request must be stopped
  */
-export function checkNetworkRequest(method: string, urls: () => readonly URL[], remedy: string): Error | undefined {
+export function checkNetworkRequest(method: string, urls: readonly URL[], remedy: string): Error | undefined {
   const calls = currentCalls()
   if (calls === undefined) {
-    const refusal = hasOtherVersions() && urls().some(isDeclared) ? refuseInOtherVersion('joinHttp') : undefined
+    const refusal = urls.some(isDeclared) ? refuseInOtherVersion('joinHttp') : undefined
     return refusal === undefined ? undefined : new Error(refusal)
   }
-  const all = urls()
-  const declared = all.find(isDeclared)
+  const declared = urls.find(isDeclared)
   if (declared !== undefined)
     return calls.fail(
       `A request to ${serviceAt(declared) ?? declared.origin} would have used the network, and committed independently of the transaction. ${remedy}`,
     )
-  if (!isForbiddenWrite(method, all)) return undefined
+  if (!isForbiddenWrite(method, urls)) return undefined
   return calls.fail(
-    `A ${method} request to ${all[0]?.origin ?? 'an unknown origin'} would commit independently of the transaction, and joinHttp is strict. Declare the service in joinHttp, send the request after the commit with tx.after, or add the origin to the allow option if its requests only read.`,
+    `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would commit independently of the transaction, and joinHttp is strict. Declare the service in joinHttp, send the request after the commit with tx.after, or add the origin to the allow option if its requests only read.`,
   )
 }
 

@@ -3,14 +3,15 @@ import type { Socket } from 'node:net'
 import { kindOf } from '@verdict/protocol'
 import { isJoined, sharedValue, whileJoining } from '@verdict/protocol/internal'
 import { Client, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici'
-import { checkNetworkRequest, socketFor, urlsOf } from './route-request.ts'
+import { checkNetworkRequest, mayBeInTransaction, socketFor, urlsOf } from './route-request.ts'
 
 const joinedDispatchers = sharedValue('joined dispatchers', () => new WeakSet<object>())
 
 /** Gives a request that takes part to a client whose only socket is the transaction's. */
 const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (options, handler) => {
+  if (!mayBeInTransaction()) return dispatch(options, handler)
   const origin = URL.parse(String(options.origin))?.origin ?? ''
-  const found = socketFor(() => urlsOf(options.path, origin))
+  const found = socketFor(urlsOf(options.path, origin))
   if (found === undefined) return dispatch(options, handler)
   const client = new Client(origin, {
     connect(_, done) {
@@ -57,19 +58,28 @@ interface AnnouncedRequest {
   readonly origin: string | URL
   readonly method: string
   readonly path: string
+  /** Fails the request, so that it is never written. Before undici 8, `onError` does that. */
+  onResponseError?(error: Error): void
+  onError?(error: Error): void
 }
 
-/** Stops the requests of any copy of undici that must not use the network. A request has no socket until its headers are about to be written. */
+/**
+ * Stops the requests of any copy of undici that must not use the network. The methods that fail a request are not documented. Without them, its socket is
+ * destroyed before its headers are written. That alone would not be enough, because undici 6 does not announce the headers of HTTP/2.
+ */
 export function guardUndiciRequests(): void {
   const refused = new WeakMap<object, Error>()
   subscribe('undici:request:create', (message) => {
     const { request } = message as { readonly request: AnnouncedRequest }
-    if (isJoined(request)) return
+    if (isJoined(request) || !mayBeInTransaction()) return
     const remedy =
       'It has a custom dispatcher, or the global one was replaced after joinHttp. Wrap that dispatcher in joinDispatcher(…) from verdict/http.'
-    const urls = (): URL[] => urlsOf(request.path, URL.parse(String(request.origin))?.origin ?? '')
+    const urls = urlsOf(request.path, URL.parse(String(request.origin))?.origin ?? '')
     const error = checkNetworkRequest(request.method, urls, remedy)
-    if (error !== undefined) refused.set(request, error)
+    if (error === undefined) return
+    refused.set(request, error)
+    const fail = request.onResponseError ?? request.onError
+    fail?.call(request, error)
   })
   subscribe('undici:client:sendHeaders', (message) => {
     const { request, socket } = message as { readonly request: object; readonly socket: Socket }

@@ -1,10 +1,11 @@
 import { createServer, type RequestListener, Server } from 'node:http'
 import { Server as SecureServer } from 'node:https'
-import { faultInOptions, kindOf, reasonCodes } from '@verdict/protocol'
+import { kindOf, reasonCodes } from '@verdict/protocol'
 import { readRequestHead, requestLength } from '@verdict/protocol/internal'
 import { Refusal } from '../contract/refusal.ts'
 import type { Run } from '../contract/run.ts'
 import { ParticipantError } from '../core/errors.ts'
+import { isStarting } from './fastify.ts'
 import { serveRequest } from './serve-request.ts'
 
 // The entry point of HTTP in a participant: the `http` option, and which requests it accepts. `serve-request.ts` gives a request to the server.
@@ -45,10 +46,13 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
   if (option === undefined) return undefined
   const bad = (why: string): ParticipantError =>
     new ParticipantError('bad-definition', `The http option of ${participant} cannot be used: ${why}`)
-  const isLong = Object.getPrototypeOf(option ?? 0) === Object.prototype && 'server' in Object(option)
-  const fault = isLong ? faultInOptions('http', option, { server: true, routes: true }) : undefined
-  if (fault !== undefined) throw bad(fault)
-  const { server, routes }: { server?: unknown; routes?: unknown } = isLong ? Object(option) : { server: option }
+  // A Fastify application is a plain object with a `server`, too.
+  const isLong = Object.getPrototypeOf(option ?? 0) === Object.prototype && 'server' in Object(option) && !('inject' in Object(option))
+  const { server, routes, ...others }: Record<string, unknown> = isLong ? Object(option) : { server: option }
+  // A warning would not be enough, because a misspelled `routes` allows every route.
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined)
+    throw bad(`it has the unknown field ${unknown}. Expected server and routes.`)
   if (!(server instanceof Server || server instanceof SecureServer || typeof server === 'function'))
     throw bad(
       `it is ${kindOf(server)}. Expected a server of node:http or node:https, an Express application, or app.server of Fastify. HTTP/2 servers are not supported.`,
@@ -60,7 +64,7 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
   if (routes !== undefined && !Array.isArray(routes)) throw bad(`routes is ${kindOf(routes)}: expected a list.`)
   const allowed = routes?.map((route: unknown) => {
     const [, method, path] = /^([A-Z-]+|\*) +(\/[^\s?*]*(?:(?<=\/)\*)?)$/.exec(String(route).trim()) ?? []
-    if (method !== undefined && path !== undefined) return routePattern(method, path)
+    if (method !== undefined && path !== undefined && !/\/:[\w-]*[^\w/-]/.test(path)) return routePattern(method, path)
     throw bad(`${JSON.stringify(route)} is not a route. Expected a method and a path, such as 'POST /items/:id'.`)
   })
   return { server: typeof server === 'function' ? createServer(server as RequestListener) : server, allowed }
@@ -95,11 +99,17 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
     throw new Refusal(reasonCodes.invalidInput, `The input of ${participant}.(http) is not one HTTP/1.1 request.`)
   const { method } = head
   const [path = ''] = head.target.split(/[?#]/, 1)
-  // Routers differ in how they read a path such as /items/../admin.
-  const isPlain = URL.parse(path, 'http://host')?.pathname === path
+  // Routers differ in how they read a path such as /items/../admin, and Fastify 4 ends a path at a semicolon.
+  const isPlain = URL.parse(path, 'http://host')?.pathname === path && !path.includes(';')
   if (routes.allowed?.some((pattern) => isPlain && pattern.test(`${method} ${path}`)) === false)
     throw refuse(
       `${participant} does not allow ${method} ${path} in a transaction. Add the route to http.routes in ${participant}, or make the request in outside(() => …).`,
+    )
+  if (isStarting(routes.server))
+    throw new Refusal(
+      reasonCodes.notAllowed,
+      `The Fastify application of ${participant} is not ready, so its hooks would not run. Await app.ready() or app.listen() before serve().`,
+      true,
     )
   const what = `${method} ${path} of ${participant}`
   return { input: { method, path }, run: () => serveRequest(routes.server, { bytes, head, what }, signal) }

@@ -1,5 +1,5 @@
 import { subscribe } from 'node:diagnostics_channel'
-import type { Server, ServerResponse } from 'node:http'
+import type { Server } from 'node:http'
 import { Server as SecureServer } from 'node:https'
 import { type Payload, ProtocolError, reasonCodes } from '@verdict/protocol'
 import { currentContext, MemorySocket, maxHttpBytes, type RequestHead } from '@verdict/protocol/internal'
@@ -31,10 +31,13 @@ interface RouteRequest {
 
 /** The headers of the connection, and those that a proxy or a mesh would have replaced. A route may trust them, and no proxy is on this way (rule H6). */
 const removedHeaders =
-  /^(connection|keep-alive|upgrade|expect|proxy-[\w-]+|forwarded|x-forwarded-(for|client-cert)|(x-real|x-client|true-client|cf-connecting)-ip|l5d-client-id|x-envoy-(internal|external-address))\s*:/i
+  /^(connection|keep-alive|upgrade|proxy-[\w-]+|forwarded|x-forwarded-(for|client-cert)|(x-real|x-client|true-client|cf-connecting)-ip|l5d-client-id|x-envoy-(internal|external-address))\s*:/i
 
-/** For each socket of a running request, the function that takes its finished response. */
-const waiting = new WeakMap<object, (response: ServerResponse) => void>()
+/** The caller's socket has already answered it. */
+const expectsContinue = /^expect:\s*100-continue\s*$/i
+
+/** For each socket of a running request, the function to call when its response is finished. */
+const waiting = new WeakMap<object, () => void>()
 
 let isSubscribed = false
 
@@ -59,17 +62,18 @@ export function serveRequest(
   const socket = new MemorySocket({
     signal,
     write(chunk: Buffer, _, done) {
-      chunks.push(chunk)
+      chunks.push(Buffer.from(chunk)) // the route may use its buffer again
       length += chunk.length
       isOutside ||= chunk.length > 0 && currentContext().operation !== operation
       done(length > maxHttpBytes ? tooLarge(what) : undefined)
     },
   })
-  waiting.set(socket, ({ statusCode }) => {
+  waiting.set(socket, () => {
     const response = Buffer.concat(chunks)
+    const status = statusOf(response)
     const isRead = head.method === 'GET' || head.method === 'HEAD'
     if (socket.errored !== null || length > maxHttpBytes) reject(socket.errored ?? tooLarge(what))
-    else if (statusCode >= (isRead ? 500 : 400)) reject(new ErrorResponse(what, statusCode, response))
+    else if (status >= (isRead ? 500 : 400)) reject(new ErrorResponse(what, status, response))
     else if (isOutside) reject(new Error(lostContext(what)))
     else resolve(response)
     socket.end()
@@ -78,15 +82,20 @@ export function serveRequest(
   socket.on('close', () => reject(new Error(`${what} closed the connection before its response was complete.`)))
   const isSecure = server instanceof SecureServer
   server.emit(isSecure ? 'secureConnection' : 'connection', Object.assign(socket, isSecure && { encrypted: true }))
-  const lines = head.lines.filter((line) => !removedHeaders.test(line))
+  const lines = head.lines.filter((line) => !removedHeaders.test(line) && !expectsContinue.test(line))
   const text = [`${head.method} ${head.target} HTTP/1.1`, ...lines, 'Connection: close', '', ''].join('\r\n')
   socket.push(Buffer.concat([Buffer.from(text, 'latin1'), bytes.subarray(head.bodyAt)]))
   return promise
 }
 
 function onResponse(message: unknown): void {
-  const { socket, response } = message as { readonly socket: object; readonly response: ServerResponse }
-  waiting.get(socket)?.(response)
+  waiting.get((message as { readonly socket: object }).socket)?.()
+}
+
+/** Returns the status that the caller will see, after any interim responses. `statusCode` may differ, as in a route that tries to respond twice. */
+function statusOf(response: Buffer): number {
+  const [, status = 500] = /^(?:HTTP\/1\.1 1.*?\r\n\r\n)*HTTP\/1\.1 (\d{3})/s.exec(response.toString('latin1')) ?? []
+  return Number(status)
 }
 
 function tooLarge(what: string): ProtocolError {

@@ -1,0 +1,39 @@
+import { type ClientHttp2Session, connect } from 'node:http2'
+import { PassThrough } from 'node:stream'
+import { checkNetworkRequest, mayBeInTransaction, urlsOf } from './route-request.ts'
+
+/**
+ * Makes `session.request` of `node:http2` throw for a request that must not use the network. A diagnostics channel cannot do this: Node 22.13 has none for
+ * HTTP/2, and later versions announce a request when its headers can no longer be stopped.
+ */
+export function guardHttp2Requests(): void {
+  // Node does not export the class of sessions. This session has no connection.
+  const sample = connect('http://localhost', { createConnection: () => new PassThrough() })
+  const prototype: { request: (this: ClientHttp2Session, ...args: unknown[]) => unknown } = Object.getPrototypeOf(sample)
+  sample.destroy()
+  const { request } = prototype
+  prototype.request = function (...args) {
+    const error = mayBeInTransaction() ? check(this, args[0]) : undefined
+    if (error !== undefined) throw error
+    return request.apply(this, args)
+  }
+}
+
+function check(session: ClientHttp2Session, headers: unknown): Error | undefined {
+  // The requests of undici have been checked already, and it writes them in the context of whichever request has opened the session.
+  if (hiddenField(session, 'client') !== undefined) return undefined
+  const header = (name: string): string | undefined => {
+    if (!Array.isArray(headers)) return Object(headers)[name]
+    return headers.find((_, at) => at % 2 === 1 && headers[at - 1] === name)
+  }
+  const hosts = [hiddenField(session, 'authority'), header(':authority') ?? header('host')]
+  const origins = hosts.flatMap((host) => (host === undefined ? [] : `${hiddenField(session, 'protocol')}//${host}`))
+  const remedy = 'It uses HTTP/2, which cannot take part. Use HTTP/1.1 for this service.'
+  return checkNetworkRequest(String(header(':method') ?? 'GET'), urlsOf(String(header(':path') ?? '/'), ...origins), remedy)
+}
+
+/** Reads a field whose key is a symbol. A session has no public member that says where it is connected. */
+function hiddenField(session: object, name: string): string | undefined {
+  const key = Object.getOwnPropertySymbols(session).find(({ description }) => description === name)
+  return key && Reflect.get(session, key)
+}

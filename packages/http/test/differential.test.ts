@@ -1,0 +1,214 @@
+/**
+ * Sends each generated request once over the network and once in a transaction. To run more cases, or to repeat the case with one seed:
+ *
+ *     HTTP_CASES=5000 SEED=1 npm test -- packages/http/test/differential
+ *     HTTP_CASES=1 SEED=4711 npm test -- packages/http/test/differential
+ */
+import http, { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http'
+import https from 'node:https'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
+import { connect } from '@verdict/client'
+import { currentSession, defineParticipant } from '@verdict/participant'
+import { maxHttpBytes } from '@verdict/protocol/internal'
+import { memoryResource, startInProcess } from '@verdict/testing'
+import express from 'express'
+import Fastify from 'fastify'
+import { afterAll, expect, test } from 'vitest'
+import { joinHttp } from '../src/index.ts'
+import { digest, type Received, sendCase, slowly } from './clients.ts'
+import { bytesOf, type Case, frameworks, generateCase, piecesOf } from './generated-requests.ts'
+import { isFromNetwork, listen, reasonOf, trustedCertificate } from './network.ts'
+
+const count = Number(process.env['HTTP_CASES'] ?? 250)
+const firstSeed = Number(process.env['SEED'] ?? 1)
+
+/** The only headers that may differ: those of the connection, the time, and the address that a proxy reports (rule H6). */
+const differingHeaders = ['connection', 'keep-alive', 'expect', 'date', 'x-forwarded-for']
+
+/** A request as its route has seen it, and how the route has ended. */
+interface Visit {
+  readonly service: string
+  readonly isFromNetwork: boolean
+  readonly saw: { readonly method: string | undefined; readonly [name: string]: unknown }
+  status: number | 'destroyed'
+}
+
+interface Reply {
+  readonly status: number
+  readonly headers: OutgoingHttpHeaders
+  readonly body: Buffer | Readable | undefined
+}
+
+const cleanup = new AsyncDisposableStack()
+afterAll(() => cleanup.disposeAsync())
+const inProcess = cleanup.use(await startInProcess())
+const certificate = trustedCertificate()
+const names = frameworks.flatMap((framework) => [framework, `${framework}-tls`])
+const resources = new Map(names.map((name) => [name, memoryResource({})]))
+const origins = new Map<string, string>()
+let current = generateCase(0)
+let visits: Visit[] = []
+
+const serviceOf = ({ framework, isSecure }: Case): string => (isSecure ? `${framework}-tls` : framework)
+const comparable = (headers: object): object =>
+  Object.entries(headers).filter(([name]) => !differingHeaders.includes(name.toLowerCase()))
+
+/** The route of all services. It writes one row, and replies as the current case says. */
+async function route(service: string, request: IncomingMessage, response: ServerResponse): Promise<Reply | undefined> {
+  const { seed, redirect, status, reply, replyBytes } = current
+  const visit: Visit = { service, isFromNetwork: isFromNetwork(request), saw: await read(request), status: 500 }
+  visits.push(visit)
+  const resource = resources.get(service)
+  if (resource !== undefined && !visit.isFromNetwork) await currentSession(resource).table.add(`${seed}`, 1)
+  if (redirect !== undefined && request.url?.startsWith('/first')) {
+    const other = names[(names.indexOf(service) + 1 + (seed % 5)) % names.length] ?? ''
+    const origin = { same: '', other: origins.get(other), undeclared: origins.get('undeclared') }[redirect.to]
+    visit.status = redirect.status
+    return { status: redirect.status, headers: { location: `${origin}/second` }, body: undefined }
+  }
+  if (reply === 'throw') throw new Error('The route has failed.')
+  if (reply === 'destroy' || reply === 'destroy-later') {
+    visit.status = 'destroyed'
+    if (reply === 'destroy' || request.method === 'HEAD') response.destroy()
+    else response.writeHead(200).write('a part', () => response.destroy())
+    return undefined
+  }
+  visit.status = status
+  const headers = { 'set-cookie': ['a=1', 'b=2'], 'x-latin': 'grüße', 'x-empty': '' }
+  const bytes = bytesOf(replyBytes)
+  if (reply === 'empty' || status === 204 || status === 304) return { status, headers, body: undefined }
+  if (reply === 'hints' && current.client !== 'axios') response.writeEarlyHints({ link: '</a.css>; rel=preload' })
+  if (reply === 'chunked') return { status, headers, body: Readable.from(slowly(piecesOf(bytes))) }
+  if (reply === 'keep-alive') return { status, headers: { ...headers, connection: 'keep-alive' }, body: bytes }
+  if (reply === 'gzip')
+    return { status, headers: { ...headers, 'content-encoding': 'gzip' }, body: gzipSync(bytes, { level: 0 }) }
+  if (reply !== 'json') return { status, headers, body: bytes }
+  const json = Buffer.from(JSON.stringify('x'.repeat(replyBytes)))
+  return { status, headers: { ...headers, 'content-type': 'application/json' }, body: json }
+}
+
+async function read(request: IncomingMessage): Promise<Visit['saw']> {
+  const { method, url, httpVersion, socket } = request
+  const [, boundary] = /boundary=(.+)/.exec(request.headers['content-type'] ?? '') ?? []
+  const withoutBoundary = (text: string): string => (boundary === undefined ? text : text.replaceAll(boundary, '-'))
+  const body = digest(Buffer.from(withoutBoundary((await buffer(request)).toString('latin1'))))
+  const headers = withoutBoundary(JSON.stringify(comparable(request.headersDistinct)))
+  return { method, url, httpVersion, headers, body, isEncrypted: 'encrypted' in socket }
+}
+
+function plainListener(service: string): http.RequestListener {
+  const respond = (response: ServerResponse, { status, headers, body }: Reply): void => {
+    response.writeHead(status, headers)
+    if (body instanceof Readable) body.pipe(response)
+    else response.end(body)
+  }
+  return (request, response) =>
+    void route(service, request, response).then(
+      (reply) => reply && respond(response, reply),
+      () => response.writeHead(500).end(),
+    )
+}
+
+function expressListener(service: string): http.RequestListener {
+  return express()
+    .set('env', 'test')
+    .use(async (request, response) => {
+      const reply = await route(service, request, response).catch((error: Error) => {
+        throw Object.assign(error, { stack: error.message }) // the response shows it
+      })
+      if (reply === undefined) return
+      response.status(reply.status).set(reply.headers)
+      if (reply.body instanceof Readable) reply.body.pipe(response)
+      else response.send(reply.body)
+    })
+}
+
+async function fastifyServer(service: string, isSecure: boolean): Promise<http.Server> {
+  const app = Fastify({ https: isSecure ? certificate : null })
+  app.removeAllContentTypeParsers()
+  app.addContentTypeParser('*', (_, __, done) => done(null))
+  app.all('/*', async (request, response) => {
+    const reply = await route(service, request.raw, response.raw)
+    if (reply === undefined) return response.hijack()
+    return response.code(reply.status).headers(reply.headers).send(reply.body)
+  })
+  await app.ready()
+  return app.server
+}
+
+async function serverOf(name: string): Promise<http.Server> {
+  const isSecure = name.endsWith('-tls')
+  if (name.startsWith('fastify')) return fastifyServer(name, isSecure)
+  const listener = name.startsWith('express') ? expressListener(name) : plainListener(name)
+  return isSecure ? https.createServer(certificate, listener) : http.createServer(listener)
+}
+
+for (const [name, resource] of resources) {
+  const server = await serverOf(name)
+  origins.set(name, await listen(cleanup, server, name.endsWith('-tls') ? 'https:' : 'http:'))
+  const participant = defineParticipant({ name, resource, http: server, callers: ['shop'] })
+  cleanup.use(await participant.serve({ onEvent: () => undefined }))
+}
+joinHttp(Object.fromEntries(origins))
+origins.set('undeclared', await listen(cleanup, await serverOf('undeclared')))
+const verdict = cleanup.use(await connect({ owner: 'shop' }))
+
+/** Rule H2, and a route without a complete response. */
+function forbidsCommit({ service, saw, status }: Visit): boolean {
+  if (service === 'undeclared') return false
+  return status === 'destroyed' || status >= (saw.method === 'GET' || saw.method === 'HEAD' ? 500 : 400)
+}
+
+async function observe(one: Case): Promise<{ response: Received | 'failed'; visits: Visit[] }> {
+  current = one
+  visits = []
+  const response = await sendCase(`${origins.get(serviceOf(one))}/first${one.query}`, one).then(
+    (received) => ({ ...received, headers: { list: comparable(received.headers) } }),
+    () => 'failed' as const,
+  )
+  return { response, visits }
+}
+
+/** Checks a case, and returns its kind of outcome. */
+async function check(one: Case): Promise<string> {
+  const about = JSON.stringify({ ...one, headers: Object.keys(one.headers) })
+  const expected = await observe(one)
+  let observing: ReturnType<typeof observe> | undefined
+  const reason = await reasonOf(verdict.transaction(() => (observing = observe(one))))
+  const actual = await observing
+  await inProcess.idle()
+  const declared = actual?.visits.filter(({ service }) => service !== 'undeclared') ?? []
+  expect(
+    declared.filter((visit) => visit.isFromNetwork),
+    about,
+  ).toEqual([])
+  for (const [name, resource] of resources) {
+    const written = reason === undefined ? declared.filter(({ service }) => service === name).length : 0
+    expect(resource.value(`${one.seed}`) ?? 0, about).toBe(written)
+  }
+  const [, tooLarge] = /(request|response) to .* has more than \d+ bytes/.exec(reason?.message ?? '') ?? []
+  const bytes = tooLarge === 'request' ? one.bodyBytes : one.replyBytes
+  if (tooLarge !== undefined) {
+    expect(bytes, about).toBeGreaterThan(maxHttpBytes - 8_000) // the headers count too
+    expect(actual?.response, about).toBe('failed')
+    return `${tooLarge} too large`
+  }
+  const seen = (all: readonly Visit[] = []) => all.map(({ service, saw, status }) => ({ service, saw, status }))
+  expect(seen(actual?.visits), about).toEqual(seen(expected.visits))
+  expect(actual?.response, about).toEqual(expected.response)
+  expect(reason !== undefined, `${reason?.message} ${about}`).toBe(expected.visits.some(forbidsCommit))
+  if (reason === undefined) return expected.visits.length > 1 ? 'committed after a redirect' : 'committed'
+  return expected.response === 'failed' ? 'no response' : 'error status'
+}
+
+test('a generated request has the same result in a transaction as on the network, and commits unless its status is an error (H1, H2)', async () => {
+  const outcomes: Record<string, number> = {}
+  for (let seed = firstSeed; seed < firstSeed + count; seed++) {
+    const outcome = await check(generateCase(seed))
+    outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
+  }
+  if ('HTTP_CASES' in process.env) console.log(outcomes)
+  else expect(Object.keys(outcomes)).toHaveLength(6)
+}, 180_000 + 200 * count)

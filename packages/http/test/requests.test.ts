@@ -1,0 +1,519 @@
+/** The caller's side: which requests take part, which are refused, and which use the network. Real servers count what the network brings them. */
+import { channel } from 'node:diagnostics_channel'
+import { once } from 'node:events'
+import http, { Agent, type RequestListener } from 'node:http'
+import http2 from 'node:http2'
+import https from 'node:https'
+import net from 'node:net'
+import { PassThrough } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { setImmediate } from 'node:timers/promises'
+import { context, createContextKey } from '@opentelemetry/api'
+import { afterCommit, connect, outside } from '@verdict/client'
+import { currentSession, defineParticipant } from '@verdict/participant'
+import { maxHttpBytes } from '@verdict/protocol/internal'
+import { memoryResource, startInProcess } from '@verdict/testing'
+import axios from 'axios'
+import * as undici from 'undici'
+import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { joinAgent, joinDispatcher, joinHttp } from '../src/index.ts'
+import { isFromNetwork, listen, reasonOf, send, trustedCertificate } from './network.ts'
+
+type Work = () => Promise<unknown>
+
+const cleanup = new AsyncDisposableStack()
+afterAll(() => cleanup.disposeAsync())
+const inProcess = cleanup.use(await startInProcess())
+const certificate = trustedCertificate()
+const stockData = memoryResource({})
+
+/** The requests that have arrived by the network, at any server. */
+let arrived = 0
+/** The row that the route of `stock` changes. Each test has its own. */
+let row = 0
+/** Resolves when `/slow` has written. That route never responds. */
+let slow = Promise.withResolvers<void>()
+/** What the operation and the route of `orders` run. */
+let work: Work
+
+const written = async (): Promise<unknown> => inProcess.idle().then(() => stockData.value(`${row}`) ?? 0)
+
+const stockRoutes: RequestListener = (request, response) => {
+  if (isFromNetwork(request)) {
+    arrived += 1
+    response.end('network')
+    return
+  }
+  void currentSession(stockData)
+    .table.add(`${row}`, 1)
+    .then(() => {
+      if (request.url === '/slow') slow.resolve()
+      else response.end(request.url === '/large' ? Buffer.alloc(maxHttpBytes) : 'branch')
+    })
+}
+
+const stockServer = http.createServer(stockRoutes)
+stockServer.on('upgrade', (_, socket) => {
+  arrived += 1
+  socket.destroy()
+})
+const proxyServer = http.createServer(stockRoutes).on('connect', (_, socket) => {
+  socket.write('HTTP/1.1 200 OK\r\n\r\n')
+  stockServer.emit('connection', socket)
+})
+const http2Server = http2.createSecureServer(certificate).on('stream', (stream) => {
+  arrived += 1
+  stream.on('error', () => undefined)
+  if (!stream.closed) stream.respond({ ':status': 200 }, { endStream: true })
+})
+const stock = await listen(cleanup, stockServer)
+const secureStock = await listen(cleanup, https.createServer(certificate, stockRoutes), 'https:')
+const http2Stock = await listen(cleanup, http2Server, 'https:')
+const proxy = await listen(cleanup, proxyServer)
+const gateway = await listen(cleanup, http.createServer(stockRoutes))
+const undeclared = await listen(cleanup, http.createServer(stockRoutes))
+const ordersServer = http.createServer((_, response) => void work().finally(() => response.end()).catch(ignore))
+const ordersUrl = await listen(cleanup, ordersServer)
+const portOf = (origin: string): number => Number(new URL(origin).port)
+
+const stockService = defineParticipant({
+  name: 'stock',
+  resource: stockData,
+  http: stockServer,
+  callers: ['shop', 'orders'],
+})
+const orders = defineParticipant({
+  name: 'orders',
+  resource: memoryResource({}),
+  http: ordersServer,
+  callers: ['shop'],
+  operations: {
+    async run(_: undefined, { table }) {
+      await table.add('runs', 1)
+      await work()
+    },
+  },
+})
+const shop = defineParticipant({ name: 'shop', resource: memoryResource({}), operations: {} })
+for (const one of [stockService, orders, shop]) cleanup.use(await one.serve({ onEvent: ignore }))
+const services = { stock: [stock, secureStock, http2Stock, `${gateway}/stock/`], orders: ordersUrl }
+const verdict = cleanup.use(await connect({ owner: 'shop' }))
+const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(ignore)
+
+beforeEach(() => {
+  joinHttp(services, { strict: false, allow: [] })
+  arrived = 0
+  row += 1
+  slow = Promise.withResolvers()
+})
+
+function ignore(): void {
+  // The outcome of the transaction must not depend on the caller's handling of an error.
+}
+
+/** The places in a transaction where code can run. */
+const places = {
+  'the callback': () => verdict.transaction(() => work()),
+  'tx.local': () => verdict.transaction((tx) => tx.local(shop, () => work())),
+  'an operation': () => verdict.transaction((tx) => tx.on<typeof orders>('orders').run(undefined)),
+  'a route': () => verdict.transaction(() => send(ordersUrl).catch(ignore)),
+}
+type Place = keyof typeof places
+const placeNames = Object.keys(places) as Place[]
+
+/** Runs code in a transaction and ignores its error. Returns the message with which the transaction aborts. */
+async function abortOf(code: Work, place: Place = 'the callback'): Promise<string | undefined> {
+  work = () => (async () => await code())().catch(ignore)
+  return (await reasonOf(places[place]()))?.message
+}
+
+const post = (url: string, init: RequestInit = {}) =>
+  fetch(url, { method: 'POST', ...init }).then((response) => response.text())
+
+const postBy = async (dispatcher: undici.Dispatcher, origin = stock): Promise<string> =>
+  (await dispatcher.request({ origin, path: '/', method: 'POST' })).body.text()
+
+function agent<A extends Agent>(made: A): A {
+  cleanup.defer(() => made.destroy())
+  return made
+}
+
+function dispatcher<D extends undici.Dispatcher>(made: D): D {
+  cleanup.defer(() => made.destroy())
+  return made
+}
+
+/** Each of these creates a client, and returns the function that sends a request with it. */
+type Clients = Readonly<Record<string, () => Work>>
+
+const withAgent = (url: string, made: Agent, headers = {}): Work => {
+  agent(made)
+  return () => send(url, { agent: made, headers })
+}
+
+const withDispatcher = (made: undici.Dispatcher, origin = stock): Work => {
+  dispatcher(made)
+  return () => postBy(made, origin)
+}
+
+function withHttp2(headers: http2.OutgoingHttpHeaders | string[]): Work {
+  let session: http2.ClientHttp2Session | undefined
+  return () => {
+    session ??= http2.connect(http2Stock).on('error', ignore)
+    return once(session.request(headers as http2.OutgoingHttpHeaders).end(), 'response')
+  }
+}
+
+const throughProxy = { proxy: { protocol: 'http', host: '127.0.0.1', port: portOf(proxy) } }
+
+describe('a request that takes part', () => {
+  const joined: Clients = {
+    fetch: () => () => post(stock),
+    'fetch to https:': () => () => post(secureStock),
+    'fetch of undici': () => async () => (await undici.fetch(stock, { method: 'POST' })).text(),
+    'node:https': () => () => send(secureStock),
+    'a path below the declared one': () => () => post(`${gateway}/stock/items`),
+    'another Host header': () => () => send(stock, { headers: { host: 'localhost' } }),
+    'axios with a proxy': () => async () => (await axios.post(stock, {}, throughProxy)).data,
+    joinAgent: () => withAgent(stock, joinAgent(new Agent({ keepAlive: true, maxSockets: 1 }))),
+    'joinAgent for https:': () => withAgent(secureStock, joinAgent(new https.Agent({ keepAlive: true }))),
+    joinDispatcher: () => withDispatcher(joinDispatcher(new undici.Agent({ connections: 1 }))),
+    'joinDispatcher of a Pool': () => withDispatcher(joinDispatcher(new undici.Pool(stock))),
+    'joinDispatcher of a ProxyAgent': () => withDispatcher(joinDispatcher(new undici.ProxyAgent(proxy))),
+  }
+
+  test.each(Object.entries(joined))('runs in the branch, without a warning: %s', async (_, create) => {
+    const request = create()
+    expect(await request()).toBe('network')
+    for (const place of placeNames) {
+      let response: unknown
+      expect(await abortOf(async () => (response = await request()), place)).toBeUndefined()
+      expect(response).toBe('branch')
+    }
+    expect(await request()).toBe('network')
+    expect([arrived, await written()]).toEqual([2, placeNames.length])
+    expect(warnings).not.toHaveBeenCalled()
+  })
+
+  test('is undone if the transaction aborts', async () => {
+    const failing = verdict.transaction(async () => Promise.reject(new Error(await post(stock))))
+    await expect(failing).rejects.toThrow('branch')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test('can have its body written from outside the transaction', async () => {
+    const body = new PassThrough()
+    const started = Promise.withResolvers<http.ClientRequest>()
+    const transaction = verdict.transaction(async () => {
+      const request = http.request(stock, { method: 'POST' }).on('socket', () => started.resolve(request))
+      return text((await once(request, 'response'))[0])
+    })
+    body.end('late').pipe(await started.promise)
+    expect((await transaction).value).toBe('branch')
+    expect(await written()).toBe(1)
+  })
+})
+
+describe('a request to a declared service never uses the network in a transaction (H4)', () => {
+  const keepAlive = { keepAlive: true }
+  const unjoined: Clients = {
+    'a custom agent': () => withAgent(stock, new Agent(keepAlive)),
+    'a custom agent for https:': () => withAgent(secureStock, new https.Agent(keepAlive)),
+    'agent: false': () => () => send(stock, { agent: false }),
+    createConnection: () => () => send(stock, { createConnection: () => net.connect(portOf(stock), '127.0.0.1') }),
+    'a Host header with another name': () => withAgent(stock, new Agent(keepAlive), { host: 'localhost' }),
+    'a Host header without the port': () => withAgent(stock, new Agent(keepAlive), { host: '127.0.0.1' }),
+    'headers in a list': () => withAgent(stock, new Agent(keepAlive), ['Host', '127.0.0.1']),
+    'an agent with a proxy': () => withAgent(stock, new Agent({ proxyEnv: { HTTP_PROXY: proxy } })),
+    'axios with an agent and a proxy': () => () => axios.post(stock, {}, { ...throughProxy, httpAgent: new Agent() }),
+    'a custom dispatcher': () => withDispatcher(new undici.Agent()),
+    'fetch with a custom dispatcher': () => {
+      const init = { method: 'POST', body: 'body', dispatcher: dispatcher(new undici.Agent()) }
+      return async () => (await undici.fetch(stock, init)).text()
+    },
+    'a replaced global dispatcher': () => {
+      const before = undici.getGlobalDispatcher()
+      onTestFinished(() => undici.setGlobalDispatcher(before))
+      undici.setGlobalDispatcher(dispatcher(new undici.Agent()))
+      return () => post(stock)
+    },
+    'a Pool': () => withDispatcher(new undici.Pool(stock)),
+    'a Client': () => withDispatcher(new undici.Client(stock)),
+    'a ProxyAgent': () => withDispatcher(new undici.ProxyAgent(proxy)),
+    'undici with HTTP/2': () => withDispatcher(new undici.Client(http2Stock, { allowH2: true }), http2Stock),
+    'node:http2': () => withHttp2({ ':method': 'DELETE' }),
+    'node:http2 with another authority': () => withHttp2([':method', 'DELETE', ':authority', 'localhost']),
+  }
+
+  test.each(Object.entries(unjoined))('with a new or an open connection: %s', async (_, create) => {
+    const request = create()
+    const refusal = /A request to stock would have used the network/
+    expect(await abortOf(request)).toMatch(refusal)
+    await request()
+    for (const place of placeNames) {
+      expect(await abortOf(request, place)).toMatch(refusal)
+      await request() // it leaves an open connection, and arrives after anything that was sent before
+    }
+    expect([arrived, await written()]).toEqual([1 + placeNames.length, 0])
+  })
+
+  test('a refusal does not disturb the other requests of an HTTP/2 connection', async () => {
+    const client = dispatcher(new undici.Client(http2Stock, { allowH2: true }))
+    let connections = 0
+    client.on('connect', () => (connections += 1))
+    await postBy(client, http2Stock)
+    expect(await abortOf(() => postBy(client, http2Stock))).toMatch('would have used the network')
+    await postBy(client, http2Stock)
+    expect([connections, arrived]).toEqual([1, 2])
+  })
+
+  test('the socket is destroyed if a later version of undici offers no way to fail the request', async () => {
+    const request = { origin: stock, method: 'POST', path: '/' }
+    const socket = new PassThrough().on('error', ignore)
+    expect(await abortOf(async () => channel('undici:request:create').publish({ request }))).toMatch('the network')
+    channel('undici:client:sendHeaders').publish({ request, socket })
+    expect(socket.destroyed).toBe(true)
+  })
+
+  test.each([[`${gateway}/stockings`], [`${gateway}/stock/../other`]].map(([url = '']) => [url.slice(gateway.length)]))(
+    'a path outside the declared one is refused: %s',
+    async (path) => {
+      expect(await abortOf(() => post(gateway + path))).toMatch('has a path that none of the services')
+      expect(await abortOf(() => send(gateway, { path }))).toMatch('has a path that none of the services')
+      expect(arrived).toBe(0)
+    },
+  )
+
+  test('an upgrade is refused (H7)', async () => {
+    const upgrades = [
+      () => send(stock, { method: 'GET', headers: { connection: 'upgrade', upgrade: 'websocket' } }),
+      () => undici.upgrade(stock),
+      () => once(new WebSocket(stock.replace('http', 'ws')), 'close'),
+    ]
+    for (const upgrade of upgrades) expect(await abortOf(upgrade)).toMatch('asks for another protocol')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test.each(placeNames)('a request or response over the limit aborts the transaction (H7): in %s', async (place) => {
+    const body = 'x'.repeat(maxHttpBytes)
+    for (const request of [() => post(stock, { body }), () => send(stock, {}, body)])
+      expect(await abortOf(request, place)).toMatch(`A request to stock has more than ${maxHttpBytes} bytes`)
+    expect(await abortOf(() => post(`${stock}/large`), place)).toMatch('The response to POST /large of stock has more')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test('a body that is longer than its Content-Length aborts the transaction', async () => {
+    const request = () => send(stock, { headers: { 'content-length': 1 } }, 'xPOST / HTTP/1.1\r\n\r\n')
+    expect(await abortOf(request)).toMatch('has more bytes than its headers announce')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test('an operation of a one-shot cannot make a request', async () => {
+    work = () => post(stock).catch(ignore)
+    const reason = await reasonOf(verdict.submit([verdict.call<typeof orders>('orders').run(undefined)]))
+    expect(reason).toMatchObject({ code: 'nested-call', message: expect.stringContaining('called by submit') })
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+})
+
+describe('a request that is given up aborts the transaction, even if a retry succeeds (H3)', () => {
+  const timeouts: Readonly<Record<string, Work>> = {
+    'fetch with a signal': () => {
+      const controller = new AbortController()
+      void slow.promise.then(() => controller.abort())
+      return post(`${stock}/slow`, { signal: controller.signal })
+    },
+    'axios with a timeout': () => axios.post(`${stock}/slow`, {}, { timeout: 20 }),
+    'node:http with a timeout': () => {
+      const request = http.request(`${stock}/slow`, { method: 'POST', timeout: 20 }).end()
+      return once(request, 'timeout').then(() => request.destroy())
+    },
+  }
+
+  test.each(Object.entries(timeouts))('%s', async (_, giveUp) => {
+    for (const place of ['the callback', 'an operation'] as const) {
+      slow = Promise.withResolvers()
+      const retrying = () => giveUp().then(ignore, ignore).then(() => post(stock))
+      expect(await abortOf(retrying, place)).toMatch('was given up before its response')
+    }
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+})
+
+describe('a request that is not awaited', () => {
+  const forgotten: Readonly<Record<string, () => unknown>> = {
+    fetch: () => fetch(`${stock}/slow`, { method: 'POST' }),
+    axios: () => axios.post(`${stock}/slow`),
+    undici: () => undici.request(`${stock}/slow`, { method: 'POST' }),
+    'node:http without a listener for errors': () => http.request(`${stock}/slow`, { method: 'POST' }).end(),
+  }
+
+  /** Runs a test with a listener for what would end the process. Rejections are left to Verdict, which throws them again unless they are its own. */
+  async function expectSurvival(run: () => Promise<void>): Promise<void> {
+    const fatal: unknown[] = []
+    const listeners = process.listeners('unhandledRejection').filter((one) => Object.getOwnPropertySymbols(one).length === 0)
+    for (const listener of listeners) process.off('unhandledRejection', listener)
+    process.setUncaughtExceptionCaptureCallback((error) => fatal.push(error))
+    try {
+      await run()
+      expect([arrived, await written()]).toEqual([0, 0])
+      await setImmediate()
+    } finally {
+      process.setUncaughtExceptionCaptureCallback(null)
+      for (const listener of listeners) process.on('unhandledRejection', listener)
+    }
+    expect(fatal).toEqual([])
+  }
+
+  test.each(Object.entries(forgotten))('aborts the transaction, and the process survives: %s', (_, start) =>
+    expectSurvival(async () => {
+      for (const place of placeNames) {
+        slow = Promise.withResolvers()
+        const forgetting = (): Promise<void> => {
+          void start()
+          return slow.promise
+        }
+        expect(await abortOf(forgetting, place)).toMatch('a request to stock was still running')
+      }
+    }),
+  )
+
+  test.each(Object.entries(forgotten))('is refused if it starts after an abort: %s', (_, start) =>
+    expectSurvival(async () => {
+      for (const place of ['the callback', 'tx.local', 'an operation'] as const) {
+        const aborted = Promise.withResolvers<void>()
+        let started: Promise<unknown> | undefined
+        work = () => {
+          started = aborted.promise.then(() => void start())
+          return Promise.reject(new Error('The work has failed.'))
+        }
+        await expect(places[place]()).rejects.toThrow('The work has failed.')
+        aborted.resolve()
+        await started
+        await setImmediate()
+      }
+    }),
+  )
+
+  test('aborts the transaction if it starts after its operation has returned', async () => {
+    const returned = Promise.withResolvers<void>()
+    let late: Promise<unknown> | undefined
+    work = async () => {
+      late = returned.promise.then(() => send(stock)).catch((error: Error) => error.message)
+    }
+    const transaction = verdict.transaction(async (tx) => {
+      await tx.on<typeof orders>('orders').run(undefined)
+      returned.resolve()
+      await late
+    })
+    expect(await reasonOf(transaction)).toBeDefined()
+    expect(await late).toMatch('It has already returned')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test('aborts the transaction if it starts after the callback has returned, while other calls are running', async () => {
+    const refused = Promise.withResolvers<unknown>()
+    work = () => refused.promise
+    const transaction = verdict.transaction((tx) => {
+      void tx.on<typeof orders>('orders').run(undefined)
+      void setImmediate().then(() => send(stock).then(refused.resolve, refused.resolve))
+    })
+    expect((await reasonOf(transaction))?.message).toMatch('The transaction callback had already ended')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+})
+
+describe('the network is used', () => {
+  const both = async (): Promise<string[]> => [await post(stock), await send(stock, { agent: false })]
+
+  test.each(placeNames)('by outside() and afterCommit in %s', async (place) => {
+    const afterwards = Promise.withResolvers<string[]>()
+    let during: string[] = []
+    const code = async (): Promise<void> => {
+      during = await outside(both)
+      afterCommit(() => afterwards.resolve(both()))
+    }
+    expect(await abortOf(code, place)).toBeUndefined()
+    expect([...during, ...(await afterwards.promise)]).toEqual(Array(4).fill('network'))
+  })
+
+  test('by a deferred call, also in strict mode', async () => {
+    joinHttp({}, { strict: true })
+    work = () => Promise.all([both(), post(undeclared)])
+    await verdict.transaction((tx) => tx.after<typeof orders>('orders').run(undefined))
+    expect([await written(), arrived]).toEqual([0, 3])
+  })
+
+  test('for an undeclared origin, with a warning', async () => {
+    const agents = [undefined, false] as const
+    const requests = async (): Promise<void> => {
+      await post(undeclared)
+      for (const one of agents) await send(undeclared, { agent: one })
+      await send(undeclared, { headers: { host: 'localhost' } })
+    }
+    expect(await abortOf(requests, 'an operation')).toBeUndefined()
+    expect(arrived).toBe(4)
+    expect(warnings).toHaveBeenCalledWith(expect.stringContaining('orders.run sends an HTTP request'), {
+      code: 'VERDICT_REQUEST',
+    })
+  })
+})
+
+describe('strict mode', () => {
+  beforeEach(() => joinHttp({}, { strict: true }))
+
+  test.each(placeNames)('refuses a writing request to an undeclared origin in %s', async (place) => {
+    for (const request of [() => post(undeclared), () => send(undeclared), () => send(undeclared, { agent: false })])
+      expect(await abortOf(request, place)).toMatch(`A POST request to ${undeclared} would commit independently`)
+    await post(undeclared)
+    expect(arrived).toBe(1)
+  })
+
+  test('lets reading requests, outside() and allowed origins pass', async () => {
+    expect(await abortOf(() => Promise.all([post(undeclared, { method: 'GET' }), outside(() => post(undeclared))]))).toBeUndefined()
+    joinHttp({}, { allow: [`${undeclared}/search`] })
+    expect(await abortOf(() => Promise.all([post(undeclared), send(undeclared)]))).toBeUndefined()
+    expect(arrived).toBe(4)
+    expect(await abortOf(() => post(proxy))).toMatch('joinHttp is strict')
+  })
+
+  test("lets the requests of OpenTelemetry's exporters pass", async () => {
+    const exporting = context.active().setValue(createContextKey('OpenTelemetry SDK Context Key SUPPRESS_TRACING'), true)
+    using _active = vi.spyOn(context, 'active').mockReturnValue(exporting)
+    expect(await abortOf(() => send(undeclared, { agent: false }))).toBeUndefined()
+    expect(arrived).toBe(1)
+  })
+})
+
+describe('joinHttp', () => {
+  test('replaces the URLs of a service that is declared again, and keeps the others', async () => {
+    const before = [undici.getGlobalDispatcher(), Reflect.get(http.globalAgent, 'addRequest')]
+    joinHttp({ stock: undeclared })
+    const { value } = await verdict.transaction(async () => [await post(stock), await post(undeclared)])
+    expect(value).toEqual(['network', 'branch'])
+    expect(await abortOf(() => post(undeclared), 'a route')).toBeUndefined()
+    expect([arrived, await written()]).toEqual([1, 2])
+    expect(undici.getGlobalDispatcher()).toBe(before[0])
+    expect(Reflect.get(http.globalAgent, 'addRequest')).toBe(before[1])
+  })
+
+  test('joins a global dispatcher that has been replaced since its last call', async () => {
+    undici.setGlobalDispatcher(dispatcher(new undici.Agent()))
+    joinHttp({})
+    expect((await verdict.transaction(() => post(stock))).value).toBe('branch')
+  })
+
+  test.each<[string, () => unknown]>([
+    ['The URL of stock in joinHttp is undefined', () => joinHttp({ stock: undefined })],
+    ['is not an http: or https: URL', () => joinHttp({ stock: stock.replace('http://', '') })],
+    ['the same URL for other and stock', () => joinHttp({ other: `${stock}/` })],
+    ['expected the URL of each participant', () => joinHttp([stock] as never)],
+    ['expected true or false', () => joinHttp({ stock: undeclared }, { strict: 'yes' as never })],
+    ['An element of allow', () => joinHttp({ stock: undeclared }, { allow: ['search'] })],
+    ['expected an agent', () => joinAgent(undefined as never)],
+    ['expected a dispatcher', () => joinDispatcher(new Agent() as never)],
+  ])('rejects bad arguments, and changes nothing: %s', async (message, call) => {
+    expect(call).toThrow(message)
+    expect((await verdict.transaction(() => post(stock))).value).toBe('branch')
+  })
+})

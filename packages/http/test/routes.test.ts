@@ -1,0 +1,275 @@
+/** The called service's side: what its server is given, and when its response lets the transaction commit. */
+import { AsyncResource } from 'node:async_hooks'
+import http, { type RequestListener } from 'node:http'
+import http2 from 'node:http2'
+import https from 'node:https'
+import type { Socket } from 'node:net'
+import { Readable } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
+import { createGzip, gzipSync } from 'node:zlib'
+import { connect } from '@verdict/client'
+import { currentSession, defineParticipant, type HttpOptions } from '@verdict/participant'
+import { participantName } from '@verdict/protocol'
+import { currentCalls, httpOperation } from '@verdict/protocol/internal'
+import { memoryResource, startInProcess } from '@verdict/testing'
+import express from 'express'
+import Fastify from 'fastify'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { joinHttp } from '../src/index.ts'
+import { listen, reasonOf, send } from './network.ts'
+
+const cleanup = new AsyncDisposableStack()
+afterAll(() => cleanup.disposeAsync())
+const inProcess = cleanup.use(await startInProcess())
+const verdict = cleanup.use(await connect({ owner: 'shop' }))
+/** Nothing is served here. The servers of the tests do not listen. */
+const url = await listen(
+  cleanup,
+  http.createServer(({ socket }) => socket.destroy()),
+)
+
+let name = ''
+let services = 0
+let resource = memoryResource({})
+const write = (): Promise<number> => currentSession(resource).table.add('row', 1)
+const written = (): Promise<unknown> => inProcess.idle().then(() => resource.value('row') ?? 0)
+const writing: RequestListener = (_, response) => void write().then(() => response.end('done'))
+
+/** Serves a new participant at `url` until the test ends. */
+async function serve(option: HttpOptions | HttpOptions['server'] | undefined, callers = ['shop']): Promise<void> {
+  services += 1
+  name = `stock-${services}`
+  resource = memoryResource({})
+  const participant = defineParticipant({ name, resource, callers, operations: {}, ...(option && { http: option }) })
+  const serving = await participant.serve({ onEvent: () => undefined })
+  joinHttp({ [name]: url })
+  onTestFinished(async () => {
+    joinHttp({ [name]: [] })
+    await serving.stop()
+  })
+}
+
+/** Sends a request in a transaction that ignores its result, and returns why the transaction aborts. */
+function refusalOf(method: string, path: string, headers: http.OutgoingHttpHeaders = {}) {
+  return reasonOf(verdict.transaction(() => send(url, { method, path, headers }).catch(() => undefined)))
+}
+
+/** Sends bytes as the input of `(http)`, as no HTTP client would. */
+function refusalOfBytes(bytes: string) {
+  const operation = { name: httpOperation, args: Buffer.from(bytes) as never }
+  return reasonOf(verdict.transaction(() => currentCalls()?.begin(participantName(name), 'a request')(operation)))
+}
+
+describe('the status of a response (H2)', () => {
+  test('forbids the commit from 400 on, and from 500 on for GET and HEAD', async () => {
+    await serve((request, response) => void write().then(() => response.writeHead(Number(request.url?.slice(1))).end()))
+    for (const method of ['GET', 'HEAD']) expect(await refusalOf(method, '/499')).toBeUndefined()
+    expect(await refusalOf('POST', '/399')).toBeUndefined()
+    expect(await refusalOf('POST', '/400')).toMatchObject({ code: 'http-400', status: 400, retryable: false })
+    expect(await refusalOf('GET', '/500')).toMatchObject({ code: 'operation-failed', retryable: false })
+    expect(await refusalOf('PUT', '/503')).toMatchObject({ code: 'operation-failed', retryable: true })
+    expect(await written()).toBe(3)
+  })
+
+  test('is the one that was sent, even if the route sets another afterwards', async () => {
+    const app = express().set('env', 'test')
+    app.post('/', async (_, response) => {
+      await write()
+      response.writeEarlyHints({ link: '</a.css>; rel=preload' })
+      response.status(409).json('sold out') // the `return` is missing
+      response.status(201).end()
+    })
+    await serve(app)
+    expect(await refusalOf('POST', '/')).toMatchObject({ code: 'http-409' })
+    expect(await written()).toBe(0)
+  })
+
+  test('is 417 for an unknown expectation, as on the network', async () => {
+    await serve(writing)
+    expect(await refusalOf('POST', '/', { expect: 'something' })).toMatchObject({ code: 'http-417' })
+  })
+})
+
+describe('the routes option', () => {
+  const routes = ['POST /items', 'PUT /items/:id/count', '* /public/*', 'GET /a.b']
+
+  test('allows the routes that it lists', async () => {
+    await serve({ server: writing, routes })
+    const allowed = ['POST /items', 'POST /items/?a=/..', 'PUT /items/7/count', 'DELETE /public', 'GET /public/a/b']
+    for (const route of allowed) expect(await refusalOf(...split(route)), route).toBeUndefined()
+    expect(await written()).toBe(allowed.length)
+  })
+
+  test('refuses other routes, and paths that a router may read in another way', async () => {
+    await serve({ server: writing, routes })
+    const others = ['PUT /items', 'POST /items/7', 'POST /x/items', 'PUT /items/7/8/count', 'GET /publicity', 'GET /a-b']
+    const tricks = ['/public/../admin', '/public/%2E%2e/admin', '/public/..\\admin', '//public/a', '/admin#/public/a']
+    const ambiguous = [...tricks.map((path) => `GET ${path}`), 'PUT /items/7;/count', 'PUT /items/./count']
+    for (const route of [...others, ...ambiguous])
+      expect(await refusalOf(...split(route)), route).toMatchObject({ code: 'not-allowed' })
+    expect(await written()).toBe(0)
+  })
+
+  test('is not bypassed by a second request in the same input', async () => {
+    await serve({ server: writing, routes })
+    const [first, second] = ['POST /items HTTP/1.1\r\nHost: a\r\n', 'POST /admin HTTP/1.1\r\nHost: a\r\n\r\n']
+    for (const end of ['\r\n', 'Content-Length: 1\r\n\r\nx', 'Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n']) {
+      expect(await refusalOfBytes(first + end)).toBeUndefined()
+      expect(await refusalOfBytes(first + end + second)).toMatchObject({ code: 'invalid-input' })
+    }
+    expect(await refusalOfBytes(`${first}A: b\n\n${second}`)).toMatchObject({ code: 'invalid-input' })
+    const twoLengths = `${first}Content-Length: ${second.length}\r\nContent-Length: 0\r\n\r\n${second}`
+    expect(await refusalOfBytes(twoLengths)).toMatchObject({ code: 'operation-failed' })
+    expect(await written()).toBe(3)
+  })
+
+  function split(route: string): [string, string] {
+    return route.split(' ') as [string, string]
+  }
+})
+
+describe('no proxy is on the way (H6)', () => {
+  test('a route sees no address that it could trust', async () => {
+    const app = express().set('trust proxy', true)
+    await serve(app.post('/', ({ ip, headers }, response) => void response.json([ip, ...Object.keys(headers)])))
+    const forged = ['Forwarded', 'X-Forwarded-For', 'X-Real-IP', 'X-Forwarded-Client-Cert', 'l5d-client-id']
+    const headers = Object.fromEntries([...forged, 'X-Envoy-Internal', 'X-Tenant'].map((one) => [one, '127.0.0.1']))
+    const { value } = await verdict.transaction(() => send(url, { headers }))
+    expect(JSON.parse(value)).toEqual(['192.0.2.1', 'x-tenant', 'host', 'content-length', 'connection'])
+  })
+
+  test('a service that is not among the callers is refused', async () => {
+    await serve(writing, ['orders'])
+    expect(await refusalOf('POST', '/')).toMatchObject({ code: 'not-allowed' })
+  })
+
+  test('a participant without the http option refuses requests', async () => {
+    await serve(undefined)
+    expect((await refusalOf('POST', '/'))?.message).toMatch('Pass its server as the http option')
+  })
+
+  test.each<[string, object]>([
+    ['it needs callers', { http: writing, callers: undefined }],
+    ['the unknown field route', { http: { server: writing, route: ['GET /'] } }],
+    ['expected a list', { http: { server: writing, routes: 'GET /' } }],
+    ['"/items" is not a route', { http: { server: writing, routes: ['/items'] } }],
+    ['"GET /*/a" is not a route', { http: { server: writing, routes: ['GET /*/a'] } }],
+    ['"GET /:id.json" is not a route', { http: { server: writing, routes: ['GET /:id.json'] } }],
+    ['app.server of Fastify', { http: Fastify() }],
+    ['HTTP/2 servers are not supported', { http: http2.createServer() }],
+  ])('defineParticipant rejects a bad http option: %s', (message, options) => {
+    expect(() => defineParticipant({ name: 'bad', resource, callers: [], operations: {}, ...options })).toThrow(message)
+  })
+})
+
+test('a one-shot or a deferred call cannot be a request (H7)', async () => {
+  await serve(writing)
+  const calls = verdict.call(name) as unknown as Record<string, () => never>
+  const reason = await reasonOf(verdict.submit([calls[httpOperation]?.() as never]))
+  expect(reason?.message).toMatch('HTTP requests cannot be made by submit')
+})
+
+describe('the asynchronous context', () => {
+  /** A queue that was started outside of any transaction, and runs its callbacks there. */
+  const enqueue = AsyncResource.bind((callback: () => void) => void setImmediate().then(callback))
+
+  test('a route that responds after a middleware has lost it aborts the transaction', async () => {
+    const app = express()
+    app.post('/lost', (_, __, next) => enqueue(next))
+    app.post('/kept', (_, __, next) => enqueue(AsyncResource.bind(next)))
+    await serve(app.use((_, response) => void response.sendStatus(204)))
+    expect((await refusalOf('POST', '/lost'))?.message).toMatch('responded from outside its transaction')
+    expect(await refusalOf('POST', '/kept')).toBeUndefined()
+  })
+
+  test('is kept by body parsers, files, streams and compression in Express', async () => {
+    const app = express().use(express.json({ limit: '1mb' }), express.urlencoded())
+    app.use((_, __, next) => void write().then(() => next(), next))
+    app.post('/body', (request, response) => void response.json(request.body))
+    app.post('/file', (_, response) => response.sendFile(import.meta.filename, { dotfiles: 'allow' }))
+    app.post('/stream', (_, response) => {
+      Readable.from(['a', 'b']).pipe(createGzip()).pipe(response.set('content-encoding', 'gzip'))
+    })
+    await serve(app)
+    const json = JSON.stringify(['x'.repeat(200_000)])
+    const zipped = { 'content-type': 'application/json', 'content-encoding': 'gzip' }
+    const post = async (path: string, init = {}) => (await fetch(url + path, { method: 'POST', ...init })).text()
+    const { value } = await verdict.transaction(async () => [
+      await post('/body', { body: gzipSync(json), headers: zipped }),
+      await post('/body', { body: new URLSearchParams({ a: '1' }) }),
+      await post('/file'),
+      await post('/stream'),
+    ])
+    expect(value).toEqual([json, '{"a":"1"}', expect.stringContaining('sendFile'), 'ab'])
+    expect(await written()).toBe(4)
+  })
+
+  test('is kept by the hooks of Fastify', async () => {
+    const app = Fastify()
+    const hooks = ['onRequest', 'preParsing', 'preValidation', 'preHandler', 'preSerialization', 'onSend'] as const
+    for (const hook of hooks) app.addHook(hook as 'onRequest', async () => void (await write()))
+    await app.post('/', async ({ body }) => ({ body })).ready()
+    await serve(app.server)
+    const { value } = await verdict.transaction(() => send(url, { headers: { 'content-type': 'text/plain' } }, 'a'))
+    expect([value, await written()]).toEqual(['{"body":"a"}', hooks.length])
+  })
+})
+
+test('a statement after the response is refused, and aborts the transaction (H5)', async () => {
+  const received = Promise.withResolvers<void>()
+  let late: Promise<unknown> | undefined
+  await serve((_, response) => {
+    const { table } = currentSession(resource)
+    void write().then(() => response.end())
+    late = received.promise.then(() => table.add('row', 1)).catch((error: unknown) => error)
+  })
+  const transaction = verdict.transaction(async () => {
+    await send(url)
+    received.resolve()
+    await late
+  })
+  expect(await reasonOf(transaction)).toBeDefined()
+  expect(await late).toMatchObject({ code: 'unawaited-work' })
+  expect(await written()).toBe(0)
+})
+
+test('a Fastify application is refused until it is ready, because it would skip its hooks', async () => {
+  const app = Fastify()
+  app.addHook('onRequest', async (_, reply) => reply.code(401).send())
+  await serve(app.post('/', write).server)
+  expect(await refusalOf('POST', '/')).toMatchObject({ message: expect.stringContaining('not ready'), retryable: true })
+  await app.ready()
+  expect(await refusalOf('POST', '/')).toMatchObject({ code: 'http-401' })
+  expect(await written()).toBe(0)
+})
+
+test('a server of node:https sees an encrypted connection', async () => {
+  await serve(https.createServer(express().use((request, response) => void response.send(request.protocol))))
+  expect((await verdict.transaction(() => send(url))).value).toBe('https')
+})
+
+test('a route can use its buffer again once it is written', async () => {
+  const bytes = Buffer.from('a')
+  await serve((_, response) => void response.write(bytes, () => response.end(bytes.fill('b'))))
+  expect((await verdict.transaction(() => send(url))).value).toBe('ab')
+})
+
+test('every socket is closed, whatever becomes of its request', async () => {
+  const sockets: Socket[] = []
+  const server = http.createServer((request, response) => {
+    if (request.url === '/keep-alive') response.setHeader('connection', 'keep-alive').end()
+    else if (request.url === '/destroyed') response.destroy()
+    else if (request.url !== '/silent') response.writeHead(request.url === '/error' ? 500 : 200).end()
+  })
+  await serve(server.setTimeout(60_000).on('connection', (socket) => sockets.push(socket)))
+  const paths = ['/', '/keep-alive', '/destroyed', '/error', '/silent']
+  for (const path of paths) {
+    const request = () =>
+      new Promise((resolve) => {
+        const sent = http.get(url + path, { timeout: 60_000 }, (response) => response.resume())
+        sent.on('socket', (socket) => sockets.push(socket)).on('close', resolve)
+      })
+    await reasonOf(verdict.transaction(request, path === '/silent' ? { budgetMs: 300 } : {}))
+  }
+  await expect.poll(() => sockets.map(({ closed }) => closed)).toEqual(Array(2 * paths.length).fill(true))
+})
