@@ -23,6 +23,10 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
       run: 'differential -- --seeds 870',
       what: '20,000 generated programs for all libraries and servers, each compared with a plain pool',
     },
+    {
+      run: 'test -- packages/http/test/differential',
+      what: 'with HTTP_CASES=5000, sends that many generated requests over the network and in a transaction',
+    },
   ],
   'Real processes under load': [
     {

@@ -3,6 +3,7 @@ import { modelMutants } from '../protocol/model-mutants.ts'
 import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
+import { httpMutants } from './http-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
@@ -26,6 +27,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   sessions: sessionMutants,
   functions: ownBranchMutants,
   chains: chainMutants,
+  http: httpMutants,
   tables: [...lostTableMutants, ...outboxTableMutants, ...mysqlOutboxMutants],
 }
 

@@ -38,8 +38,7 @@ export function joinAgent<A extends Agent>(agent: A): A {
         realOrigins.set(request, origin)
         return addRequest.call(this, request, options, ...others)
       }
-      markJoined(request)
-      surviveErrors(request)
+      takeOver(request)
       const socket = found instanceof Error ? new MemorySocket({ write: (_, __, done) => done(found) }) : found
       // A new agent applies the request's timeout as usual, and shares its socket with no other request.
       const single = Object.assign(new Agent(), { createConnection: () => socket }) as unknown as AddsRequests
@@ -64,8 +63,9 @@ function originsOnHost(request: ClientRequest): string[] {
   return declarations.services.map(({ origin }) => origin).filter((origin) => new URL(origin).hostname === real)
 }
 
-/** An `error` event without a listener would end the process, although the request works on the network. The transaction reports the error too. */
-function surviveErrors(request: ClientRequest): void {
+/** Marks a request that does not use the network. The transaction reports its errors too, so they must not end the process if it has no listener. */
+function takeOver(request: ClientRequest): void {
+  markJoined(request)
   request.on('error', () => undefined)
 }
 
@@ -83,16 +83,15 @@ function guard(request: ClientRequest): void {
     const remedy = 'It has a custom agent. Wrap that agent in joinAgent(…) from verdict/http.'
     const error = checkNetworkRequest(request.method, urlsOf(request.path, named, ...origins), remedy)
     if (error === undefined) return
-    surviveErrors(request)
+    takeOver(request)
     request.destroy(error)
   }
   const known = realOrigins.get(request)
-  if (known !== undefined) return check(known)
-  const possible = originsOnHost(request)
+  const possible = known === undefined ? originsOnHost(request) : [known]
   // If the `Host` header names another host or is missing, each declared port of the real host is possible.
-  if (possible.some((origin) => new URL(origin).hostname !== URL.parse(named)?.hostname)) return check(...possible)
-  check()
-  if (possible.length === 0) return
+  const isNamed = known === undefined && possible.some((one) => new URL(one).hostname === URL.parse(named)?.hostname)
+  check(...(isNamed ? [] : possible))
+  if (!isNamed) return
   // The header may also name a wrong port. The socket shows the real one before anything is written to it.
   const checkPort = AsyncResource.bind((socket: Socket) => check(originOf(request, socket.remotePort)))
   request.once('socket', (socket) => {

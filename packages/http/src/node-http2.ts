@@ -9,7 +9,8 @@ import { checkNetworkRequest, mayBeInTransaction, urlsOf } from './route-request
 export function guardHttp2Requests(): void {
   // Node does not export the class of sessions. This session has no connection.
   const sample = connect('http://localhost', { createConnection: () => new PassThrough() })
-  const prototype: { request: (this: ClientHttp2Session, ...args: unknown[]) => unknown } = Object.getPrototypeOf(sample)
+  const prototype: { request: (this: ClientHttp2Session, ...args: unknown[]) => unknown } =
+    Object.getPrototypeOf(sample)
   sample.destroy()
   const { request } = prototype
   prototype.request = function (...args) {
@@ -29,7 +30,11 @@ function check(session: ClientHttp2Session, headers: unknown): Error | undefined
   const hosts = [hiddenField(session, 'authority'), header(':authority') ?? header('host')]
   const origins = hosts.flatMap((host) => (host === undefined ? [] : `${hiddenField(session, 'protocol')}//${host}`))
   const remedy = 'It uses HTTP/2, which cannot take part. Use HTTP/1.1 for this service.'
-  return checkNetworkRequest(String(header(':method') ?? 'GET'), urlsOf(String(header(':path') ?? '/'), ...origins), remedy)
+  return checkNetworkRequest(
+    String(header(':method') ?? 'GET'),
+    urlsOf(String(header(':path') ?? '/'), ...origins),
+    remedy,
+  )
 }
 
 /** Reads a field whose key is a symbol. A session has no public member that says where it is connected. */

@@ -40,7 +40,7 @@ export function checkNetworkRequest(method: string, urls: readonly URL[], remedy
     const refusal = urls.some(isDeclared) ? refuseInOtherVersion('joinHttp') : undefined
     return refusal === undefined ? undefined : new Error(refusal)
   }
-  const declared = urls.find(isDeclared)
+  const declared = urls.find(serviceAt) ?? urls.find(isDeclared)
   if (declared !== undefined)
     return calls.fail(
       `A request to ${serviceAt(declared) ?? declared.origin} would have used the network, and committed independently of the transaction. ${remedy}`,

@@ -1,7 +1,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
 import { kindOf } from '@verdict/protocol'
-import { isJoined, sharedValue, whileJoining } from '@verdict/protocol/internal'
+import { isJoined, markJoined, sharedValue, whileJoining } from '@verdict/protocol/internal'
 import { Client, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici'
 import { checkNetworkRequest, mayBeInTransaction, socketFor, urlsOf } from './route-request.ts'
 
@@ -77,6 +77,7 @@ export function guardUndiciRequests(): void {
     const urls = urlsOf(request.path, URL.parse(String(request.origin))?.origin ?? '')
     const error = checkNetworkRequest(request.method, urls, remedy)
     if (error === undefined) return
+    markJoined(request)
     refused.set(request, error)
     const fail = request.onResponseError ?? request.onError
     fail?.call(request, error)

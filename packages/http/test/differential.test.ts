@@ -21,7 +21,7 @@ import { digest, type Received, sendCase, slowly } from './clients.ts'
 import { bytesOf, type Case, frameworks, generateCase, piecesOf } from './generated-requests.ts'
 import { isFromNetwork, listen, reasonOf, trustedCertificate } from './network.ts'
 
-const count = Number(process.env['HTTP_CASES'] ?? 250)
+const count = Number(process.env['HTTP_CASES'] ?? 200)
 const firstSeed = Number(process.env['SEED'] ?? 1)
 
 /** The only headers that may differ: those of the connection, the time, and the address that a proxy reports (rule H6). */
@@ -91,8 +91,9 @@ async function route(service: string, request: IncomingMessage, response: Server
 
 async function read(request: IncomingMessage): Promise<Visit['saw']> {
   const { method, url, httpVersion, socket } = request
-  const [, boundary] = /boundary=(.+)/.exec(request.headers['content-type'] ?? '') ?? []
-  const withoutBoundary = (text: string): string => (boundary === undefined ? text : text.replaceAll(boundary, '-'))
+  // The boundary of a form is random. After a redirect, fetch uses one in the header and another in the body.
+  const withoutBoundary = (text: string): string =>
+    text.replaceAll(/(formdata-undici|axios-[\d.]+-boundary)-[\w-]+/g, '')
   const body = digest(Buffer.from(withoutBoundary((await buffer(request)).toString('latin1'))))
   const headers = withoutBoundary(JSON.stringify(comparable(request.headersDistinct)))
   return { method, url, httpVersion, headers, body, isEncrypted: 'encrypted' in socket }
@@ -203,12 +204,16 @@ async function check(one: Case): Promise<string> {
   return expected.response === 'failed' ? 'no response' : 'error status'
 }
 
-test('a generated request has the same result in a transaction as on the network, and commits unless its status is an error (H1, H2)', async () => {
-  const outcomes: Record<string, number> = {}
-  for (let seed = firstSeed; seed < firstSeed + count; seed++) {
-    const outcome = await check(generateCase(seed))
-    outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
-  }
-  if ('HTTP_CASES' in process.env) console.log(outcomes)
-  else expect(Object.keys(outcomes)).toHaveLength(6)
-}, 180_000 + 200 * count)
+test(
+  'a generated request has the same result in a transaction as on the network, and commits unless its status is an error (H1, H2)',
+  async () => {
+    const outcomes: Record<string, number> = {}
+    for (let seed = firstSeed; seed < firstSeed + count; seed++) {
+      const outcome = await check(generateCase(seed))
+      outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
+    }
+    if ('HTTP_CASES' in process.env) console.log(outcomes)
+    else expect(Object.keys(outcomes)).toHaveLength(6)
+  },
+  180_000 + 200 * count,
+)

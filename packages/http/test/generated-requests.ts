@@ -53,7 +53,9 @@ export function generateCase(seed: number): Case {
   }
   const pick = <T>(list: readonly T[]): T => list[below(list.length)] as T
   const size = (): number =>
-    below(16) === 0 ? maxHttpBytes + pick([-20_000, -below(600), 1]) : pick([0, 1, below(300), below(300), below(90_000)])
+    below(16) === 0
+      ? maxHttpBytes + pick([-20_000, -below(600), 1])
+      : pick([0, 1, below(300), below(300), below(90_000)])
   const client = pick(clients)
   const method = pick(['GET', 'GET', 'HEAD', 'POST', 'POST', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'])
   const body = ['POST', 'PUT', 'PATCH'].includes(method) ? pick(bodies) : 'empty'

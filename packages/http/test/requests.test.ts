@@ -31,8 +31,8 @@ const stockData = memoryResource({})
 let arrived = 0
 /** The row that the route of `stock` changes. Each test has its own. */
 let row = 0
-/** Resolves when `/slow` has written. That route never responds. */
-let slow = Promise.withResolvers<void>()
+/** Resolves when `/slow` has written. That route responds when the test calls the function. */
+let slow = Promise.withResolvers<() => void>()
 /** What the operation and the route of `orders` run. */
 let work: Work
 
@@ -47,7 +47,7 @@ const stockRoutes: RequestListener = (request, response) => {
   void currentSession(stockData)
     .table.add(`${row}`, 1)
     .then(() => {
-      if (request.url === '/slow') slow.resolve()
+      if (request.url === '/slow') slow.resolve(() => response.end())
       else response.end(request.url === '/large' ? Buffer.alloc(maxHttpBytes) : 'branch')
     })
 }
@@ -72,7 +72,12 @@ const http2Stock = await listen(cleanup, http2Server, 'https:')
 const proxy = await listen(cleanup, proxyServer)
 const gateway = await listen(cleanup, http.createServer(stockRoutes))
 const undeclared = await listen(cleanup, http.createServer(stockRoutes))
-const ordersServer = http.createServer((_, response) => void work().finally(() => response.end()).catch(ignore))
+const ordersServer = http.createServer(
+  (_, response) =>
+    void work()
+      .finally(() => response.end())
+      .catch(ignore),
+)
 const ordersUrl = await listen(cleanup, ordersServer)
 const portOf = (origin: string): number => Number(new URL(origin).port)
 
@@ -245,6 +250,11 @@ describe('a request to a declared service never uses the network in a transactio
     'node:http2 with another authority': () => withHttp2([':method', 'DELETE', ':authority', 'localhost']),
   }
 
+  test('a refused request causes no warning', async () => {
+    expect(await abortOf(withDispatcher(new undici.Agent()))).toMatch('would have used the network')
+    expect(warnings).not.toHaveBeenCalled()
+  })
+
   test.each(Object.entries(unjoined))('with a new or an open connection: %s', async (_, create) => {
     const request = create()
     const refusal = /A request to stock would have used the network/
@@ -275,14 +285,11 @@ describe('a request to a declared service never uses the network in a transactio
     expect(socket.destroyed).toBe(true)
   })
 
-  test.each([[`${gateway}/stockings`], [`${gateway}/stock/../other`]].map(([url = '']) => [url.slice(gateway.length)]))(
-    'a path outside the declared one is refused: %s',
-    async (path) => {
-      expect(await abortOf(() => post(gateway + path))).toMatch('has a path that none of the services')
-      expect(await abortOf(() => send(gateway, { path }))).toMatch('has a path that none of the services')
-      expect(arrived).toBe(0)
-    },
-  )
+  test.each(['/stockings', '/stock/../other'])('a path outside the declared one is refused: %s', async (path) => {
+    expect(await abortOf(() => post(gateway + path))).toMatch('has a path that none of the services')
+    expect(await abortOf(() => send(gateway, { path }))).toMatch('has a path that none of the services')
+    expect(arrived).toBe(0)
+  })
 
   test('an upgrade is refused (H7)', async () => {
     const upgrades = [
@@ -333,7 +340,11 @@ describe('a request that is given up aborts the transaction, even if a retry suc
   test.each(Object.entries(timeouts))('%s', async (_, giveUp) => {
     for (const place of ['the callback', 'an operation'] as const) {
       slow = Promise.withResolvers()
-      const retrying = () => giveUp().then(ignore, ignore).then(() => post(stock))
+      const retrying = async (): Promise<void> => {
+        await giveUp().catch(ignore)
+        void slow.promise.then((respond) => respond())
+        await post(stock)
+      }
       expect(await abortOf(retrying, place)).toMatch('was given up before its response')
     }
     expect([arrived, await written()]).toEqual([0, 0])
@@ -351,7 +362,9 @@ describe('a request that is not awaited', () => {
   /** Runs a test with a listener for what would end the process. Rejections are left to Verdict, which throws them again unless they are its own. */
   async function expectSurvival(run: () => Promise<void>): Promise<void> {
     const fatal: unknown[] = []
-    const listeners = process.listeners('unhandledRejection').filter((one) => Object.getOwnPropertySymbols(one).length === 0)
+    const listeners = process
+      .listeners('unhandledRejection')
+      .filter((one) => Object.getOwnPropertySymbols(one).length === 0)
     for (const listener of listeners) process.off('unhandledRejection', listener)
     process.setUncaughtExceptionCaptureCallback((error) => fatal.push(error))
     try {
@@ -369,11 +382,12 @@ describe('a request that is not awaited', () => {
     expectSurvival(async () => {
       for (const place of placeNames) {
         slow = Promise.withResolvers()
-        const forgetting = (): Promise<void> => {
+        const forgetting = (): Promise<unknown> => {
           void start()
           return slow.promise
         }
         expect(await abortOf(forgetting, place)).toMatch('a request to stock was still running')
+        await slow.promise.then((respond) => respond())
       }
     }),
   )
@@ -470,7 +484,9 @@ describe('strict mode', () => {
   })
 
   test('lets reading requests, outside() and allowed origins pass', async () => {
-    expect(await abortOf(() => Promise.all([post(undeclared, { method: 'GET' }), outside(() => post(undeclared))]))).toBeUndefined()
+    expect(
+      await abortOf(() => Promise.all([post(undeclared, { method: 'GET' }), outside(() => post(undeclared))])),
+    ).toBeUndefined()
     joinHttp({}, { allow: [`${undeclared}/search`] })
     expect(await abortOf(() => Promise.all([post(undeclared), send(undeclared)]))).toBeUndefined()
     expect(arrived).toBe(4)
@@ -478,7 +494,9 @@ describe('strict mode', () => {
   })
 
   test("lets the requests of OpenTelemetry's exporters pass", async () => {
-    const exporting = context.active().setValue(createContextKey('OpenTelemetry SDK Context Key SUPPRESS_TRACING'), true)
+    const exporting = context
+      .active()
+      .setValue(createContextKey('OpenTelemetry SDK Context Key SUPPRESS_TRACING'), true)
     using _active = vi.spyOn(context, 'active').mockReturnValue(exporting)
     expect(await abortOf(() => send(undeclared, { agent: false }))).toBeUndefined()
     expect(arrived).toBe(1)

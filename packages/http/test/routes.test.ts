@@ -102,7 +102,14 @@ describe('the routes option', () => {
 
   test('refuses other routes, and paths that a router may read in another way', async () => {
     await serve({ server: writing, routes })
-    const others = ['PUT /items', 'POST /items/7', 'POST /x/items', 'PUT /items/7/8/count', 'GET /publicity', 'GET /a-b']
+    const others = [
+      'PUT /items',
+      'POST /items/7',
+      'POST /x/items',
+      'PUT /items/7/8/count',
+      'GET /publicity',
+      'GET /a-b',
+    ]
     const tricks = ['/public/../admin', '/public/%2E%2e/admin', '/public/..\\admin', '//public/a', '/admin#/public/a']
     const ambiguous = [...tricks.map((path) => `GET ${path}`), 'PUT /items/7;/count', 'PUT /items/./count']
     for (const route of [...others, ...ambiguous])
@@ -162,7 +169,7 @@ describe('no proxy is on the way (H6)', () => {
   })
 })
 
-test('a one-shot or a deferred call cannot be a request (H7)', async () => {
+test('a one-shot cannot be a request (H7)', async () => {
   await serve(writing)
   const calls = verdict.call(name) as unknown as Record<string, () => never>
   const reason = await reasonOf(verdict.submit([calls[httpOperation]?.() as never]))

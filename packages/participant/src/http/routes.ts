@@ -47,12 +47,14 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
   const bad = (why: string): ParticipantError =>
     new ParticipantError('bad-definition', `The http option of ${participant} cannot be used: ${why}`)
   // A Fastify application is a plain object with a `server`, too.
-  const isLong = Object.getPrototypeOf(option ?? 0) === Object.prototype && 'server' in Object(option) && !('inject' in Object(option))
+  const isLong =
+    Object.getPrototypeOf(option ?? 0) === Object.prototype &&
+    'server' in Object(option) &&
+    !('inject' in Object(option))
   const { server, routes, ...others }: Record<string, unknown> = isLong ? Object(option) : { server: option }
   // A warning would not be enough, because a misspelled `routes` allows every route.
   const [unknown] = Object.keys(others)
-  if (unknown !== undefined)
-    throw bad(`it has the unknown field ${unknown}. Expected server and routes.`)
+  if (unknown !== undefined) throw bad(`it has the unknown field ${unknown}. Expected server and routes.`)
   if (!(server instanceof Server || server instanceof SecureServer || typeof server === 'function'))
     throw bad(
       `it is ${kindOf(server)}. Expected a server of node:http or node:https, an Express application, or app.server of Fastify. HTTP/2 servers are not supported.`,

@@ -11,7 +11,7 @@ const state = sharedValue('HTTP requests', () => ({ isSubscribed: false, isJoini
 /** Whether this process has called `joinHttp`. */
 export const joinedHttp: { isActive: boolean } = sharedValue('joined HTTP', () => ({ isActive: false }))
 
-/** Marks a request of `node:http` as one that takes part in a transaction. */
+/** Marks a request as one that takes part in a transaction or is refused by it, and so does not use the network. */
 export function markJoined(request: object): void {
   state.joined.add(request)
 }
@@ -43,7 +43,13 @@ export function warnOfHttpRequests(): void {
 
 function warnOfRequest(message: unknown): void {
   const what = runningCode()
-  if (what === undefined || isJoined(Object(message).request)) return
+  const { request } = Object(message)
+  if (what === undefined || isJoined(request)) return
+  // A later subscriber may still refuse the request.
+  void Promise.resolve().then(() => isJoined(request) || warn(what))
+}
+
+function warn(what: string): void {
   warnOnce(
     `${what} sends an HTTP request while it runs. The request is not undone if the transaction aborts, and is sent again if the transaction is retried. Send it after the commit instead, in an operation that you call with tx.after. If it goes to one of your services, declare that service with joinHttp.`,
     { code: 'VERDICT_REQUEST', about: what },
