@@ -1,5 +1,5 @@
 // Serves Express and Fastify in transactions, calls them with each client, and prints what happened. `http.test.ts` runs it in a user's project.
-const { once } = require('node:events')
+const events = require('node:events')
 const { readFileSync } = require('node:fs')
 const http = require('node:http')
 const http2 = require('node:http2')
@@ -9,7 +9,7 @@ const [cert, key, order] = process.argv.slice(2)
 let arrived = 0
 
 async function listen(server, protocol = 'http:') {
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await events.once(server.listen(0, '127.0.0.1'), 'listening')
   return `${protocol}//127.0.0.1:${server.address().port}`
 }
 
@@ -58,7 +58,7 @@ async function main() {
   const init = { method: 'POST', body: '{"word":"done"}', headers: { 'content-type': 'application/json' } }
   const byUndici = (dispatcher) => async (url) => (await undici.request(url, { ...init, dispatcher })).body.text()
   const byNode = (agent) => async (url) =>
-    text((await once(http.request(url, { ...init, agent }).end(init.body), 'response'))[0])
+    text((await events.once(http.request(url, { ...init, agent }).end(init.body), 'response'))[0])
   const joined = {
     fetch: async (url) => (await fetch(url, init)).text(),
     'undici.fetch': async (url) => (await undici.fetch(url, init)).text(),
@@ -82,7 +82,7 @@ async function main() {
     agent: byNode(new http.Agent({ keepAlive: true })),
     dispatcher: byUndici(new undici.Agent()),
     'undici with HTTP/2': () => byUndici(withHttp2)(secureUrl),
-    'node:http2': () => once(session.request({ ':method': 'DELETE' }).end(), 'response'),
+    'node:http2': () => events.once(session.request({ ':method': 'DELETE' }).end(), 'response'),
   }
   const refused = {}
   for (const [client, send] of Object.entries(unjoined)) {
@@ -98,4 +98,4 @@ async function main() {
   return { early, takesPart, refused, written, arrived }
 }
 
-main().then((result) => process.stdout.write(JSON.stringify(result), () => process.exit()))
+void main().then((result) => process.stdout.write(JSON.stringify(result), () => process.exit()))

@@ -59,8 +59,8 @@ interface AnnouncedRequest {
   readonly method: string
   readonly path: string
   /** Fails the request, so that it is never written. Before undici 8, `onError` does that. */
-  onResponseError?(error: Error): void
-  onError?(error: Error): void
+  readonly onResponseError?: (error: Error) => void
+  readonly onError?: (error: Error) => void
 }
 
 /**
