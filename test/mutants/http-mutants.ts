@@ -125,7 +125,7 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: requests('a path outside the declared one is refused: /stockings'),
   },
   {
-    fault: 'H4: the error of a request that nobody awaits ends the process',
+    fault: 'H4: the error of a request that is not awaited ends the process',
     package: 'http',
     code: "  request.on('error', () => undefined)\n",
     replacement: '',
