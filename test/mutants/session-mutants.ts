@@ -5,6 +5,11 @@ function shared(server: 'PostgreSQL' | 'MariaDB', name: string): readonly Catche
   return [{ kind: 'test', file: 'test/processes/libraries/shared-session.test.ts', name: `on ${server} > ${name}` }]
 }
 
+/** A test of routes in a real database. */
+function routes(name: string): readonly Catcher[] {
+  return [{ kind: 'test', file: 'test/processes/libraries/routes.test.ts', name: `on postgres > ${name}` }]
+}
+
 /** The rules that make the one connection of a branch behave like a pool. */
 export const sessionMutants: readonly Mutant[] = [
   {
@@ -127,5 +132,101 @@ export const sessionMutants: readonly Mutant[] = [
     code: 'while (this.#renewing) await this.#renewing',
     replacement: '',
     caughtBy: shared('MariaDB', 'with mysql2 > a write that is sent together with the lock is not lost'),
+  },
+  {
+    fault: "a route waits for the owner's transaction, which is waiting for the route",
+    package: 'sql',
+    code: 'checkout.requestedBy.add(holder)',
+    replacement: 'void holder',
+    caughtBy: routes(
+      "with pg > a route that the owner reaches inside its library's transaction sees its writes, without waiting for it",
+    ),
+  },
+  {
+    fault: 'a route enters a transaction of the owner that has not called it',
+    package: 'protocol',
+    code: ' && savepoint.calls.some(([isInside]) => isInside() !== false)',
+    replacement: '',
+    caughtBy: routes('with pg in strict mode > a route waits for a transaction of the owner that does not wait for it'),
+  },
+  {
+    fault: "a route's transaction that has made a request lets its parallel transactions in",
+    package: 'protocol',
+    code: 'callbacks !== this && ',
+    replacement: '',
+    caughtBy: routes(
+      'with pg in strict mode > the parallel transactions of a route take turns, although one has made a request',
+    ),
+  },
+  {
+    fault: 'a direct call enters a parallel transaction of the owner',
+    package: 'protocol',
+    code: 'isInChain && callbacks',
+    replacement: 'callbacks',
+    caughtBy: routes(
+      "with pg in strict mode > a direct call in the owner's branch waits for a transaction of the owner that has called another service",
+    ),
+  },
+  {
+    fault: 'a call commits although its savepoint was rolled back',
+    package: 'protocol',
+    code: 'for (const [, onRollback] of calls) onRollback?.()',
+    replacement: '',
+    caughtBy: routes(
+      'with pg > a call in a savepoint commits if that is released, and aborts the transaction if it is rolled back',
+    ),
+  },
+  {
+    fault: 'a lock conflict in a route is lost behind the status 409',
+    package: 'participant',
+    code: 'const found = conflict ?? (',
+    replacement: 'const found = (',
+    caughtBy: routes(
+      'with pg > a lock timeout in a route keeps its reason and holder, and is retried two services deep',
+    ),
+  },
+  {
+    fault: 'the status 500 hides that a route has used another database',
+    package: 'participant',
+    code: 'this.noteError(new NoSessionError(message))',
+    replacement: '',
+    caughtBy: routes(
+      'with pg in strict mode > a route that uses the database of another participant fails with that cause',
+    ),
+  },
+  {
+    fault: 'a request reaches a NestJS application that is still starting',
+    package: 'nestjs',
+    code: 'listening().then(run)',
+    replacement: 'run()',
+    caughtBy: [test('nestjs/routes', 'on Fastify > a request that arrives before app.listen waits for it')],
+  },
+  {
+    fault: 'VerdictModule ignores callers for a participant from defineParticipant',
+    package: 'nestjs',
+    code: 'if (misplaced === undefined) return result',
+    replacement: 'if (true) return result',
+    caughtBy: [test('nestjs/routes', 'the application does not start with options that would have no effect')],
+  },
+  {
+    fault: 'exception filters do not get the error of a request that may succeed later',
+    package: 'nestjs',
+    code: " || reason.operation === '(http)'",
+    replacement: '',
+    caughtBy: [
+      test(
+        'nestjs/routes',
+        "HttpService > exception filters get the caller's own error after an error response in transaction",
+      ),
+    ],
+  },
+  {
+    fault: 'a lock conflict in a GET route is lost behind the status 409',
+    package: 'participant',
+    code: 'if (status >= 400) throw new ErrorResponse(what, status, response)',
+    replacement: '',
+    caughtBy: routes(
+      'with pg in strict mode > a lock conflict that a GET route turns into 409 keeps its reason, and one that it handles does not abort',
+    ),
   },
 ]

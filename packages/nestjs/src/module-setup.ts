@@ -1,3 +1,4 @@
+import type { Server } from 'node:http'
 import type { InjectionToken, ModuleMetadata, Provider } from '@nestjs/common'
 import { defineParticipant, type Resource } from '@verdict/participant'
 import type {
@@ -83,29 +84,51 @@ export async function createOptions(setup: ModuleSetup, injected: readonly unkno
       'VerdictModule was given a participant both in its options and by a factory. Remove one of them.',
     )
   }
-  if (options.migrate !== undefined && options.participant === undefined && setup.participant === undefined) {
+  if (options.participant !== undefined || setup.participant !== undefined) return options
+  if (options.migrate !== undefined) {
     throw new TypeError(
       'VerdictModule was given migrate but no participant, so the migration would never run. Add a participant, or run the migration elsewhere.',
     )
   }
+  const unused = accessOptionIn(options)
+  if (unused !== undefined)
+    throw new TypeError(`VerdictModule was given ${unused} but no participant. Add one, such as postgres(source).`)
   return options
 }
 
 /**
  * Runs the participant's factory, if there is one. A database becomes a participant with the name of the owner.
- * @throws TypeError if the result is neither a participant nor a database
+ * @param server the application's HTTP server, for the option `http`
+ * @throws TypeError if the result is neither a participant nor a database, or does not fit the options
  */
 export async function createParticipant(
   setup: ModuleSetup,
   options: VerdictModuleOptions,
   injected: readonly unknown[],
+  server?: Server,
 ): Promise<Servable> {
   const result = setup.participant === undefined ? options.participant : await setup.participant.useFactory(...injected)
-  if (isResource(result)) return defineParticipant({ name: options.owner, resource: result })
-  if (isServable(result)) return result
+  if (isResource(result)) {
+    const { owner: name, callers, around, http } = options
+    const access = { ...(callers !== undefined && { callers }), ...(around !== undefined && { around }) }
+    const routes = server && http && { http: http === true ? server : { ...http, server } }
+    return defineParticipant({ name, resource: result, ...access, ...routes })
+  }
+  if (!isServable(result)) {
+    throw new TypeError(
+      'VerdictModule got no participant: expected the result of defineParticipant, or a database such as postgres(source). If useFactory returns options, move owner into them.',
+    )
+  }
+  const misplaced = accessOptionIn(options)
+  if (misplaced === undefined) return result
   throw new TypeError(
-    'VerdictModule got no participant: expected the result of defineParticipant, or a database such as postgres(source). If useFactory returns options, move owner into them.',
+    `VerdictModule was given ${misplaced}, but its participant comes from defineParticipant. Pass callers, around and http to defineParticipant instead. For http, inject HttpAdapterHost into the participant's factory, and pass host.httpAdapter.getHttpServer().`,
   )
+}
+
+/** Returns the name of an option that applies only to a participant that the module defines itself. */
+function accessOptionIn(options: VerdictModuleOptions): string | undefined {
+  return (['http', 'callers', 'around'] as const).find((name) => options[name])
 }
 
 function isResource(result: unknown): result is Resource<object> {

@@ -1,6 +1,14 @@
 import type { InjectionToken, ModuleMetadata, OptionalFactoryDependency, Type } from '@nestjs/common'
 import type { ConnectOptions } from '@verdict/client'
-import type { Observer, Resource, ServeOptions } from '@verdict/participant'
+import type {
+  AroundCall,
+  CallContext,
+  HttpOptions,
+  Observer,
+  OperationContext,
+  Resource,
+  ServeOptions,
+} from '@verdict/participant'
 import type { Servable } from './startup.ts'
 
 /** An element of `inject`. */
@@ -26,6 +34,28 @@ export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'w
    * @default the application only begins transactions
    */
   readonly participant?: ParticipantOrDatabase
+  /**
+   * Lets the application's routes take part in the transactions of its `callers`. To limit the routes, pass `{ routes: ['POST /items/:sku'] }`. Like
+   * `callers` and `around`, it requires a participant that is a database. If you use `defineParticipant`, pass these options there:
+   * docs/guides/nestjs.md#routes-and-operations-in-one-service.
+   * @default false
+   * @since 0.4
+   */
+  readonly http?: boolean | Omit<HttpOptions, 'server'>
+  /**
+   * The services that may call this application in a transaction, such as `['orders']`. In a chain of calls, list both the direct caller and the owner of
+   * the transaction. `http` requires this option.
+   * @default any client may call, but no other participant
+   * @since 0.4
+   */
+  readonly callers?: readonly string[]
+  /**
+   * Runs around every request of a transaction, before the application's middleware. It gets the caller and the metadata, as `around` of
+   * `defineParticipant` does.
+   * @default none
+   * @since 0.4
+   */
+  readonly around?: (call: AroundCall<OperationContext & CallContext>, run: () => Promise<unknown>) => unknown
   /**
    * Runs migrations before the participant accepts its first call, normally in `onApplicationBootstrap`. Meanwhile
    * Verdict resolves the prepared branches of a crashed process, which releases their locks. The application fails to

@@ -1,8 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { type InjectionToken, Scope } from '@nestjs/common'
 import { ContextIdFactory, type ModuleRef } from '@nestjs/core'
-import type { Resource } from '@verdict/participant'
-import { type OperationCall, wrapOperations } from '@verdict/participant/internal'
+import type { OperationCall } from '@verdict/participant/internal'
 import { OperationRequest } from './operation-request.ts'
 
 const anyModule = { strict: false }
@@ -39,11 +38,11 @@ export class InjectedProviders {
     return injected
   }
 
-  /** Gives each call of an operation on the resource its own instances of the request-scoped providers. */
-  scopeOperations(resource: Resource<object>): void {
+  /** Returns a function that runs a call of an operation with its own instances of the request-scoped providers. */
+  operationScope(): (call: OperationCall, run: () => unknown) => unknown {
     const scoped = this.#inScope(Scope.REQUEST)
-    if (scoped.length === 0) return
-    wrapOperations(resource, async (call, run) => this.#ofCall.run(await this.#instantiate(scoped, call), run))
+    if (scoped.length === 0) return (_, run) => run()
+    return async (call, run) => this.#ofCall.run(await this.#instantiate(scoped, call), run)
   }
 
   #inScope(scope: Scope): readonly InjectionToken[] {

@@ -42,13 +42,15 @@ export class TransactionErrors implements nest.NestInterceptor {
 }
 
 /**
- * Returns what the service's own code threw in the transaction, unless a retry may succeed, as after a deadlock. Otherwise returns the built-in
- * exception for the status of the error, with its `answer` as the body.
+ * Returns what the service's own code threw in the transaction, unless a retry may succeed, as after a deadlock. After a failed HTTP request
+ * it always does, because the code has seen the failure as it would without a transaction. Otherwise returns the built-in exception for the status of
+ * the error, with its `answer` as the body.
  */
 function exceptionOf(error: unknown): unknown {
   if (isTransactionAborted(error)) {
-    const { cause, retryable } = error
-    if (cause instanceof nest.HttpException || (cause !== undefined && !retryable)) return cause
+    const { cause, retryable, reason } = error
+    const isOwn = cause !== undefined && (!retryable || reason.operation === '(http)')
+    if (cause instanceof nest.HttpException || isOwn) return cause
   } else if (!isInDoubt(error)) return error
   const status = (isTransactionAborted(error) ? statusOfFailure(error) : undefined) ?? error.status
   if (status >= 500) logger.error(error.message, error.stack) // Nest logs no HttpException

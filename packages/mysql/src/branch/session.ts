@@ -140,7 +140,7 @@ export class BranchSession implements Sql, ClientSession {
     this.#lockMonitor = lockMonitor
     this.#restart = restart
     this.#work = new SessionWork(id)
-    this.#shared = new SharedSession(sharing, (client) => this.#savepoints.isInTransaction(client))
+    this.#shared = new SharedSession(sharing, (client) => this.#savepoints.find(client))
     this.#savepoints = new Savepoints(this.#shared)
     this.#inner = new Subtransactions(connection.isolation, this.#shared, this.#savepoints)
     this.#lastInsertIds = new LastInsertIds((client) => this.#shared.isReleased(client))

@@ -37,6 +37,11 @@ export function failureReason(error: unknown, failing: Failing): Reason {
 /** Lock conflicts, which the caller can retry. */
 const conflicts: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.deadlock, reasonCodes.notSerializable]
 
+/** Whether one of these errors is a lock conflict. */
+export function hasConflict(errors: readonly unknown[], failing: Failing): boolean {
+  return errors.some((error) => conflicts.includes(failureReason(error, failing).code))
+}
+
 /**
  * Finds the reason behind an error response, because a route shows its errors only as a status. A lock conflict counts whatever the status is, and other
  * errors only if the route has failed.
@@ -47,7 +52,10 @@ export function reasonBehind(response: Reason, errors: readonly unknown[], faili
   const conflict = reasons.find(({ code }) => conflicts.includes(code))
   const hasFailed = response.code === reasonCodes.operationFailed
   const found = conflict ?? (hasFailed ? reasons.find(({ code }) => code !== reasonCodes.operationFailed) : undefined)
-  return found === undefined ? response : bounded({ ...found, message: `${response.message} ${found.message}` })
+  // Any other error is a misuse of the branch, whose message names the remedy.
+  const shown = found ?? (hasFailed ? reasons[0] : undefined)
+  if (shown === undefined) return response
+  return bounded({ ...(found ?? response), message: `${response.message} ${shown.message}` })
 }
 
 /** Returns the reason that the resource knows for an error, such as a lock time-out. Undefined if it is none of its errors. */

@@ -127,7 +127,7 @@ export class BranchSession implements Sql, ClientSession {
     id: TransactionId | undefined,
   ) {
     this.#connection = connection
-    this.#shared = new SharedSession(sharing, (client) => this.#savepoints.isInTransaction(client))
+    this.#shared = new SharedSession(sharing, (client) => this.#savepoints.find(client))
     this.#checks = new SharingChecks(this.#shared)
     this.#lockMonitor = lockMonitor
     this.#tag = tag

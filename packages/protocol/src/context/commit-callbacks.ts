@@ -13,6 +13,8 @@ export interface CallbackSavepoint {
   /** Drops the callbacks that the code of the savepoint has registered. The savepoint stays open. */
   rollBack(): RollbackDoubts
   release(): void
+  /** Whether the code of the savepoint may be waiting for this operation, which runs in the same branch because a call has come back to the owner. */
+  mayAwait(operation: { readonly callbacks: CommitCallbacks | undefined; readonly isInChain: boolean }): boolean
 }
 
 interface Callback {
@@ -88,6 +90,8 @@ export class CommitCallbacks {
         return { hasCall, hasForeignCallback }
       },
       release: () => void this.#savepoints.delete(savepoint),
+      mayAwait: ({ callbacks, isInChain }) =>
+        isInChain && callbacks !== this && savepoint.calls.some(([isInside]) => isInside() !== false),
     }
   }
 
