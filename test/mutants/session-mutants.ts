@@ -199,7 +199,7 @@ export const sessionMutants: readonly Mutant[] = [
     package: 'nestjs',
     code: 'listening().then(run)',
     replacement: 'run()',
-    caughtBy: [test('nestjs/routes', 'on Fastify > a request that arrives before app.listen waits for it')],
+    caughtBy: [test('nestjs/routes', 'on Express > a request that arrives before app.listen waits for it')],
   },
   {
     fault: 'VerdictModule ignores callers for a participant from defineParticipant',

@@ -4,6 +4,7 @@ import { mkdtempDisposableSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { connect, outside, type Transaction, type TransactionAborted, type Verdict } from '@verdict/client'
 import { joinHttp } from '@verdict/http'
 import { lmdb } from '@verdict/lmdb'
@@ -164,8 +165,10 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
   const cell = async (session = pool): Promise<unknown> =>
     library.rowsOf(await session.query('select v from cell where id = 0'))[0]?.['v']
 
-  /** Leaves the session of the branch idle for a round trip, in which a statement that does not wait for its turn is sent. */
-  const idle = (): Promise<unknown> => outside(() => database.execute('select 1'))
+  /** Leaves the session of the branch idle for some round trips, in which a statement that does not wait for its turn is sent. */
+  async function idle(): Promise<void> {
+    for (let trip = 0; trip < 5; trip += 1) await outside(() => database.execute('select 1')).then(() => setImmediate())
+  }
 
   /** Runs work in a transaction of the library, which then throws. */
   const failing = (work: () => unknown, error = new Error('undone')): Promise<unknown> =>
