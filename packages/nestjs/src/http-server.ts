@@ -1,10 +1,12 @@
 import type { Server } from 'node:http'
-import { setTimeout as delay } from 'node:timers/promises'
+import { scheduler } from 'node:timers/promises'
 import { HttpAdapterHost, type ModuleRef } from '@nestjs/core'
 import { Refusal } from '@verdict/participant'
 
 /** Between the start of the participant and `app.listen`, only the remaining `onApplicationBootstrap` hooks run. */
 const maxListenWaitMs = 2_000
+
+const unreferenced: object = { ref: false }
 
 /** Returns the application's server. An application context or a microservice has none. */
 export function serverOf(moduleRef: ModuleRef): Server | undefined {
@@ -23,7 +25,7 @@ export function whenListening(server: Server | undefined): () => Promise<void> {
     listening.resolve()
   })
   return async () => {
-    if (!hasListened) await Promise.race([listening.promise, delay(maxListenWaitMs, undefined, { ref: false })])
+    if (!hasListened) await Promise.race([listening.promise, scheduler.wait(maxListenWaitMs, unreferenced)])
     if (hasListened) return
     const message = 'The NestJS application is still starting. Its routes take part in transactions after app.listen().'
     throw new Refusal('unreachable', message, true)

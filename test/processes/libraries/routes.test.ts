@@ -339,7 +339,13 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       }
       await client.transaction(async () => {
         await cell()
-        const request = inRoute('other', () => begun.promise.then(() => inRoute('shop', route)))
+        const arrived = Promise.withResolvers<void>()
+        const request = inRoute('other', async () => {
+          arrived.resolve()
+          await begun.promise.then(idle)
+          await inRoute('shop', route)
+        })
+        await arrived.promise
         await pool.transaction(async (outer) => {
           await add(outer)
           begun.resolve()
