@@ -145,7 +145,7 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a route enters a transaction of the owner that has not called it',
     package: 'protocol',
-    code: ' && savepoint.calls.some(([isInside]) => isInside() !== false)',
+    code: ' && savepoint.calls.some(([isInside]) => isInside() === true)',
     replacement: '',
     caughtBy: routes('with pg in strict mode > a route waits for a transaction of the owner that does not wait for it'),
   },

@@ -13,7 +13,7 @@ export interface CallbackSavepoint {
   /** Drops the callbacks that the code of the savepoint has registered. The savepoint stays open. */
   rollBack(): RollbackDoubts
   release(): void
-  /** Whether the code of the savepoint may be waiting for this operation, which runs in the same branch because a call has come back to the owner. */
+  /** Whether the code of the savepoint is known to have made a call, and so may be waiting for this operation, by which the call has come back to the owner. */
   mayAwait(operation: { readonly callbacks: CommitCallbacks | undefined; readonly isInChain: boolean }): boolean
 }
 
@@ -91,7 +91,7 @@ export class CommitCallbacks {
       },
       release: () => void this.#savepoints.delete(savepoint),
       mayAwait: ({ callbacks, isInChain }) =>
-        isInChain && callbacks !== this && savepoint.calls.some(([isInside]) => isInside() !== false),
+        isInChain && callbacks !== this && savepoint.calls.some(([isInside]) => isInside() === true),
     }
   }
 
