@@ -9,7 +9,7 @@ import { query } from '../servers/query.ts'
 
 const examples = join(import.meta.dirname, '..', '..', 'examples')
 
-/** The longest example takes about ten seconds on an idle machine. */
+/** The longest example takes about twenty seconds on an idle machine. */
 const timeoutMs = 150_000
 
 type Environment = Readonly<Record<string, string>>

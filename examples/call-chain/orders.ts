@@ -1,0 +1,45 @@
+// The first service: Express, Sequelize and axios. It stores an order, and reserves the items in stock.
+import { once } from 'node:events'
+import axios from 'axios'
+import express, { type ErrorRequestHandler } from 'express'
+import { DataTypes, Sequelize } from 'sequelize'
+import { connect, defineParticipant } from 'verdict'
+import { joinHttp } from 'verdict/http'
+import { postgres } from 'verdict/postgres'
+import { currentTenant, tenantMiddleware } from './tenant.ts'
+
+const { DATABASE_URL = '', PORT, STOCK_URL } = process.env
+
+const sequelize = new Sequelize(DATABASE_URL, { logging: false })
+const id = { type: DataTypes.UUID, primaryKey: true }
+const Order = sequelize.define(
+  'Order',
+  { id, tenant: DataTypes.TEXT, sku: DataTypes.TEXT, quantity: DataTypes.INTEGER },
+  { tableName: 'orders', timestamps: false },
+)
+
+async function place({ id, sku, quantity }: { id: string; sku: string; quantity: number }, authorization = '') {
+  const tenant = currentTenant()
+  await Order.create({ id, tenant, sku, quantity })
+  const headers = { authorization, 'x-tenant': tenant }
+  const { data } = await axios.post(`${STOCK_URL}/reservations`, { id, sku, quantity }, { headers })
+  return data
+}
+
+joinHttp({ stock: STOCK_URL }, { strict: true }) // Verdict
+await defineParticipant({ name: 'orders', resource: postgres(sequelize, { strict: true }) }).serve({ until: 'SIGTERM' }) // Verdict
+const verdict = await connect({ owner: 'orders' }) // Verdict
+
+const app = express().use(express.json(), tenantMiddleware)
+
+app.post('/orders', async ({ body, headers }, response) => {
+  const { value } = await verdict.transaction(() => place(body, headers.authorization), { budgetMs: 5_000 }) // Verdict
+  response.status(201).json(value)
+})
+
+const sendError: ErrorRequestHandler = (error, _request, response, _next) => {
+  const refusal = (error.cause ?? error).response // Verdict: what the callback has thrown is now the cause
+  response.status(error.status ?? 500).json({ message: refusal?.data.message ?? 'The order has failed.' })
+}
+
+await once(app.use(sendError).listen(Number(PORT), '127.0.0.1'), 'listening')
