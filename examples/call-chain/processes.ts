@@ -14,7 +14,7 @@ export async function start(file: string, env: NodeJS.ProcessEnv) {
   for (const stream of [child.stdout, child.stderr])
     stream?.on('data', (text) => (process.env['LOGS'] ? process.stderr.write(text) : log.push(text)))
   const finished = once(child, 'exit').then(([code]) => {
-    if (code !== 0 && !child.killed) throw new Error(`${file} failed.\n${Buffer.concat(log)}`)
+    if (code !== 0 && !child.killed) throw new Error(`${file} failed.\n${Buffer.concat(log).toString()}`)
   })
   await once(child, 'message')
   return {

@@ -5,12 +5,13 @@ import { buffer } from 'node:stream/consumers'
 import { joinHttp } from '@verdict/http'
 import { defineParticipant } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
+import type { OperationContract } from '@verdict/protocol'
 import pg from 'pg'
 
 /** The operations of each service. `write` changes one row, and `forward` then also calls `forward` in the next service. */
 export interface Link {
   readonly name: string
-  readonly operations: Record<'write' | 'forward', (account: number) => Promise<void>>
+  readonly operations: Record<'write' | 'forward', OperationContract<number, void>>
 }
 
 const { NAME = '', DATABASE_URL, NATS_URL = '', NEXT, NEXT_URL } = process.env
