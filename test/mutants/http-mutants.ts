@@ -115,7 +115,7 @@ export const httpMutants: readonly Mutant[] = [
     package: 'http',
     code: '/^https?:/i.test(path)',
     replacement: 'false',
-    caughtBy: requests('without a warning: axios with a proxy'),
+    caughtBy: requests('without a warning: node:http with a proxy'),
   },
   {
     fault: 'H4: a path that only begins like the declared one takes part',
@@ -141,8 +141,8 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H5: a statement after the response runs',
     package: 'participant',
-    code: '    this.#hasEnded = true\n    const others',
-    replacement: '    const others',
+    code: 'run?.hasReturned || (run?.hasEnded && isRunning(run.id))',
+    replacement: 'false',
     caughtBy: routes('a statement after the response is refused, and aborts the transaction (H5)'),
   },
   {

@@ -180,6 +180,7 @@ describe('a request that takes part', () => {
     'a path below the declared one': () => () => post(`${gateway}/stock/items`),
     'another Host header': () => () => send(stock, { headers: { host: 'localhost' } }),
     'axios with a proxy': () => async () => (await axios.post(stock, {}, throughProxy)).data,
+    'node:http with a proxy': () => () => send(proxy, { path: `${stock}/` }),
     joinAgent: () => withAgent(stock, joinAgent(new Agent({ keepAlive: true, maxSockets: 1 }))),
     'joinAgent for https:': () => withAgent(secureStock, joinAgent(new https.Agent({ keepAlive: true }))),
     joinDispatcher: () => withDispatcher(joinDispatcher(new undici.Agent({ connections: 1 }))),

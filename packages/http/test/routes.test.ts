@@ -236,7 +236,7 @@ test('a statement after the response is refused, and aborts the transaction (H5)
     await late
   })
   expect(await reasonOf(transaction)).toBeDefined()
-  expect(await late).toMatchObject({ code: 'unawaited-work' })
+  expect(await late).toMatchObject({ code: 'unawaited-work', message: expect.stringContaining('was not run') })
   expect(await written()).toBe(0)
 })
 

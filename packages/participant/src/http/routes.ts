@@ -107,12 +107,12 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
     throw refuse(
       `${participant} does not allow ${method} ${path} in a transaction. Add the route to http.routes in ${participant}, or make the request in outside(() => …).`,
     )
-  if (isStarting(routes.server))
-    throw new Refusal(
-      reasonCodes.notAllowed,
-      `The Fastify application of ${participant} is not ready, so its hooks would not run. Await app.ready() or app.listen() before serve().`,
-      true,
-    )
   const what = `${method} ${path} of ${participant}`
-  return { input: { method, path }, run: () => serveRequest(routes.server, { bytes, head, what }, signal) }
+  const serve = (): Promise<Uint8Array> => {
+    // The `around` hook has run by now, and may have waited for the application.
+    if (!isStarting(routes.server)) return serveRequest(routes.server, { bytes, head, what }, signal)
+    const message = `The Fastify application of ${participant} is not ready, so its hooks would not run. Await app.ready() or app.listen() before serve().`
+    throw new Refusal(reasonCodes.unreachable, message, true)
+  }
+  return { input: { method, path }, run: serve }
 }
