@@ -25,6 +25,7 @@ describe('random call trees, under lost, doubled and late messages and dying pro
     ['a relay follows a gap', 62, []],
     ['a call reverses the direction of one that has ended', 82, []],
     ['a copy that is not pinned sends the next relay first', 241, manyCopies],
+    ['the owner aborts without knowing a branch whose only relay was lost', 7_101_620, []],
   ])('keep every promise if %s', async (_, seed, given) => {
     const history = await runChainHistory(seed, { given })
     expect(history.reached.get('C1 first call relayed')).toBeGreaterThan(1)

@@ -28,7 +28,7 @@ export async function runChainHistory(
   const simulation = new Simulation({ seed, trace })
   const config = drawChainConfig(simulation.random.fork('chains'), options.given)
   const { size, workload, roles, rates, isMild } = config
-  const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined)
+  const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined, rates.relayLost > 0)
   const system = new System(simulation, size, new ChainWorkload(simulation, checker, workload), roles)
   checker.banks = system.banks
   const coverage = new ChainCoverage(system)
