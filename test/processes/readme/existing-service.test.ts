@@ -16,11 +16,13 @@ const run = promisify(execFile)
 const tool = (name: string): string => join(root, 'infra/node_modules/.bin', name)
 const examples = join(root, 'examples/express-and-nestjs')
 const page = readFileSync(join(root, 'docs/start/existing-service.md'), 'utf8')
-const patches = ['stock', 'orders', 'email'].map((name) => {
+const readPatch = (name: string) => {
   const path = join(examples, 'shop', `${name}.patch`)
   const text = readFileSync(path, 'utf8')
   return { name, path, text, added: text.split('\n').filter((line) => /^\+(?!\+\+ )/.test(line)).length }
-})
+}
+const patches = ['stock', 'orders', 'email'].map(readPatch)
+const httpPatches = ['http-stock', 'http-orders'].map(readPatch)
 
 let server: PostgresServer
 let databaseUrls: Readonly<Record<string, string>>
@@ -32,10 +34,12 @@ beforeAll(async () => {
 })
 afterAll(() => server.stop())
 
-beforeEach(async () => {
+beforeEach(restock)
+
+async function restock(): Promise<void> {
   await query(databaseOf('stock'), "truncate items; insert into items values ('mug', 10)")
   await query(databaseOf('orders'), 'truncate orders restart identity')
-})
+}
 
 /** What is left: the free mugs, and the quantity of each order. */
 async function left(): Promise<readonly unknown[]> {
@@ -76,13 +80,19 @@ async function sell(
   return [await order(11), await order(10)]
 }
 
-test('without the patches of the page, an order for a sold-out item stays in the database', async () => {
+test('an order for a sold-out item stays in the unchanged shop, and leaves no trace once its HTTP call takes part', async () => {
   using folder = copyOf('shop')
   for (const { path } of patches.toReversed()) await run('git', ['apply', '--reverse', path], { cwd: folder.path })
   rmSync(join(folder.path, 'orders/participant.ts'))
   const sold = [201, { id: 2, sku: 'mug', quantity: 10 }]
   expect(await sell(folder.path)).toEqual([[500, expect.anything()], sold])
   expect(await left()).toEqual([0, [11, 10]])
+
+  await restock()
+  for (const { path } of httpPatches) await run('git', ['apply', path], { cwd: folder.path })
+  await using dev = await startDev(folder.path)
+  expect(await sell(folder.path, dev.setting)).toEqual([[500, expect.anything()], sold])
+  expect(await left()).toEqual([0, [10]])
 })
 
 test('in the example, an order for a sold-out item leaves no trace, and only the committed order gets an email', async () => {
@@ -99,13 +109,18 @@ test('in the example, an order for a sold-out item leaves no trace, and only the
   expect(await left()).toEqual([0, [10]])
 })
 
-test('the services have no type errors: as they are, before the email patch, with an injected DataSource, and swapped', async () => {
+test('the services have no type errors: as they are, before the email patch, joined by HTTP, with an injected DataSource, and swapped', async () => {
   using folder = copyOf('shop')
   using earlier = copyOf('shop')
   await run('git', ['apply', '--reverse', 'email.patch'], { cwd: earlier.path })
   for (const name of ['stock', 'orders'])
     cpSync(join(earlier.path, name), join(folder.path, 'earlier', name), { recursive: true })
-  const [, section = ''] = page.split('\n## Change the service that calls\n')
+  for (const name of ['orders', 'stock'])
+    await run('git', ['apply', '--reverse', `${name}.patch`], { cwd: earlier.path })
+  for (const { path } of httpPatches) await run('git', ['apply', path], { cwd: earlier.path })
+  for (const name of ['stock', 'orders'])
+    cpSync(join(earlier.path, name), join(folder.path, 'http', name), { recursive: true })
+  const [, section = ''] = page.split('\n## Call the operation\n')
   const [, nest = ''] = /```ts\n([\s\S]*?)```/.exec(section) ?? []
   const imports = `
       import { DataSource } from 'typeorm'
@@ -113,7 +128,7 @@ test('the services have no type errors: as they are, before the email patch, wit
       import { postgres } from 'verdict/postgres'`
   writeFileSync(join(folder.path, 'orders/others.ts'), `${imports}\nexport const imported = [${nest}]\n`)
   cpSync(join(examples, 'swapped'), join(folder.path, 'swapped'), { recursive: true })
-  expect(await typeErrorsIn(folder.path, ['*/*.ts', 'swapped/*/*.ts', 'earlier/*/*.ts'])).toEqual([])
+  expect(await typeErrorsIn(folder.path, ['*/*.ts', 'swapped/*/*.ts', 'earlier/*/*.ts', 'http/*/*.ts'])).toEqual([])
 })
 
 test('the page shows the services of the other frameworks, which sell as the patched ones do', async () => {
@@ -129,10 +144,13 @@ test('the page shows the services of the other frameworks, which sell as the pat
 })
 
 test('the page shows every line that changes, and states how many there are', () => {
-  for (const { text } of patches) expect(page).toContain(`\`\`\`diff\n${text}\`\`\``)
+  for (const { text } of [...patches, ...httpPatches]) expect(page).toContain(`\`\`\`diff\n${text}\`\`\``)
   expect(page).toContain(
     `// orders/participant.ts\n${readFileSync(join(examples, 'shop/orders/participant.ts'), 'utf8')}\`\`\``,
   )
+  const [stock = 99, orders = 99] = httpPatches.map(({ text }) => text.match(/^\+(?!\+\+ |import |$)/gm)?.length)
+  expect(Math.max(stock, orders)).toBeLessThanOrEqual(5)
+  expect(page).toContain(`${stock} lines in \`stock\` and ${orders} in \`orders\`, besides imports`)
   const [called = 99, calling = 99] = patches.map(({ added }) => added)
   expect(Math.max(called, calling)).toBeLessThanOrEqual(13)
   expect(page.replaceAll(/\s+/g, ' ')).toContain(

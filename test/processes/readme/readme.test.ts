@@ -33,8 +33,9 @@ test('the code on the front page is that of two programs, which commit in both d
   await query(ofStock, "create table items as select 'mug' as sku, 3 as free")
   await query(server, 'create table orders (sku text)')
   const env = { ...dev.setting, STOCK_DATABASE_URL: ofStock.url, ORDERS_DATABASE_URL: server.url }
-  await using _stock = await startProgram([program('stock')], /serving/, env)
-  await using _orders = await startProgram([program('orders')], /committed/, env)
+  await using served = await startProgram([program('stock')], /serving at \S+/, env)
+  const url = served.line.split(' ').at(-1) ?? ''
+  await using _orders = await startProgram([program('orders')], /committed/, { ...env, STOCK_URL: url })
   await expect.poll(() => query(server, 'select sku from orders')).toEqual([{ sku: 'mug' }])
   await expect.poll(() => query(ofStock, 'select free from items')).toEqual([{ free: 2 }])
 })

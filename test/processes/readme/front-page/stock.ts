@@ -1,17 +1,20 @@
+import type { AddressInfo } from 'node:net'
+import express from 'express'
 import { Pool } from 'pg'
 import { defineParticipant } from 'verdict'
 import { postgres } from 'verdict/postgres'
 
 const pool = new Pool({ connectionString: process.env['STOCK_DATABASE_URL'] })
 
-async function reserve({ sku, quantity }: { sku: string; quantity: number }): Promise<void> {
-  await pool.query('update items set free = free - $2 where sku = $1', [sku, quantity])
-}
+const app = express().post('/items/:sku/reservations', async (request, response) => {
+  await pool.query('update items set free = free - 1 where sku = $1', [request.params.sku])
+  response.sendStatus(201)
+})
 
-// stock service: `reserve` is an ordinary function that queries `pool`
-const stock = defineParticipant({ name: 'stock', resource: postgres(pool, { strict: true }), operations: { reserve } })
-await stock.serve()
+// stock service: `app` is your Express application, whose routes query `pool`
+const resource = postgres(pool, { strict: true })
+await defineParticipant({ name: 'stock', resource, http: app, callers: ['orders'] }).serve()
 
-console.log('stock is serving')
-
-export type { stock }
+const server = app.listen(0, '127.0.0.1', () => {
+  console.log(`stock is serving at http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+})
