@@ -1,3 +1,4 @@
+import { accessOptionsOf } from '@verdict/participant/internal'
 import { baselineOf, checkResult, checkTrial, checkTrials, type Trial, type Trials } from './check-baseline.ts'
 import { check } from './checker.ts'
 import {
@@ -28,10 +29,12 @@ import { TestEnvironment } from './test-environment.ts'
  * @throws any error that `define`, `reset`, `state` or the participant's resource throws
  */
 export async function crashTest<P extends TestedParticipant>(test: CrashTest<P>): Promise<CrashReport> {
-  const { name } = test.define()
+  const participant = test.define()
+  const { name } = participant
+  const owner = test.owner ?? accessOptionsOf(participant).callers?.[0]
   const { operation } = test.call
   const accepted = test.accept ?? []
-  await using environment = new TestEnvironment(test, name)
+  await using environment = new TestEnvironment(test, name, owner)
   const reportOnly = (fault: Fault): CrashReport =>
     new CrashReport(name, operation, [{ point: `${trial.title}; nothing else was tried`, fault }], [])
 
@@ -79,8 +82,8 @@ async function runAll(environment: TestEnvironment, trials: Trials, test: Exampl
   const points = isDeferred(test)
     ? [...deferredPointsOf(statements), ...passedPoints()]
     : [...pointsOf(statements), ...relayPointsOf(calls)]
-  // A one-shot relays no calls, and has no metadata.
-  const needsOwner = calls.length > 0 || test.metadata !== undefined
+  // A one-shot relays no calls, and has neither metadata nor a caller other than its owner.
+  const needsOwner = calls.length > 0 || test.metadata !== undefined || test.caller !== undefined
   for (const point of points) {
     if (needsOwner && 'path' in point && point.path === 'one-shot') continue
     const observed = await runPoint(environment, point, baseline.before)

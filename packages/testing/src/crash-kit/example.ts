@@ -61,10 +61,16 @@ export interface Example {
   readonly standIns?: Readonly<Record<string, Readonly<Record<string, (input: never) => unknown>>>>
   /**
    * The service that begins the transactions. The operation receives it as `owner`.
-   * @default 'crash-kit'
+   * @default the first of the participant's `callers`, else 'crash-kit'
    * @since 0.4
    */
   readonly owner?: string
+  /**
+   * The participant whose operation makes the call, if that is not the owner. The operation receives it as `caller`. It has no effect on a deferred call.
+   * @default the owner
+   * @since 0.4
+   */
+  readonly caller?: string
   /**
    * The metadata of the transactions, such as the tenant. The operation receives it as `metadata`.
    * @default none

@@ -19,7 +19,7 @@ import {
   receiveOperation,
   subjects,
 } from '@verdict/protocol'
-import { callKey, encodeCallRefusal, encodeDeferredCalls, relayOwnerOf } from '@verdict/protocol/internal'
+import { callKey, encodeCallRefusal, encodeDeferredCalls, relayOwnerOf, viaOperation } from '@verdict/protocol/internal'
 import { type Bus, systemRandom } from '@verdict/runtime'
 import type { Example as WholeExample } from './example.ts'
 import { Mailbox } from './mailbox.ts'
@@ -48,18 +48,19 @@ export class ScriptedPeers {
   readonly #bus: Bus
   readonly #participant: ParticipantName
   readonly #example: Example
+  readonly #owner: string
   readonly #names: ScriptNames
   readonly #inbox: string
   readonly #clientInbox = new Mailbox<Message>()
   readonly #groupInbox = new Mailbox<Message>()
 
-  constructor(bus: Bus, participant: string, example: Example) {
+  constructor(bus: Bus, participant: string, example: Example, owner: string = names.owner) {
     this.#bus = bus
     this.#participant = participantName(participant)
     this.#example = example
+    this.#owner = owner
     // A participant accepts a refusal only from the service that it names.
-    const owner = example.refusedCall?.participant ?? example.owner ?? names.owner
-    this.#names = { ...names, owner: ownerName(relayOwnerOf(owner)) }
+    this.#names = { ...names, owner: ownerName(relayOwnerOf(example.refusedCall?.participant ?? owner)) }
     const inbox = makeToken<InboxToken>(systemRandom.bytes(12))
     this.#inbox = of.inbox(this.#names.owner, inbox)
     bus.subscribe(of.answers(this.#names.owner, inbox), ({ payload }) =>
@@ -70,8 +71,12 @@ export class ScriptedPeers {
 
   /** Begins a new transaction. With `isLone` it has no other participant, and no group. `refusing` is a called service that refuses its calls. */
   begin(isLone = false, callKind: CallKind = 'call', refusing?: string): ScriptedTransaction {
-    const { standIns, metadata } = this.#example
-    const chain = { relays: true, ...(metadata && { metadata: encodePayload(metadata, 'The metadata') }) }
+    const { standIns, metadata, caller, call } = this.#example
+    const via = caller && {
+      operation: viaOperation,
+      via: { caller: participantName(caller), operation: call.operation },
+    }
+    const chain = { relays: true, ...via, ...(metadata && { metadata: encodePayload(metadata, 'The metadata') }) }
     const context: ScriptContext = {
       names: this.#names,
       subjects: of,
@@ -94,7 +99,8 @@ export class ScriptedPeers {
   }
 
   #operationFor(callKind: CallKind): Operation {
-    const { refusal, refusedCall, owner = names.owner } = this.#example
+    const { refusal, refusedCall } = this.#example
+    const owner = this.#owner
     const { operation, input } = this.#example.call
     const args = encodePayload(input, `The input of ${this.#participant}.${operation}`)
     if (callKind === 'call') return { name: operation, args }

@@ -48,7 +48,7 @@ export interface ScriptContext {
   readonly participant: ParticipantName
   readonly operation: Operation
   /** The fields of a call that describe its chain. */
-  readonly chain: Pick<Call, 'relays' | 'via' | 'metadata'>
+  readonly chain: Partial<Pick<Call, 'operation' | 'relays' | 'via' | 'metadata'>>
   readonly relay: (request: RelayRequest) => Promise<RelayResult>
   readonly clientInbox: Mailbox<Message>
   readonly groupInbox: Mailbox<Message>

@@ -9,6 +9,7 @@ import {
   type Participant,
   type Resource,
 } from '@verdict/participant'
+import { accessOptionsOf } from '@verdict/participant/internal'
 import { isJoined } from '@verdict/protocol/internal'
 import type { TestedParticipant } from './example.ts'
 import { newRun, type OperationRun } from './operation-run.ts'
@@ -31,9 +32,11 @@ export interface TappedParticipant {
 type Open = Pick<OpenBranch<object>, 'rollback'>
 
 /** Returns the participant with a probe between it and its store, and between its operations and their session. */
-export function tapParticipant({ name, resource, operations }: TestedParticipant, probe: Probe): TappedParticipant {
+export function tapParticipant(tested: TestedParticipant, probe: Probe): TappedParticipant {
+  const { name, resource, operations } = tested
   const open = new Set<Open>()
   const participant = defineParticipant<object, Schemas, Outputs>({
+    ...accessOptionsOf(tested),
     name,
     resource: tapResource(resource, probe, open),
     operations: Object.fromEntries(

@@ -30,10 +30,10 @@ export class TestEnvironment implements AsyncDisposable {
   readonly #peers: ScriptedPeers
   #processes: ServiceProcess[] = []
 
-  constructor(test: Example, participant: string) {
+  constructor(test: Example, participant: string, owner: string | undefined) {
     this.#test = test
     this.budgetMs = test.budgetMs ?? defaultBudgetMs
-    this.#peers = new ScriptedPeers(this.#bus, participant, test)
+    this.#peers = new ScriptedPeers(this.#bus, participant, test, owner)
   }
 
   /** Runs of the operation since the last reset, in all processes. */

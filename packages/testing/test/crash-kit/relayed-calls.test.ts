@@ -116,6 +116,51 @@ test('every run of the operation has the given owner and metadata', async () => 
   expect([...origins]).toEqual(['["orders","orders",{"tenant":"acme"}]'])
 })
 
+function tryGuarded(options: Options, onCall: (origin: string) => void = () => undefined) {
+  let database = memoryDatabase()
+  return crashTest({
+    define: () =>
+      defineParticipant({
+        name: 'ledger',
+        resource: memoryResource(database),
+        callers: ['orders', 'stock'],
+        around({ context: { caller, owner, metadata } }, run) {
+          if (metadata['tenant'] === 'closed') throw refuse('closed-tenant')
+          onCall(`${caller} for ${owner}`)
+          return run()
+        },
+        operations: { book: (cents: number, { table }: SimulatedSession) => table.add('booked', cents) },
+      }),
+    call: { operation: 'book', input: 30 },
+    reset: () => {
+      database = memoryDatabase({ booked: 0 })
+    },
+    state: () => database.values(),
+    ...options,
+  })
+}
+
+test.each([
+  { what: 'a relayed call', options: { caller: 'stock' }, origin: 'stock for orders' },
+  { what: 'a deferred call', options: { deferred: true }, origin: 'orders for orders' },
+  { what: 'a compensation', options: { refusal: 'declined', owner: 'stock' }, origin: 'stock for stock' },
+])('$what passes the callers and the around hook of the participant', async ({ options, origin }) => {
+  const origins = new Set<string>()
+  const report = await tryGuarded(options, (seen) => origins.add(seen))
+  report.assert()
+  expect([...origins]).toEqual([origin])
+})
+
+test.each([
+  { options: { owner: 'stranger' }, code: 'not-allowed' },
+  { options: { caller: 'stranger' }, code: 'not-allowed' },
+  { options: { metadata: { tenant: 'closed' } }, code: 'closed-tenant' },
+])('the participant refuses an example with $options, as it would in production', async ({ options, code }) => {
+  expect((await tryGuarded(options)).faults).toMatchObject([
+    { kind: 'refused', sentence: expect.stringContaining(code) },
+  ])
+})
+
 test('startInProcess serves a chain with the callers and the around hook of its participants', async () => {
   const defineSeller = (name: string) =>
     defineParticipant({
