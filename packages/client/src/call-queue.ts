@@ -226,6 +226,7 @@ export class CallQueue {
     const relay = own === undefined ? this.#relayFor(participant) : this.#relayInOwnBranch(participant)
     const origin = { caller: call.caller, metadata: state.plan.metadata, relay }
     const decodes = call.onResponse === undefined
+    if (call.caller !== undefined) noteRelayed(state.branches, call.caller, participant, operation.name)
     // A savepoint of the callback would undo this call, but not the work of the operation that relies on it.
     if (own !== undefined && call.caller !== undefined) {
       state.callbacks.noteCall(() => {
@@ -279,7 +280,6 @@ export class CallQueue {
     // The callback may use this database directly later, which it can do only if the branch is in this process.
     const own = branches.byParticipant.has(participant) ? undefined : context.ambientInstance(participant)
     const { branch, n } = beginCall(branches, participant, here ?? own?.instance)
-    if (invocation.origin.caller) noteRelayed(branches, invocation.origin.caller, participant, operation.name)
     const onOpening = (opening: Opening, report: BranchReport): void => {
       noteAnswer(branch, opening, report)
       context.heldOpenings.add(opening.token)

@@ -36,6 +36,7 @@ export class CallbackCalls implements OutgoingCalls {
         `The transaction callback had already ended, so ${what} was not made. Await it inside the callback, or start it in afterCommit.`,
       )
     }
+    this.#state.checkNotAborted() // the retry of a request that was given up must not wait behind that request
     const end = this.track(what)
     this.#state.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
     return async (operation) => {
