@@ -73,8 +73,8 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'C6: a call in a deferred call starts its compensation',
     package: 'participant',
-    code: 'if (failedCall !== undefined) {\n        this.#thrown',
-    replacement: 'if (false) {\n        this.#thrown',
+    code: '(run.job && calls.failure) ?? thrown',
+    replacement: 'thrown',
     caughtBy: caught('nested-calls', 'turns the error into a refusal, and starts no compensation'),
   },
   {
@@ -104,6 +104,13 @@ export const chainMutants: readonly Mutant[] = [
     code: 'branch.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))',
     replacement: '',
     caughtBy: caught('nested-calls', 'if an operation has made a call in it'),
+  },
+  {
+    fault: 'a callback of join commits a call whose savepoint was rolled back',
+    package: 'client',
+    code: 'queue.call({ participant, name, input }, onRollback)',
+    replacement: 'queue.call({ participant, name, input })',
+    caughtBy: caught('nested-calls', 'if a callback of join has made a call in it: inside a transaction'),
   },
   {
     fault: 'a savepoint of the callback undoes an operation, but not its calls',

@@ -43,7 +43,7 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H2: a 4xx response to a writing request commits',
     package: 'participant',
-    code: '(isRead ? 500 : 400)',
+    code: '(isRead && !hasConflict() ? 500 : 400)',
     replacement: '500',
     caughtBy: routes('forbids the commit from 400 on, and from 500 on for GET and HEAD'),
   },

@@ -85,7 +85,7 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a call to another service in a savepoint that is rolled back goes unnoticed',
     package: 'client',
-    code: 'this.#state.callbacks.noteCall()',
+    code: 'this.#state.callbacks.noteCall(onRollback)',
     replacement: 'void 0',
     caughtBy: shared(
       'PostgreSQL',
@@ -223,8 +223,8 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a lock conflict in a GET route is lost behind the status 409',
     package: 'participant',
-    code: 'if (status >= 400) throw new ErrorResponse(what, status, response)',
-    replacement: '',
+    code: 'isRead && !hasConflict()',
+    replacement: 'isRead',
     caughtBy: routes(
       'with pg in strict mode > a lock conflict that a GET route turns into 409 keeps its reason, and one that it handles does not abort',
     ),

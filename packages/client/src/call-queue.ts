@@ -81,10 +81,13 @@ export class CallQueue {
     this.#state = state
   }
 
-  /** Makes a call after the earlier calls to its participant. If it fails, the transaction can only roll back. */
-  call(call: QueuedCall): Promise<unknown> {
+  /**
+   * Makes a call after the earlier calls to its participant. If it fails, the transaction can only roll back.
+   * @param onRollback is called if a savepoint around the call is rolled back. Without it, the database's option `strict` decides between a warning and an abort.
+   */
+  call(call: QueuedCall, onRollback?: () => void): Promise<unknown> {
     // A call that runs in the caller's own branch is rolled back with a savepoint of that branch.
-    if (this.own.at(call.participant) === undefined) this.#state.callbacks.noteCall()
+    if (this.own.at(call.participant) === undefined) this.#state.callbacks.noteCall(onRollback)
     return this.#callInTurn(call)
   }
 

@@ -44,6 +44,12 @@ const notFound = (message: string) => ({ status: 404, message, getStatus: () => 
 test.each([
   [{ status: 402 }, undefined, 402, { code: 'insufficient-funds', message: 'Ada has nothing.' }],
   [{ code: 'conflict', status: 409 }, undefined, 409, { code: 'conflict', message: 'Ada has nothing.' }],
+  [
+    { code: 'http-402', status: 402, operation: '(http)', message: 'POST /secret' },
+    undefined,
+    402,
+    { code: 'http-402' },
+  ],
   [{ code: 'bad-payload' }, undefined, 500, { code: 'internal' }],
   [{ code: 'client-aborted' }, { status: 404, expose: true, message: 'No tea.' }, 404, { message: 'No tea.' }],
   [{ code: 'client-aborted' }, notFound('No tea.'), 404, { message: 'No tea.' }],

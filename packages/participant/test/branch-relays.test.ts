@@ -146,6 +146,17 @@ describe('the open relays (C3)', () => {
     expect(numbers(harness.firstCall())).toEqual(range(1, 32))
   })
 
+  test('are sent and repeated up to 1 MiB of arguments', () => {
+    const harness = withRelays(0)
+    const args = Object.assign(new Uint8Array(400 * 1024), { __brand: 'Payload' as const })
+    const large = (k: number) => harness.on({ kind: 'relay-requested', n: 1, relay: { ...relayOf(k), args } })
+    expect(numbers(range(1, 4).flatMap(large))).toEqual([1, 2])
+    expect(numbers(request(harness, 5))).toEqual([]) // a small one does not overtake
+    expect(numbers(harness.firstCall())).toEqual([1, 2])
+    expect(numbers(answer(harness, 2))).toEqual([3])
+    expect(numbers(answer(harness, 1))).toEqual([4, 5])
+  })
+
   test('that have waited are sent once, when the oldest one has its result', () => {
     const harness = withRelays(40)
     expect(numbers([2, 3].flatMap((k) => answer(harness, k)))).toEqual([])

@@ -76,6 +76,14 @@ export const relayMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'C3',
+    fault: 'relay: each repetition sends 32 relays, however large they are',
+    package: 'participant',
+    code: ' && bytes <= relayWindowBytes',
+    replacement: '',
+    caughtBy: ofBranch('are sent and repeated up to 1 MiB of arguments'),
+  },
+  {
+    rule: 'C3',
     fault: 'relay: those beyond the window wait for the next repetition of the call',
     package: 'participant',
     code: 'return relaysToSend(open, firstUnsent)',

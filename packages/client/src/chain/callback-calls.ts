@@ -1,7 +1,8 @@
-import { cutReason, type Operation, type ParticipantName, reasonCodes } from '@verdict/protocol'
+import { cutReason, type Operation, type ParticipantName, participantName, reasonCodes } from '@verdict/protocol'
 import {
   type After,
   calledInSavepoint,
+  callsTo,
   type On,
   type OutgoingCalls,
   type RelayResult,
@@ -22,8 +23,14 @@ export class CallbackCalls implements OutgoingCalls {
   /** Names the calls that have no result yet, and other work that must be awaited. */
   readonly #open = new Set<{ readonly what: string }>()
 
-  constructor(transaction: TransactionScope & { on: On; after: After }, state: TransactionState, queue: CallQueue) {
-    this.on = (participant) => transaction.on(participant)
+  constructor(transaction: TransactionScope & { after: After }, state: TransactionState, queue: CallQueue) {
+    this.on = (called) => {
+      const participant = participantName(called)
+      return callsTo((name, input) => {
+        const onRollback = (): void => this.forbidCommit(calledInSavepoint(`the call of ${participant}.${name}`))
+        return queue.call({ participant, name, input }, onRollback)
+      })
+    }
     this.after = (participant, options) => transaction.after(participant, options)
     this.#transaction = transaction
     this.#state = state

@@ -47,7 +47,8 @@ async function runAlone<T>(work: Work<T>, begin: (work: Work<T>) => Promise<{ re
     const { value } = await begin(async (tx) => {
       thrown = undefined
       try {
-        return await work({ on: tx.on.bind(tx), after: tx.after.bind(tx) })
+        const { on, after } = currentCalls() ?? tx
+        return await work({ on, after })
       } catch (error) {
         thrown = { error }
         throw error

@@ -95,7 +95,6 @@ export class NestedCalls implements OutgoingCalls {
   fail(message: string): ChainError {
     const error = new ChainError(message)
     this.failure ??= error
-    this.#run.origin?.onFailedCall?.(error)
     surviveRejectionsOf(this.#scope)
     this.#forbid(error)
     return error

@@ -38,7 +38,8 @@ export interface Routes {
 /** A request that may be served. */
 interface FoundRoute {
   readonly input: { readonly method: string; readonly path: string }
-  readonly run: () => Promise<Uint8Array>
+  /** @param hasConflict returns whether a statement of the route has met a lock conflict */
+  readonly run: (hasConflict: () => boolean) => Promise<Uint8Array>
 }
 
 /** @throws ParticipantError `bad-definition` */
@@ -108,9 +109,9 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
       `${participant} does not allow ${method} ${path} in a transaction. Add the route to http.routes in ${participant}, or make the request in outside(() => …).`,
     )
   const what = `${method} ${path} of ${participant}`
-  const serve = (): Promise<Uint8Array> => {
+  const serve = (hasConflict: () => boolean): Promise<Uint8Array> => {
     // The `around` hook has run by now, and may have waited for the application.
-    if (!isStarting(routes.server)) return serveRequest(routes.server, { bytes, head, what }, signal)
+    if (!isStarting(routes.server)) return serveRequest(routes.server, { bytes, head, what, hasConflict }, signal)
     const message = `The Fastify application of ${participant} is not ready, so its hooks would not run. Await app.ready() or app.listen() before serve().`
     throw new Refusal(reasonCodes.unreachable, message, true)
   }

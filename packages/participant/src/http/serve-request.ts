@@ -27,6 +27,8 @@ interface RouteRequest {
   readonly head: RequestHead
   /** Names the request in messages, without its query. */
   readonly what: string
+  /** Whether a statement of the route has met a lock conflict. Then every error status refuses, so that the caller learns that a retry may succeed. */
+  readonly hasConflict: () => boolean
 }
 
 /** The headers of the connection, and those that a proxy or a mesh would have replaced. A route may trust them, and no proxy is on this way (rule H6). */
@@ -53,7 +55,7 @@ export function serveRequest(
 ): Promise<Uint8Array> {
   if (!isSubscribed) subscribe('http.server.response.finish', onResponse)
   isSubscribed = true
-  const { bytes, head, what } = request
+  const { bytes, head, what, hasConflict } = request
   const { operation } = currentContext()
   const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
   const chunks: Buffer[] = []
@@ -73,7 +75,7 @@ export function serveRequest(
     const status = statusOf(response)
     const isRead = head.method === 'GET' || head.method === 'HEAD'
     if (socket.errored !== null || length > maxHttpBytes) reject(socket.errored ?? tooLarge(what))
-    else if (status >= (isRead ? 500 : 400)) reject(new ErrorResponse(what, status, response))
+    else if (status >= (isRead && !hasConflict() ? 500 : 400)) reject(new ErrorResponse(what, status, response))
     else if (isOutside) reject(new Error(lostContext(what)))
     else resolve(response)
     socket.end()

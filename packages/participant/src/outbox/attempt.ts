@@ -1,5 +1,4 @@
 import {
-  cutReason,
   type GroupId,
   makeId,
   parseId,
@@ -161,13 +160,7 @@ export class Attempt {
         ...(refusal && { refusal }),
       }
       const { participant } = this.#context
-      let failedCall: Error | undefined
-      const origin = {
-        caller: dueAt ? participant : participantName(deferrerOf(participant, claim.key, open.undo)),
-        onFailedCall: (error: Error): void => {
-          failedCall ??= error
-        },
-      }
+      const origin = { caller: dueAt ? participant : participantName(deferrerOf(participant, claim.key, open.undo)) }
       const run = { id, session, operation: { name, args }, origin, leftMs, signal, branch, job, group }
       const ran = await Promise.race([runOperation(run), aborted.promise])
       if (ran === undefined && this.#isAbandoned) return { kind: 'failed', reason: draining }
@@ -177,12 +170,6 @@ export class Attempt {
       }
       const { result, thrown } = ran
       if (thrown !== undefined && !isRefusal(thrown.error)) instrumentation.threw(thrown.error)
-      // A call in a job is a mistake in the code. It must not start the compensation, even if the operation has turned its error into a refusal.
-      if (failedCall !== undefined) {
-        this.#thrown = { error: failedCall }
-        const reason = { code: reasonCodes.nestedCall, message: failedCall.message, retryable: false }
-        return { kind: 'failed', reason: cutReason(reason) }
-      }
       if (result.kind === 'refused' && ran.isRefusal) {
         instrumentation.attemptFailed(name, result.reason.code)
         return { ...result, hasCompensation: undo !== undefined }

@@ -15,8 +15,6 @@ export interface CallOrigin {
   readonly metadata?: Payload | undefined
   /** Sends the calls that the operation makes to other participants. Undefined if the owner does not relay them. */
   readonly relay?: SendCall | undefined
-  /** Gets the error of each call that the operation cannot make, which the operation may catch and replace by another. */
-  readonly onFailedCall?: (error: Error) => void
 }
 
 /** The calls of an operation or a transaction callback, for code that finds them through the asynchronous context: HTTP clients and `verdict.join`. */

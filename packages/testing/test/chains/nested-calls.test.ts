@@ -374,6 +374,14 @@ describe('a savepoint that is rolled back aborts the transaction', () => {
     expect(await rows()).toEqual(nothing)
   })
 
+  test.each(['alone', 'inside a transaction'])('if a callback of join has made a call in it: %s', async (where) => {
+    const { client, rows } = await start(three)
+    const joined = () => client.join((tx) => inUndoneSavepoint(() => call(tx, 'stock', write)))
+    const { message } = await reasonOf(where === 'alone' ? joined() : client.transaction(joined))
+    expect(message).toContain(undone('stock.run'))
+    expect(await rows()).toEqual(nothing)
+  })
+
   async function fromCallback(first: string, second: string): Promise<string> {
     const store = new AmbientStore()
     const { client, rows } = await start({ orders: { ...open, store }, stock: open })
