@@ -46,6 +46,25 @@ describe('calls', () => {
     }
   })
 
+  test.each([
+    ['retryable if another copy of the first call may hold it', 2],
+    ['final if the first call was sent once', 1],
+  ])('that wait for a lock of their own transaction are %s', async (_, copies) => {
+    const peers = new ScriptedPeers()
+    peers.participant('payments', ({ id, n }, nth) => {
+      if (n === 1) return nth + 1 < copies ? 'silence' : { value: 'done' }
+      const heldBy = [{ what: 'accounts', transaction: id }]
+      return { kind: 'refused', reason: { code: 'lock-timeout', message: 'It is locked.', retryable: false, heldBy } }
+    })
+    const error = await peers.runToError((verdict) =>
+      verdict.transaction(async (tx) => {
+        await tx.on<Payments>('payments').debit(input)
+        await tx.on<Payments>('payments').debit(input)
+      }),
+    )
+    expect(error).toMatchObject({ reason: { code: 'lock-timeout', retryable: copies > 1 } })
+  })
+
   test('to different participants run at the same time', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')

@@ -34,6 +34,8 @@ export interface OpenedBranch {
   written: boolean | undefined
   /** Whether its instance takes the last call of the branch with the request for a one-phase commit. */
   takesLastCall: boolean
+  /** Whether several copies of its first call were sent. The others may hold locks until they are released. */
+  hasCopies?: boolean
 }
 
 /**

@@ -15,6 +15,7 @@ import {
   type Reason,
   reasonCodes,
   type TransactionId,
+  waitedForItself,
 } from '@verdict/protocol'
 import {
   type CallOrigin,
@@ -154,6 +155,7 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
     }),
     from: (by) => by.kind === 'participant' && by.participant === participant,
     read: (answer) => {
+      if (copies.sent > 1) branch.hasCopies = true
       const taken = relays.read(answer) ?? readResult(answer, call)
       if (taken !== undefined) context.silentLimit.noteReply(participant)
       if (answer.type === 'result' && taken?.kind === 'noted') noteIdle(copies, answer.instance)
@@ -197,7 +199,7 @@ function readResult(
     case 'value':
       return readValue(answer, answer.result, call)
     case 'refused': {
-      const reason = withUpgradeAdvice({ operation, ...answer.result.reason, participant }, call)
+      const reason = withUpgradeAdvice(withCopyAdvice({ operation, ...answer.result.reason, participant }, call), call)
       return { kind: 'answer', value: { kind: 'failed', reason, response: answer.result.response } }
     }
     case 'busy':
@@ -209,6 +211,13 @@ function readResult(
     case 'relay':
       return undefined // `RelayListener` has taken those of this opening
   }
+}
+
+/** A participant cannot distinguish the lock of another copy of its branch from that of another participant. Only the first is gone in a new attempt. */
+function withCopyAdvice(reason: Reason, { id, branch }: Pick<CallRequest, 'id' | 'branch'>): Reason {
+  if (!branch.hasCopies || branch.opening === undefined || !waitedForItself(id, reason)) return reason
+  const message = `${branch.participant} waited for a lock of its own transaction. A slow instance probably holds it for a second copy of the first call.`
+  return { ...reason, message, retryable: true }
 }
 
 /** Explains how a participant before 0.4 refuses a relayed call or an HTTP request: it does not know the reserved name, or the message is too large for it. */
