@@ -111,6 +111,13 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: requests('with a new or an open connection: a Host header without the port'),
   },
   {
+    fault: 'H4: the DNS interceptor of undici hides the destination',
+    package: 'http',
+    code: 'return [real, url.origin]',
+    replacement: 'return [real]',
+    caughtBy: requests('with a new or an open connection: a DNS interceptor'),
+  },
+  {
     fault: 'H4: a proxy hides the destination',
     package: 'http',
     code: '/^https?:/i.test(path)',

@@ -33,7 +33,8 @@ const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (opti
 /**
  * Returns a dispatcher of undici whose requests take part in transactions: `fetch(url, { dispatcher: joinDispatcher(new Agent({ … })) })`. Requests
  * outside a transaction, and requests to origins that `joinHttp` has not declared, use the given dispatcher. Compose your own interceptors onto the result,
- * because a request that takes part skips those of the given dispatcher. With a `Pool` or `Client`, pass `origin` in each request.
+ * because a request that takes part skips those of the given dispatcher. The exception is the DNS interceptor, which hides the declared name.
+ * With a `Pool` or `Client`, pass `origin` in each request.
  * @throws TypeError if it is not a dispatcher
  * @since 0.4
  */
@@ -56,11 +57,22 @@ export function joinGlobalDispatcher(): void {
 /** What undici's diagnostics channels show of a request. */
 interface AnnouncedRequest {
   readonly origin: string | URL
+  /** The `Host` header, if the caller has set it. */
+  readonly host?: string | null
   readonly method: string
   readonly path: string
   /** Fails the request, so that it is never written. Before undici 8, `onError` does that. */
   readonly onResponseError?: (error: Error) => void
   readonly onError?: (error: Error) => void
+}
+
+/** The DNS interceptor replaces the name in the origin with an address, and keeps it in the `Host` header, in some versions without the port. */
+function originsOf({ origin, host }: AnnouncedRequest): string[] {
+  const url = URL.parse(String(origin))
+  if (url === null) return []
+  const real = url.origin
+  if (host) url.host = host
+  return [real, url.origin]
 }
 
 /**
@@ -74,8 +86,7 @@ export function guardUndiciRequests(): void {
     if (isJoined(request) || !mayBeInTransaction()) return
     const remedy =
       'It has a custom dispatcher, or the global one was replaced after joinHttp. Wrap that dispatcher in joinDispatcher(…) from verdict/http.'
-    const urls = urlsOf(request.path, URL.parse(String(request.origin))?.origin ?? '')
-    const error = checkNetworkRequest(request.method, urls, remedy)
+    const error = checkNetworkRequest(request.method, urlsOf(request.path, ...originsOf(request)), remedy)
     if (error === undefined) return
     markJoined(request)
     refused.set(request, error)

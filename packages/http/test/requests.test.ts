@@ -71,6 +71,7 @@ const secureStock = await listen(cleanup, https.createServer(certificate, stockR
 const http2Stock = await listen(cleanup, http2Server, 'https:')
 const proxy = await listen(cleanup, proxyServer)
 const gateway = await listen(cleanup, http.createServer(stockRoutes))
+const namedStock = (await listen(cleanup, http.createServer(stockRoutes))).replace('127.0.0.1', 'localhost')
 const undeclared = await listen(cleanup, http.createServer(stockRoutes))
 const ordersServer = http.createServer(
   (_, response) =>
@@ -101,7 +102,7 @@ const orders = defineParticipant({
 })
 const shop = defineParticipant({ name: 'shop', resource: memoryResource({}), operations: {} })
 for (const one of [stockService, orders, shop]) cleanup.use(await one.serve({ onEvent: ignore }))
-const services = { stock: [stock, secureStock, http2Stock, `${gateway}/stock/`], orders: ordersUrl }
+const services = { stock: [stock, secureStock, http2Stock, namedStock, `${gateway}/stock/`], orders: ordersUrl }
 const verdict = cleanup.use(await connect({ owner: 'shop' }))
 const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(ignore)
 
@@ -169,6 +170,12 @@ function withHttp2(headers: http2.OutgoingHttpHeaders | string[]): Work {
   }
 }
 
+/** Sends requests for `localhost` to its address, as undici's DNS interceptor does for every name. */
+const resolving = (made: undici.Dispatcher): undici.Dispatcher =>
+  made.compose(
+    undici.interceptors.dns({ lookup: (_, __, done) => done(null, [{ address: '127.0.0.1', family: 4, ttl: 1 }]) }),
+  )
+
 const throughProxy = { proxy: { protocol: 'http', host: '127.0.0.1', port: portOf(proxy) } }
 
 describe('a request that takes part', () => {
@@ -184,6 +191,8 @@ describe('a request that takes part', () => {
     joinAgent: () => withAgent(stock, joinAgent(new Agent({ keepAlive: true, maxSockets: 1 }))),
     'joinAgent for https:': () => withAgent(secureStock, joinAgent(new https.Agent({ keepAlive: true }))),
     joinDispatcher: () => withDispatcher(joinDispatcher(new undici.Agent({ connections: 1 }))),
+    'joinDispatcher of a DNS interceptor': () =>
+      withDispatcher(joinDispatcher(resolving(new undici.Agent())), namedStock),
     'joinDispatcher of a Pool': () => withDispatcher(joinDispatcher(new undici.Pool(stock))),
     'joinDispatcher of a ProxyAgent': () => withDispatcher(joinDispatcher(new undici.ProxyAgent(proxy))),
   }
@@ -243,6 +252,9 @@ describe('a request to a declared service never uses the network in a transactio
       undici.setGlobalDispatcher(dispatcher(new undici.Agent()))
       return () => post(stock)
     },
+    'a DNS interceptor': () => withDispatcher(resolving(new undici.Agent()), namedStock),
+    'a DNS interceptor before joinDispatcher': () =>
+      withDispatcher(resolving(joinDispatcher(new undici.Agent())), namedStock),
     'a Pool': () => withDispatcher(new undici.Pool(stock)),
     'a Client': () => withDispatcher(new undici.Client(stock)),
     'a ProxyAgent': () => withDispatcher(new undici.ProxyAgent(proxy)),
