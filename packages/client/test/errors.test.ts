@@ -44,6 +44,8 @@ const notFound = (message: string) => ({ status: 404, message, getStatus: () => 
 test.each([
   [{ status: 402 }, undefined, 402, { code: 'insufficient-funds', message: 'Ada has nothing.' }],
   [{ code: 'conflict', status: 409 }, undefined, 409, { code: 'conflict', message: 'Ada has nothing.' }],
+  [{ code: 'not-allowed' }, undefined, 409, { code: 'not-allowed', message: 'Ada has nothing.' }],
+  [{ code: 'call-not-allowed', message: 'add secret to callers' }, undefined, 500, { code: 'internal' }],
   [
     { code: 'http-402', status: 402, operation: '(http)', message: 'POST /secret' },
     undefined,

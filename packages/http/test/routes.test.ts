@@ -113,7 +113,7 @@ describe('the routes option', () => {
     const tricks = ['/public/../admin', '/public/%2E%2e/admin', '/public/..\\admin', '//public/a', '/admin#/public/a']
     const ambiguous = [...tricks.map((path) => `GET ${path}`), 'PUT /items/7;/count', 'PUT /items/./count']
     for (const route of [...others, ...ambiguous])
-      expect(await refusalOf(...split(route)), route).toMatchObject({ code: 'not-allowed' })
+      expect(await refusalOf(...split(route)), route).toMatchObject({ code: 'call-not-allowed' })
     expect(await written()).toBe(0)
   })
 
@@ -147,7 +147,7 @@ describe('no proxy is on the way (H6)', () => {
 
   test('a service that is not among the callers is refused', async () => {
     await serve(writing, ['orders'])
-    expect(await refusalOf('POST', '/')).toMatchObject({ code: 'not-allowed' })
+    expect(await refusalOf('POST', '/')).toMatchObject({ code: 'call-not-allowed' })
   })
 
   test('a participant without the http option refuses requests', async () => {

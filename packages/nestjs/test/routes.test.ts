@@ -239,7 +239,7 @@ test('callers, http.routes and around of the module apply, and metadata reaches 
   await using other = await start('other')
   const { value } = await orders.verdict.transaction(() => send(`${url}/items/1`))
   expect(value).toMatchObject([201, { data: { tenant: 'west' } }])
-  const notAllowed = { reason: { code: 'not-allowed' } }
+  const notAllowed = { reason: { code: 'call-not-allowed' } }
   await expect(orders.verdict.transaction(() => send(`${url}/items`, ann, 'GET'))).rejects.toMatchObject(notAllowed)
   await expect(other.verdict.transaction(() => send(`${url}/items/1`))).rejects.toMatchObject(notAllowed)
 })

@@ -160,7 +160,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
   test.each(kinds)('a chain of %s aborts if the last service lists the caller, but not the owner', async (kind) => {
     const message = expect.stringContaining('ledger does not accept calls from desk, which has begun the transaction')
     await expect(chains[kind](clients.desk, `owner-${kind}`)).rejects.toMatchObject({
-      reason: { code: 'not-allowed', participant: 'ledger', message },
+      reason: { code: 'call-not-allowed', participant: 'ledger', message },
     })
     expect(await settled(`owner-${kind}`)).toEqual([undefined, undefined])
   })
@@ -170,7 +170,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
       client.submit([client.call<Stock>('stock').take(key), client.call<Ledger>('ledger').book(key)])
     await submit(clients.kiosk, 'listed')
     expect(await settled('listed')).toEqual([1, 1])
-    await expect(submit(clients.desk, 'unlisted')).rejects.toMatchObject({ reason: { code: 'not-allowed' } })
+    await expect(submit(clients.desk, 'unlisted')).rejects.toMatchObject({ reason: { code: 'call-not-allowed' } })
     expect(await settled('unlisted')).toEqual([undefined, undefined])
   })
 

@@ -42,7 +42,7 @@ const needsNoListing: readonly string[] = [localName, callsOperation]
 /**
  * Checks that the participant accepts a call. NATS proves the owner of a transaction, and the caller of a relayed call is the owner's word. So both must
  * be listed (rule C7).
- * @throws Refusal `not-allowed`
+ * @throws Refusal `call-not-allowed`
  */
 export function checkCaller(participant: ParticipantName, callers: Callers, { id, operation, origin, job }: Run): void {
   const { name } = operation
@@ -61,7 +61,7 @@ export function checkCaller(participant: ParticipantName, callers: Callers, { id
     // These operations act in the name of the owner.
     if (name.startsWith('(') && name !== httpOperation) {
       const message = `${caller} called ${participant}.${name}, which only the owner of a transaction can call.`
-      throw new Refusal(reasonCodes.notAllowed, message)
+      throw new Refusal(reasonCodes.callNotAllowed, message)
     }
     if (!listed.includes(caller)) unlisted.set(caller, `has called ${name}`)
     if (isUnlistedOwner(ownerOf(id))) unlisted.set(ownerOf(id), 'has begun the transaction')
@@ -74,7 +74,7 @@ export function checkCaller(participant: ParticipantName, callers: Callers, { id
   const others =
     callers === undefined ? ` Once ${participant} has that list, it must also name every other caller.` : ''
   throw new Refusal(
-    reasonCodes.notAllowed,
+    reasonCodes.callNotAllowed,
     `${participant} does not accept calls ${from}. To allow them, add ${names} to the callers of defineParticipant in ${participant}.${others}`,
   )
 }

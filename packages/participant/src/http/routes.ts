@@ -88,7 +88,7 @@ function routePattern(method: string, path: string): RegExp {
  */
 export function findRoute(participant: string, routes: Routes | undefined, run: Run): FoundRoute {
   const { operation, origin, signal } = run
-  const refuse = (message: string): Refusal => new Refusal(reasonCodes.notAllowed, message)
+  const refuse = (message: string): Refusal => new Refusal(reasonCodes.callNotAllowed, message)
   if (routes === undefined)
     throw refuse(
       `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option of defineParticipant.`,

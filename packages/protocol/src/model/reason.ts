@@ -102,7 +102,7 @@ export const reasonCodes = {
    */
   nestedCall: 'nested-call',
   /** The participant does not accept the call: its `callers` lacks the caller or the owner of the transaction, or its `http` does not allow the route. */
-  notAllowed: 'not-allowed',
+  callNotAllowed: 'call-not-allowed',
   /** The id has a later epoch than the coordinator group, so it was not created for this group. */
   futureEpoch: 'future-epoch',
   /**

@@ -6,7 +6,7 @@ import { AmbientStore } from '../ambient-store.ts'
 import { call, open, reasonOf, type Service, start, step, write } from './services.ts'
 
 const notAllowed = (message: string) => ({
-  code: 'not-allowed',
+  code: 'call-not-allowed',
   retryable: false,
   message: expect.stringContaining(message),
 })
@@ -81,7 +81,7 @@ describe('a list of callers', () => {
     const refusing = step(() => Promise.reject(refuse('sold-out')))
     await (await connectAs('other')).transaction((tx) => tx.after<Service>('stock', { otherwise }).run(refusing))
     expect(await rows()).toEqual({ stock: 0, ledger: 0 })
-    expect(errors).toEqual([expect.stringContaining('The call was refused ("not-allowed")')])
+    expect(errors).toEqual([expect.stringContaining('The call was refused ("call-not-allowed")')])
     await client.transaction((tx) => tx.after<Service>('stock', { otherwise }).run(refusing))
     expect(await rows()).toEqual({ stock: 0, ledger: 1 })
   })

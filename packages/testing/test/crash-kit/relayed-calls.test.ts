@@ -152,8 +152,8 @@ test.each([
 })
 
 test.each([
-  { options: { owner: 'stranger' }, code: 'not-allowed' },
-  { options: { caller: 'stranger' }, code: 'not-allowed' },
+  { options: { owner: 'stranger' }, code: 'call-not-allowed' },
+  { options: { caller: 'stranger' }, code: 'call-not-allowed' },
   { options: { metadata: { tenant: 'closed' } }, code: 'closed-tenant' },
 ])('the participant refuses an example with $options, as it would in production', async ({ options, code }) => {
   expect((await tryGuarded(options)).faults).toMatchObject([
@@ -174,5 +174,5 @@ test('startInProcess serves a chain with the callers and the around hook of its 
     verdict.client.transaction((tx) => tx.on(seller).sell(cents))
   await expect(sell('stock', 30)).resolves.toMatchObject({ value: 30 })
   await expect(sell('stock', 13)).rejects.toMatchObject({ reason: { code: 'unlucky' } })
-  await expect(sell('stranger', 30)).rejects.toMatchObject({ reason: { code: 'not-allowed' } })
+  await expect(sell('stranger', 30)).rejects.toMatchObject({ reason: { code: 'call-not-allowed' } })
 })
