@@ -94,8 +94,8 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'a refused call that an operation has not awaited ends the process',
     package: 'participant',
-    code: 'surviveRejectionsOf(this.#scope) // the transaction reports',
-    replacement: '// the transaction reports',
+    code: "result.kind === 'refused' && result.response === undefined",
+    replacement: 'false',
     caughtBy: caught('nested-calls', 'if it fails unawaited while the operation continues'),
   },
   {

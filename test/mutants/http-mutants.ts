@@ -132,6 +132,20 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: requests('a path outside the declared one is refused: /stockings'),
   },
   {
+    fault: 'a request that waits behind a failed one ends the process',
+    package: 'client',
+    code: '      end()\n      this.#surviveAbort()\n',
+    replacement: '      end()\n',
+    caughtBy: requests('does not end the process if it fails because of another call: started before'),
+  },
+  {
+    fault: 'a request that starts after a failed call ends the process',
+    package: 'client',
+    code: '    this.#surviveAbort()\n    this.#state.checkNotAborted()',
+    replacement: '    this.#state.checkNotAborted()',
+    caughtBy: requests('does not end the process if it fails because of another call: started after'),
+  },
+  {
     fault: 'H4: the error of a request that is not awaited ends the process',
     package: 'http',
     code: "  request.on('error', () => undefined)\n",

@@ -11,7 +11,7 @@ import { setImmediate } from 'node:timers/promises'
 import { context, createContextKey } from '@opentelemetry/api'
 import { afterCommit, connect, outside } from '@verdict/client'
 import { currentSession, defineParticipant } from '@verdict/participant'
-import { maxHttpBytes } from '@verdict/protocol/internal'
+import { currentCalls, maxHttpBytes } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import axios from 'axios'
 import * as undici from 'undici'
@@ -173,7 +173,9 @@ function withHttp2(headers: http2.OutgoingHttpHeaders | string[]): Work {
 /** Sends requests for `localhost` to its address, as undici's DNS interceptor does for every name. */
 const resolving = (made: undici.Dispatcher): undici.Dispatcher =>
   made.compose(
-    undici.interceptors.dns({ lookup: (_, __, done) => done(null, [{ address: '127.0.0.1', family: 4, ttl: 1 }]) }),
+    undici.interceptors.dns({
+      lookup: (_, __, done) => done(null, [{ address: '127.0.0.1', family: 4, ttl: 10_000 }]),
+    }),
   )
 
 const throughProxy = { proxy: { protocol: 'http', host: '127.0.0.1', port: portOf(proxy) } }
@@ -418,6 +420,23 @@ describe('a request that is not awaited', () => {
         aborted.resolve()
         await started
         await setImmediate()
+      }
+    }),
+  )
+
+  test.each(['before', 'after'])('does not end the process if it fails because of another call: started %s', (when) =>
+    expectSurvival(async () => {
+      for (const place of placeNames) {
+        const awaitingLater = async (): Promise<void> => {
+          const failed = currentCalls()?.on('stock')['unknown']?.(undefined).catch(ignore)
+          if (when === 'after') await failed
+          const request = http.request(stock, { method: 'POST' }).end()
+          const response = once(request, 'response')
+          await new Promise((resolve) => request.on('close', resolve))
+          await setImmediate() // Node has now looked for unhandled rejections
+          await response
+        }
+        expect(await abortOf(awaitingLater, place)).toMatch('stock.unknown')
       }
     }),
   )

@@ -43,12 +43,14 @@ export class CallbackCalls implements OutgoingCalls {
         `The transaction callback had already ended, so ${what} was not made. Await it inside the callback, or start it in afterCommit.`,
       )
     }
+    this.#surviveAbort()
     this.#state.checkNotAborted() // the retry of a request that was given up must not wait behind that request
     const end = this.track(what)
     this.#state.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
     return async (operation) => {
       const result = await this.#queue.sendEncoded(called, operation)
       end()
+      this.#surviveAbort()
       return result
     }
   }
@@ -83,5 +85,10 @@ export class CallbackCalls implements OutgoingCalls {
     const message = `The transaction callback returned, but ${open.what} was still running. Await it before returning.`
     setRollbackOnly(this.#state.branches, cutReason({ code: reasonCodes.clientAborted, message, retryable: false }))
     this.#state.checkNotAborted()
+  }
+
+  /** After one failure all requests fail, also those that the callback has started and would await later. That must not end the process. */
+  #surviveAbort(): void {
+    if (this.#state.branches.rollbackReason !== undefined) surviveRejectionsOf(this.#transaction)
   }
 }

@@ -79,6 +79,8 @@ export class NestedCalls implements OutgoingCalls {
     return async (operation) => {
       const result = await relay(called, operation)
       end()
+      // The transaction reports the failure, whose cause may be in another service. It must not end this process if no code handles it.
+      if (result.kind === 'refused' && result.response === undefined) surviveRejectionsOf(this.#scope)
       return result
     }
   }
@@ -95,7 +97,6 @@ export class NestedCalls implements OutgoingCalls {
   fail(message: string): ChainError {
     const error = new ChainError(message)
     this.failure ??= error
-    surviveRejectionsOf(this.#scope)
     this.#forbid(error)
     return error
   }
@@ -115,6 +116,7 @@ export class NestedCalls implements OutgoingCalls {
   }
 
   #forbid(error: Error): void {
+    surviveRejectionsOf(this.#scope)
     const isFirst = this.#forbidden === undefined
     this.#forbidden ??= error
     if (!isFirst || !this.#scope.hasReturned) return
@@ -137,7 +139,6 @@ export class NestedCalls implements OutgoingCalls {
     } catch (error) {
       // The owner knows of a refusal, and aborts with its reason (rule C4).
       if (!(error instanceof Refusal)) this.#forbid(error instanceof Error ? error : new Error(describeError(error)))
-      surviveRejectionsOf(this.#scope) // the transaction reports the error, even if the code that made the call was not awaited
       startStackAtCaller(error)
       throw error
     }
