@@ -9,7 +9,7 @@ import {
   startStackAtCaller,
   type TransactionId,
 } from '@verdict/protocol'
-import { CommitCallbacks, type TransactionScope } from '@verdict/protocol/internal'
+import { CommitCallbacks, httpOperation, type TransactionScope } from '@verdict/protocol/internal'
 import type { CostCounter } from './core/cost.ts'
 import { type EnlistedBranches, newEnlistedBranches, setRollbackOnly } from './core/enlisted-branches.ts'
 import { appendToMessage, ClientError, TransactionAborted } from './core/errors.ts'
@@ -38,6 +38,9 @@ export interface TransactionPlan {
 const caughtErrorAdvice =
   'A call that fails aborts the whole transaction, even if its error is caught. To continue without that part, make the operation return a value instead of ' +
   'refusing, or call it afterwards in a separate transaction.'
+
+const caughtResponseAdvice =
+  'A request that fails aborts the whole transaction, even if its error is caught. If the request is optional, make it in outside(() => …) or in afterCommit(() => …).'
 
 /** The state that the parts of an interactive transaction share, and the ways in which they make it fail. */
 export class TransactionState {
@@ -74,7 +77,8 @@ export class TransactionState {
     const reason = this.branches.rollbackReason
     if (reason === undefined) return
     const error = this.abortError(reason)
-    if (reason.participant !== undefined && this.phase === 'running') appendToMessage(error, caughtErrorAdvice)
+    if (reason.participant !== undefined && this.phase === 'running')
+      appendToMessage(error, reason.operation === httpOperation ? caughtResponseAdvice : caughtErrorAdvice)
     throw error
   }
 

@@ -265,9 +265,9 @@ describe('a request to a declared service never uses the network in a transactio
     'node:http2 with another authority': () => withHttp2([':method', 'DELETE', ':authority', 'localhost']),
   }
 
-  test('a refused request causes no warning', async () => {
+  test('a refused request causes no warning that it was sent', async () => {
     expect(await abortOf(withDispatcher(new undici.Agent()))).toMatch('would have used the network')
-    expect(warnings).not.toHaveBeenCalled()
+    expect(warnings).not.toHaveBeenCalledWith(expect.anything(), { code: 'VERDICT_REQUEST' })
   })
 
   test.each(Object.entries(unjoined))('with a new or an open connection: %s', async (_, create) => {
@@ -499,9 +499,42 @@ describe('the network is used', () => {
     }
     expect(await abortOf(requests, 'an operation')).toBeUndefined()
     expect(arrived).toBe(4)
-    expect(warnings).toHaveBeenCalledWith(expect.stringContaining('orders.run sends an HTTP request'), {
-      code: 'VERDICT_REQUEST',
+    const sent = `orders.run sends an HTTP request while it runs (POST to ${undeclared})`
+    expect(warnings).toHaveBeenCalledWith(expect.stringContaining(sent), { code: 'VERDICT_REQUEST' })
+  })
+
+  test('a reading request does not use up the warning for a writing one, or for another origin', async () => {
+    const urls = await Promise.all([1, 2].map(() => listen(cleanup, http.createServer(stockRoutes))))
+    warnings.mockClear()
+    await verdict.transaction(async () => {
+      for (const url of [...urls, ...urls])
+        for (const method of ['GET', 'POST']) await send(`${url}/?key=secret`, { method })
     })
+    const shown = warnings.mock.calls.map(([message]) => /\((\w+ to \S+)\)/.exec(String(message))?.[1])
+    expect(shown).toEqual(urls.flatMap((url) => [`GET to ${url}`, `POST to ${url}`]))
+  })
+})
+
+describe('the cause of a refused request is logged once, although the caller of join gets its own error', () => {
+  const own = new Error('The stock could not be checked.')
+  async function warningsOf(request: Work): Promise<unknown[]> {
+    warnings.mockClear()
+    for (let round = 0; round < 2; round += 1)
+      await expect(verdict.join(() => request().catch(() => Promise.reject(own)))).rejects.toBe(own)
+    return warnings.mock.calls
+  }
+  const warning = (text: string): unknown => [expect.stringContaining(text), { code: 'VERDICT_REQUEST_REFUSED' }]
+
+  test('if the called service refuses it', async () => {
+    const url = await listen(cleanup, http.createServer(stockRoutes))
+    joinHttp({ shop: url })
+    expect(await warningsOf(() => send(url))).toEqual([warning('does not serve its routes')])
+  })
+
+  test('if the caller refuses it', async () => {
+    const url = await listen(cleanup, http.createServer(stockRoutes))
+    joinHttp({}, { strict: true })
+    expect(await warningsOf(() => send(url))).toEqual([warning('joinHttp is strict')])
   })
 })
 

@@ -8,10 +8,26 @@ import {
   type RelayResult,
   surviveRejectionsOf,
   type TransactionScope,
+  warnOnce,
 } from '@verdict/protocol/internal'
 import type { CallQueue } from '../call-queue.ts'
 import { setRollbackOnly } from '../core/enlisted-branches.ts'
 import type { TransactionState } from '../transaction-state.ts'
+
+/** Reasons for which a request did not reach its route, or could not take part. */
+const setupFaults: ReadonlySet<string> = new Set([
+  reasonCodes.callNotAllowed,
+  reasonCodes.nestedCall,
+  reasonCodes.unknownOperation,
+  reasonCodes.unreachable,
+  'payload-too-large',
+])
+
+/** Applications often replace the error of a request with their own, which `join` rethrows. The cause would then appear nowhere. */
+function warnOfRefusal(message: string): void {
+  const about = message.replace(/ \/\S*/, '') // without the path, which may differ in each request
+  warnOnce(`A transaction aborts because of an HTTP request. ${message}`, { code: 'VERDICT_REQUEST_REFUSED', about })
+}
 
 /** The calls that a transaction callback makes without `tx`: by HTTP, or inside `verdict.join`. */
 export class CallbackCalls implements OutgoingCalls {
@@ -51,6 +67,7 @@ export class CallbackCalls implements OutgoingCalls {
       const result = await this.#queue.sendEncoded(called, operation)
       end()
       this.#surviveAbort()
+      if (result.kind === 'refused' && setupFaults.has(result.reason.code)) warnOfRefusal(result.reason.message)
       return result
     }
   }
@@ -65,6 +82,7 @@ export class CallbackCalls implements OutgoingCalls {
   }
 
   fail(message: string): Error {
+    if (!this.#transaction.hasReturned) warnOfRefusal(message)
     // After an abort the caller already has an error, and needs no warning.
     if (this.#state.branches.rollbackReason === undefined) this.#transaction.refuse(message)
     surviveRejectionsOf(this.#transaction)

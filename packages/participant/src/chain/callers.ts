@@ -75,6 +75,6 @@ export function checkCaller(participant: ParticipantName, callers: Callers, { id
     callers === undefined ? ` Once ${participant} has that list, it must also name every other caller.` : ''
   throw new Refusal(
     reasonCodes.callNotAllowed,
-    `${participant} does not accept calls ${from}. To allow them, add ${names} to the callers of defineParticipant in ${participant}.${others}`,
+    `${participant} does not accept calls ${from}. To allow them, add ${names} to the callers option of ${participant}.${others}`,
   )
 }

@@ -91,7 +91,7 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
   const refuse = (message: string): Refusal => new Refusal(reasonCodes.callNotAllowed, message)
   if (routes === undefined)
     throw refuse(
-      `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option of defineParticipant.`,
+      `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option of defineParticipant, or set http: true in VerdictModule.`,
     )
   // Their senders expect an encoded value, and cannot relay the requests of the route (rule H7).
   if (origin?.relay === undefined) throw refuse('HTTP requests cannot be made by submit or as deferred calls.')

@@ -1,6 +1,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { sharedValue } from '../context/copies.ts'
 import { currentContext } from '../context/current.ts'
+import { httpOperation } from '../messages/relay.ts'
 import { warnOnce } from '../warning.ts'
 
 /** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */
@@ -32,7 +33,7 @@ export function isJoined(request: object): boolean {
 }
 
 /**
- * Warns once for each operation that sends an HTTP request over the network, and once for transaction callbacks. Such a request is not undone by an
+ * Warns of operations and transaction callbacks that send HTTP requests over the network. Such a request is not undone by an
  * abort, and is sent again if the code runs again. It is not refused, since it may only read.
  */
 export function warnOfHttpRequests(): void {
@@ -46,13 +47,28 @@ function warnOfRequest(message: unknown): void {
   const { request } = Object(message)
   if (what === undefined || isJoined(request)) return
   // A later subscriber may still refuse the request.
-  void Promise.resolve().then(() => isJoined(request) || warn(what))
+  void Promise.resolve().then(() => isJoined(request) || warn(what, request))
 }
 
-function warn(what: string): void {
+/** A request of undici, which has an `origin`, or of `node:http`. */
+interface AnnouncedRequest {
+  readonly method: string
+  readonly origin?: string | URL
+  readonly protocol?: string
+  getHeader?(name: string): unknown
+}
+
+/** Reading and writing requests to each origin are reported separately, so that a harmless one does not hide another. */
+function warn(what: string, request: AnnouncedRequest): void {
+  const address = request.origin ?? `${request.protocol}//${String(request.getHeader?.('host'))}`
+  const origin = URL.parse(String(address))?.origin ?? 'an unknown origin'
+  const isRead = request.method === 'GET' || request.method === 'HEAD'
+  const advice = isRead
+    ? 'The request does not see the changes of the transaction. If that is intended, make it in outside(() => …).'
+    : 'The request is not undone if the transaction aborts, and is sent again if the transaction is retried. Send it after the commit instead, with afterCommit or in an operation that you defer with `after`.'
   warnOnce(
-    `${what} sends an HTTP request while it runs. The request is not undone if the transaction aborts, and is sent again if the transaction is retried. Send it after the commit instead, in an operation that you call with tx.after. If it goes to one of your services, declare that service with joinHttp.`,
-    { code: 'VERDICT_REQUEST', about: what },
+    `${what} sends an HTTP request while it runs (${request.method} to ${origin}). ${advice} If this is one of your services, declare exactly this origin with joinHttp.`,
+    { code: 'VERDICT_REQUEST', about: `${what} ${isRead} ${origin}` },
   )
 }
 
@@ -61,5 +77,7 @@ function runningCode(): string | undefined {
   const { kind, phase, operation } = currentContext()
   if (phase !== 'running') return undefined
   if (kind === 'callback') return 'The transaction callback'
-  return operation.isDeferred ? undefined : `${operation.participant}.${operation.operation}` // a deferred call runs after the commit
+  if (operation.isDeferred) return undefined // it runs after the commit
+  const { participant, operation: name } = operation
+  return name === httpOperation ? `A route of ${participant}` : `${participant}.${name}`
 }

@@ -21,7 +21,7 @@ describe('a list of callers', () => {
     const other = await connectAs('other')
     const planned = other.call<Service>('stock').run(step(write))
     const refused = notAllowed(
-      "stock does not accept calls from other, which has begun the transaction. To allow them, add 'other' to the callers of defineParticipant in stock.",
+      "stock does not accept calls from other, which has begun the transaction. To allow them, add 'other' to the callers option of stock.",
     )
     expect(await reasonOf(other.transaction((tx) => call(tx, 'stock', write)))).toMatchObject(refused)
     expect(await reasonOf(other.submit([planned]))).toMatchObject(refused)
@@ -116,7 +116,7 @@ describe('a relayed call (C7)', () => {
   test('is refused by a participant without a list, which names all that the list needs', async () => {
     expect(await relayTo(undefined)).toMatchObject(
       notAllowed(
-        "add 'orders' and 'shop' to the callers of defineParticipant in stock. Once stock has that list, it must also name every other caller.",
+        "add 'orders' and 'shop' to the callers option of stock. Once stock has that list, it must also name every other caller.",
       ),
     )
   })
