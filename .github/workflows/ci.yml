@@ -14,6 +14,8 @@ jobs:
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # one test runs the sources of an earlier release
       - uses: actions/setup-node@v4
         with:
           node-version: 20

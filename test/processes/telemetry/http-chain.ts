@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http'
 import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { propagation } from '@opentelemetry/api'
+import { W3CTraceContextPropagator } from '@opentelemetry/core'
 import { HttpInstrumentation } from '@opentelemetry/instrumentation-http'
 import { UndiciInstrumentation } from '@opentelemetry/instrumentation-undici'
 import { joinHttp } from '@verdict/http'
@@ -13,8 +14,8 @@ import { until } from '../end-to-end/until.ts'
 import { seenOf } from './picture.ts'
 import { Recorded } from './recorded.ts'
 
-const require = createRequire(import.meta.resolve('@opentelemetry/instrumentation-http'))
-propagation.setGlobalPropagator(new (require('@opentelemetry/core').W3CTraceContextPropagator)())
+const require = createRequire(import.meta.url)
+propagation.setGlobalPropagator(new W3CTraceContextPropagator())
 using recorded = new Recorded()
 new HttpInstrumentation().enable()
 new UndiciInstrumentation().enable()
