@@ -16,6 +16,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { examine } from '../src/commands/doctor.ts'
 import type { Examination } from '../src/findings/check.ts'
+import { urgentBranchMs, urgentCallMs, urgentLockMs } from '../src/findings/finding.ts'
 import type { ObservedReplica } from '../src/findings/observation.ts'
 import { FakeGroup, nowMs } from './fake-group.ts'
 import { situations } from './situations.ts'
@@ -168,7 +169,7 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
         ],
       },
     ),
-    ...(['wait', /^payments: 2 transactions of the group main_\w+ have been prepared for 3 d/, /verdict_p/] as const),
+    ...(['act', /^payments: 2 transactions of the group main_\w+ have been prepared for 3 d/, /verdict_p/] as const),
   ],
   [
     'a lock that is held for long while others wait',
@@ -183,7 +184,7 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
   [
     'a call that is late',
     group({}, {}, { instances: [instance('orders', '0.3.0', { calls: { failed: 0, dueForMs: hour } })] }),
-    ...(['wait', /has been overdue for 1 h/, /`verdict call list orders`/] as const),
+    ...(['act', /has been overdue for 1 h/, /`verdict call list orders`/] as const),
   ],
   ['a slow disk', group({ n3: { flushMs: 140.4 } }), 'wait', /disk of n3 takes 140 ms/, /a faster disk/],
 ])('%s is reported with its fix', (_, seen, level, finding, cure) => {
@@ -191,6 +192,31 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
   expect(findings.length).toBeGreaterThan(0)
   for (const found of findings)
     expect(found).toMatchObject({ level, finding: expect.stringMatching(finding), cure: expect.stringMatching(cure) })
+})
+
+const dueFor = (dueForMs: number): RunningInstance => instance('orders', '0.3.0', { calls: { failed: 0, dueForMs } })
+
+test.each<[string, number, (ageMs: number) => Partial<Examination>, RegExp]>([
+  [
+    'a prepared transaction of another group',
+    urgentBranchMs,
+    (oldestMs) => {
+      const old = [{ group: strangers, count: 1, oldestMs, name: 'verdict_p' }]
+      return { databases: [{ variable: 'PAYMENTS_URL', condition: { findings: [], old } }] }
+    },
+    /^Start that group/,
+  ],
+  ['a lock that others wait for', urgentLockMs, (ageMs) => ({ locks: [lock(ageMs, 5)] }), /lock end.*leader election/],
+  [
+    'an overdue call',
+    urgentCallMs,
+    (ageMs) => ({ instances: [dueFor(ageMs), dueFor(urgentCallMs)] }),
+    /calls-waiting\.md/,
+  ],
+])('%s needs action once it is older than its limit', (_, limitMs, seenAfter, cure) => {
+  const findingsAfter = (ageMs: number) => examine(group({}, {}, seenAfter(ageMs))).findings
+  expect(findingsAfter(limitMs)).toMatchObject([{ level: 'wait' }])
+  expect(findingsAfter(limitMs + 1)).toMatchObject([{ level: 'act', cure: expect.stringMatching(cure) }])
 })
 
 test('the same finding from several instances is reported once', () => {

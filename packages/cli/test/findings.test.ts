@@ -1,9 +1,9 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { participantName, type StatusReport } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import { diagnose } from '../src/findings/diagnose.ts'
-import type { Finding } from '../src/findings/finding.ts'
+import { type Finding, urgentBranchMs, urgentCallMs } from '../src/findings/finding.ts'
 import type { Observation } from '../src/findings/observation.ts'
 import { FakeGroup } from './fake-group.ts'
 import { collecting, id } from './samples.ts'
@@ -73,11 +73,12 @@ Every transaction with payments is blocked, unless other instances of the servic
 None. Verdict cannot tell which of the two databases is the right one.
 Correct the address, or mount the missing volume. If the service has moved permanently, record the move:
 $ verdict store moved payments --by NAME --because TEXT`,
-  '200,000 in doubt': `wait: The payments service does not answer. 200,000 transactions wait for it.
+  '200,000 in doubt': `act: The payments service does not answer. 200,000 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
 The rows that they have changed in payments stay locked. Once 250,000 are waiting, new transactions with this service are refused.
 The group resends the outcomes every 5 s. Once payments is back, it catches up, 512 at a time.
-Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If the database is permanently lost, follow the runbook to resolve the transactions. To list them:
+$ verdict txn list --in-doubt
 ${warning}`,
   'a failed call': `act: A call from orders has failed permanently: mailer.send.
 The databases are safe: its transaction stays committed. An attempt may have taken effect in an external system, for example by charging a card.
@@ -126,6 +127,59 @@ test('a running service is reported as behind, and outcomes with a hazard do not
     'waiting orders: The orders service is behind. 1 transaction waits for it.',
   ])
   expect(keysAfter(situations['a hazard'])).toEqual([expect.stringMatching(/^hazard effects-lost orders: /)])
+})
+
+const payments = participantName('payments')
+const awaitedFor = (oldestMs: number, heardMs = oldestMs): Partial<StatusReport> => ({
+  awaited: [{ participant: payments, count: 1, oldestMs, heardMs, nextTryMs: 0 }],
+})
+const overdueFor = (ageMs: number): Partial<StatusReport> => ({
+  troubles: [{ id: id(1), participant: payments, kind: 'overdue', note: '', ageMs }],
+})
+
+test.each<[string, (ageMs: number) => Partial<StatusReport>, RegExp]>([
+  ['an outcome for a service that is down', awaitedFor, /^Start payments.*permanently lost/],
+  ['an outcome for a running service', (ageMs) => awaitedFor(ageMs, 500), /is falling.*logs of payments/],
+  ['a branch without an outcome', overdueFor, /^Run `verdict txn show /],
+  ['a missing vote', (ageMs) => ({ collecting: [{ id: id(1), ageMs, waitingFor: [payments] }] }), /release its locks/],
+])('%s needs action once it has held locks for five minutes', (_, reportAfter, action) => {
+  const findingsAfter = (ageMs: number) => diagnose(reporting(situations.well, reportAfter(ageMs)))
+  const [young] = findingsAfter(urgentBranchMs)
+  expect(young.level).toBe('wait')
+  expect(findingsAfter(urgentBranchMs + 1)).toMatchObject([
+    { key: young.key, level: 'act', action: expect.stringMatching(action) },
+  ])
+})
+
+test('a branch that has just become overdue does not hide an old outcome of the same service', () => {
+  const keysAfter = (ageMs: number): readonly string[] =>
+    diagnose(reporting(situations.well, { ...overdueFor(60_000), ...awaitedFor(ageMs) })).map(({ key }) => key)
+  expect(keysAfter(urgentBranchMs)).toEqual(['overdue payments'])
+  expect(keysAfter(urgentBranchMs + 1)).toEqual(['waiting payments', 'overdue payments'])
+})
+
+test.each([
+  [60_000, 'wait'],
+  [urgentBranchMs + 1, 'act'],
+])('an outcome of %i ms has the level %s, although an older one of its service has a hazard', (ageMs, level) => {
+  const { atMs, replicas } = situations['a hazard']
+  const inDoubt = (replicas[0]?.report?.inDoubt ?? []).flatMap((old) => [
+    old,
+    { ...old, id: id(2), decidedAtMs: atMs - ageMs, hazards: [] },
+  ])
+  expect(diagnose(reporting(situations['a hazard'], { unsettled: 2, inDoubt }))[1]).toMatchObject({
+    key: 'waiting orders',
+    level,
+  })
+})
+
+test.each([
+  ['VerdictNotSettled', urgentBranchMs],
+  ['VerdictInDoubt', urgentBranchMs],
+  ['VerdictCallsWait', urgentCallMs],
+])('the alert %s fires at the age at which its finding needs action', (alert, ageMs) => {
+  const rules = readFileSync(join(import.meta.dirname, '../../../infra/deploy/prometheus/rules.yaml'), 'utf8')
+  expect(new RegExp(`alert: ${alert}\\n +expr: .* > (\\d+)\\n`).exec(rules)?.[1]).toBe(String(ageMs / 1_000))
 })
 
 test('the finding suggests listing failed calls first if only their number is known', () => {

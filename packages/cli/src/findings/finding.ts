@@ -1,4 +1,4 @@
-/** `act`: an operator is needed. `wait`: it ends by itself once something is back. `well`: there is nothing to do. */
+/** `act`: an operator is needed. `wait`: it may end by itself, and has not blocked work for long. `well`: there is nothing to do. */
 export type Level = 'act' | 'wait' | 'well'
 
 /** One fact about a group, with the answers that an operator needs first. */
@@ -46,6 +46,18 @@ export const gracePeriodMs = 3_000
 
 /** An outcome that is older is late: transactions usually end within milliseconds. */
 export const lateMs = 30_000
+
+/**
+ * A prepared branch that has held its locks for longer needs an operator, because a restart or a deployment takes less time. The alerts
+ * `VerdictNotSettled` and `VerdictInDoubt` use the same age.
+ */
+export const urgentBranchMs: number = 5 * 60_000
+
+/** A deferred call that has been due for longer needs an operator. The alert `VerdictCallsWait` uses the same age. */
+export const urgentCallMs: number = 10 * 60_000
+
+/** A lock that others wait for needs an operator once it has been held for longer, because that outlasts any daily job. */
+export const urgentLockMs: number = 24 * 3_600_000
 
 /** This warning applies as long as the group exists. See docs/operate/runbooks/in-doubt.md. */
 export const manualFinishWarning =

@@ -2,7 +2,7 @@ import type { RunningInstance, StoreCondition } from '@verdict/protocol'
 import { nameOf, showClaims } from '../requests/keys.ts'
 import { describeAge } from '../terminal/age.ts'
 import type { Check, CheckFinding, Examination } from './check.ts'
-import { count } from './finding.ts'
+import { count, urgentBranchMs, urgentCallMs, urgentLockMs } from './finding.ts'
 import { leaderReport } from './observation.ts'
 
 /** A lock is rarely meant to be held for longer while others wait. */
@@ -42,7 +42,7 @@ export const orphanCheck: Check = {
         const key = `orphans ${old.group} ${old.name}`
         found.set(key, {
           key,
-          level: 'wait',
+          level: old.oldestMs > urgentBranchMs ? 'act' : 'wait',
           finding: `${name}: ${count(old.count, 'transaction')} of the group ${old.group} ${old.count === 1 ? 'has' : 'have'} been prepared for ${describeAge(old.oldestMs)}, and ${old.count === 1 ? 'locks' : 'lock'} rows. This group is ${group}.`,
           cure:
             `Start that group, so that it can finish ${old.count === 1 ? 'it' : 'them'}. If the group is permanently lost, ` +
@@ -67,19 +67,22 @@ function longLock(lock: Parameters<typeof showClaims>[0]): readonly CheckFinding
   const [holder] = holders
   if (holder === undefined || waiting === 0 || holder.ageMs < longLockMs) return []
   const name = nameOf(lock.place)
+  const isUrgent = holder.ageMs > urgentLockMs
   return [
     {
       key: `lock ${name}`,
-      level: 'wait',
+      level: isUrgent ? 'act' : 'wait',
       finding: `${holder.owner} has held the lock ${name} for ${describeAge(holder.ageMs)}, and ${waiting === 1 ? 'another process waits' : `${waiting} processes wait`} for it.`,
-      cure: `Check what ${holder.process ?? 'it'} is doing. If it hangs, release the lock with \`verdict lock end ${name} --by NAME --because TEXT\`.`,
+      cure: `Check what ${holder.process ?? 'it'} is doing. If it hangs, release the lock with \`verdict lock end ${name} --by NAME --because TEXT\`.${isUrgent ? ' If it is meant to hold the lock for as long as it runs, use leader election instead of a lock.' : ''}`,
     },
   ]
 }
 
 function lateCalls(instances: readonly RunningInstance[]): readonly CheckFinding[] {
   const found = new Map<string, CheckFinding>()
-  for (const { participant, calls } of instances) {
+  // Instances poll at different times. The finding of a service comes from the one that reports the longest wait, which is last.
+  const byWait = instances.toSorted((one, other) => (one.calls?.dueForMs ?? 0) - (other.calls?.dueForMs ?? 0))
+  for (const { participant, calls } of byWait) {
     if (calls === undefined) continue
     const { failed, dueForMs } = calls
     const cure = `Run \`verdict call list ${participant}\` to see why.`
@@ -88,10 +91,15 @@ function lateCalls(instances: readonly RunningInstance[]): readonly CheckFinding
         ...{ key: `failed calls ${participant}`, level: 'act', cure },
         finding: `${participant}: ${count(failed, 'call')} after a commit ${failed === 1 ? 'has' : 'have'} failed permanently.`,
       })
+    const isUrgent = dueForMs > urgentCallMs
     if (dueForMs > lateCallMs)
       found.set(`late ${participant}`, {
-        ...{ key: `late calls ${participant}`, level: 'wait', cure },
+        key: `late calls ${participant}`,
+        level: isUrgent ? 'act' : 'wait',
         finding: `${participant}: a deferred call has been overdue for ${describeAge(dueForMs)}.`,
+        cure: isUrgent
+          ? `${cure} Then deploy the missing operation, start the called service, or run more instances, as docs/operate/runbooks/calls-waiting.md explains.`
+          : cure,
       })
   }
   return [...found.values()]

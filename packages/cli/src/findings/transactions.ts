@@ -4,12 +4,13 @@ import {
   type HazardKind,
   type InDoubt,
   isOpen,
+  type ParticipantName,
   parseId,
   type StatusReport,
   type TroubleCode,
   type TroubleKind,
 } from '@verdict/protocol'
-import { count, type Finding, lateMs, list, manualFinishWarning } from './finding.ts'
+import { count, type Finding, lateMs, list, manualFinishWarning, urgentBranchMs } from './finding.ts'
 import type { Observation } from './observation.ts'
 
 const { maxUnacknowledged, deliveryWindow } = defaultSettings
@@ -82,10 +83,10 @@ export function unaccounted({ unaccounted: branches = [] }: StatusReport): reado
   ]
 }
 
-type Advice = Pick<Finding, 'level' | 'data' | 'recovery' | 'action' | 'command' | 'manual'>
+type Advice = Pick<Finding, 'level' | 'data' | 'recovery' | 'action' | 'command' | 'warning' | 'manual'>
 
-/** The advice for each kind of stuck transaction. `id` is one of them. */
-const adviceByKind: Readonly<Record<TroubleKind, (participant: string, id: string) => Advice>> = {
+/** The advice for each kind of stuck transaction. `id` and `ageMs` are those of the oldest. */
+const adviceByKind: Readonly<Record<TroubleKind, (participant: string, id: string, ageMs: number) => Advice>> = {
   failing: () => ({
     level: 'act',
     data: 'Safe. The outcome is decided, and the changes wait in the database.',
@@ -107,15 +108,19 @@ const adviceByKind: Readonly<Record<TroubleKind, (participant: string, id: strin
     },
     manual: 'docs/operate/runbooks/quarantined.md',
   }),
-  overdue: () => ({
-    level: 'wait',
+  overdue: (_, id, ageMs) => ({
+    level: ageMs > urgentBranchMs ? 'act' : 'wait',
     data: 'Safe. A branch is never finished until its outcome is known.',
     recovery: 'The service asks for the outcome again every few seconds.',
-    action: 'If this persists, check whether the group was restored:',
+    action:
+      ageMs > urgentBranchMs
+        ? `Run \`verdict txn show ${id}\`. If a vote is missing, start that service or abort the transaction. Otherwise check whether the group was restored:`
+        : 'If this persists, check whether the group was restored:',
     command: {
       text: 'verdict group reconcile',
       effect: 'Changes nothing. Lists the transactions for which a restored group has no outcome.',
     },
+    ...(ageMs > urgentBranchMs && { warning: manualFinishWarning }),
     manual: 'docs/operate/runbooks/in-doubt.md',
   }),
   poisoned: (_, id) => ({
@@ -155,7 +160,7 @@ export function stuck({ troubles }: StatusReport): readonly Finding[] {
         blocked:
           `The rows that ${others.length === 0 ? 'it has' : 'they have'} changed${participant === undefined ? '' : ` in ${participant}`} stay locked. ` +
           'Other transactions continue.',
-        ...adviceByKind[kind](participant ?? '', id),
+        ...adviceByKind[kind](participant ?? '', id, ageMs),
         ...(cause && { action: cause.action }),
       }
     },
@@ -184,33 +189,63 @@ const recentContactMs = 10_000
 
 /** Services that have not acknowledged outcomes for long. Those that report why are in `stuck`. */
 export function lateOutcomes(leader: StatusReport, atMs: number): readonly Finding[] {
-  const known = new Set(leader.troubles.map(({ participant }) => participant))
   const awaited = leader.awaited ?? countAwaited(leader, atMs)
   return awaited.flatMap(({ participant, count: number, oldestMs, heardMs: silentMs }) => {
     const wrong = leader.withHazards.filter(({ hazards: found }) =>
       found.some((hazard) => hazard.participant === participant && isOpen(hazard)),
     )
     const waits = number - wrong.length // a hazard is a separate finding
-    if (waits <= 0 || oldestMs < lateMs || known.has(participant)) return []
+    const isUrgent = (wrong.length === 0 ? oldestMs : oldestWithoutHazardMs(leader, participant, atMs)) > urgentBranchMs
+    // `overdue` names no cause and may still be at the level `wait`, so it does not replace an urgent finding.
+    const isExplained = leader.troubles.some(
+      (trouble) => trouble.participant === participant && !(isUrgent && trouble.kind === 'overdue'),
+    )
+    if (waits <= 0 || oldestMs < lateMs || isExplained) return []
     const isOne = waits === 1
     const isRunning = silentMs !== undefined && silentMs < recentContactMs
     const isCut = leader.awaited === undefined && leader.unsettled > leader.inDoubt.length
     const description = `${isCut ? 'At least ' : ''}${count(waits, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`
     return {
       key: `waiting ${participant}`,
-      level: 'wait',
+      level: isUrgent ? 'act' : 'wait',
       summary: `The ${participant} service ${isRunning ? 'is behind' : 'does not answer'}. ${description}`,
       sinceMs: isRunning ? oldestMs : (silentMs ?? oldestMs),
       data: `Safe. ${isOne ? 'It is' : 'All are'} decided, and ${participant} commits or rolls back when it is back.`,
       blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'Other services are not affected.'}`,
       recovery: `The group resends the outcomes every 5 s. Once ${participant} is back, ${waits > 10_000 ? `it catches up, ${deliveryWindow} at a time.` : `${isOne ? 'the transaction finishes' : 'the transactions finish'} within seconds.`}`,
-      action: isRunning
-        ? `Check why ${participant} or its database is slow.`
-        : `Start ${participant} or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.`,
+      ...lateOutcomeAdvice(participant, isRunning, isUrgent),
       warning: manualFinishWarning,
       manual: 'docs/operate/runbooks/not-settled.md',
     }
   })
+}
+
+/** The age of the oldest listed outcome that a participant has not acknowledged, and for which it has no open hazard. */
+function oldestWithoutHazardMs({ inDoubt }: StatusReport, participant: ParticipantName, atMs: number): number {
+  const waiting = inDoubt.filter(
+    ({ waitingFor, hazards: found }) =>
+      waitingFor.includes(participant) && !found.some((hazard) => hazard.participant === participant && isOpen(hazard)),
+  )
+  return Math.max(0, ...waiting.map(({ decidedAtMs }) => atMs - decidedAtMs))
+}
+
+function lateOutcomeAdvice(
+  participant: string,
+  isRunning: boolean,
+  isUrgent: boolean,
+): Pick<Finding, 'action' | 'command'> {
+  const start = `Start ${participant} or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.`
+  if (!isUrgent) return { action: isRunning ? `Check why ${participant} or its database is slow.` : start }
+  const action = isRunning
+    ? `Check that the number of waiting transactions is falling. If it is not, look for the cause in the logs of ${participant} and its database.`
+    : `${start} If the database is permanently lost, follow the runbook to resolve the transactions.`
+  return {
+    action: `${action} To list them:`,
+    command: {
+      text: 'verdict txn list --in-doubt',
+      effect: 'Changes nothing. Lists the decided transactions, and the services that each one waits for.',
+    },
+  }
 }
 
 /** Counts the oldest outcomes by service, if the leader runs 0.2. Of more than it lists the numbers are too low. */
@@ -232,16 +267,18 @@ export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[]
   return groups(late, ({ participant }) => `vote ${participant}`).map(([key, [first, ...others]]) => {
     const { id, participant } = first
     const isOne = others.length === 0
+    const sinceMs = Math.max(...[first, ...others].map(({ ageMs }) => ageMs))
+    const isUrgent = sinceMs > urgentBranchMs
     return {
       key,
-      level: 'wait',
+      level: isUrgent ? 'act' : 'wait',
       summary: `The ${participant} service has not voted. ${count(others.length + 1, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`,
-      sinceMs: Math.max(...[first, ...others].map(({ ageMs }) => ageMs)),
+      sinceMs,
       ...labelOf(first),
       data: `Safe. ${isOne ? 'The transaction is' : 'The transactions are'} undecided, and no client has received a commit confirmation.`,
       blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed stay locked in all participating services.`,
       recovery: 'Each transaction is aborted when its time limit expires, after at most 20 minutes.',
-      action: `Start ${participant} or its database. To abort a transaction now:`,
+      action: `Start ${participant} or its database. ${isUrgent ? 'If you cannot do that now, abort each transaction to release its locks' : 'To abort a transaction now'}:`,
       command: {
         text: `verdict txn abort ${id} --by NAME --because TEXT`,
         effect:
