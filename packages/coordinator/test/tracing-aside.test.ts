@@ -1,10 +1,11 @@
-import { diag, SpanKind, SpanStatusCode } from '@opentelemetry/api'
+import { trace as activeSpan, diag, SpanKind, SpanStatusCode } from '@opentelemetry/api'
+import { AlwaysOnSampler, TracerProvider } from '@opentelemetry/sdk-trace'
 import type { TraceContext } from '@verdict/protocol'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { Recorded } from '../../../test/processes/telemetry/recorded.ts'
+import { idOf, Recorded } from '../../../test/processes/telemetry/recorded.ts'
 import { defaultSettings } from '../src/core/settings.ts'
 import { LeaderHarness, settled } from './leader-harness.ts'
-import { decision, foreignId, id, instance, otherDigest, p, q, sealed } from './samples.ts'
+import { decision, foreignId, id, instance, otherDigest, p, q, readOnly, sealed } from './samples.ts'
 import {
   acknowledge,
   caller,
@@ -15,6 +16,7 @@ import {
   picture,
   trace,
   unsampled,
+  vote,
   voteAll,
   warnings,
 } from './traced.ts'
@@ -41,9 +43,10 @@ describe('work that no caller waits for', () => {
     await harness.clock.pass(defaultSettings.resendMs + defaultSettings.waveMs)
     const [again] = harness.take('outcome')
     await acknowledge(harness, q)
-    expect(picture(recorded).slice(-3)).toEqual([
+    expect(picture(recorded).slice(-4)).toEqual([
       '  payments/outcome',
       '  quotes/outcome ERROR timeout',
+      'settled ~ quotes/outcome',
       '/quotes/outcome ~ caller',
     ])
     const [first, second] = recorded.spans.filter(({ name }) => name === 'quotes/outcome')
@@ -74,7 +77,11 @@ describe('work that no caller waits for', () => {
     const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(found))
     const outcomes = harness.take('outcome')
     for (const one of [p, q]) await acknowledge(harness, one)
-    expect(picture(recorded)).toEqual(['/payments/outcome ~ caller', '/quotes/outcome ~ caller'])
+    expect(picture(recorded)).toEqual([
+      'settled ~ payments/outcome ~ quotes/outcome',
+      '/payments/outcome ~ caller',
+      '/quotes/outcome ~ caller',
+    ])
     expect(outcomes[0]?.message.trace).toEqual(contextOf(recorded.named('payments/outcome')))
     expect(recorded.open).toBe(0)
   })
@@ -107,6 +114,7 @@ describe('work that no caller waits for', () => {
     await voteAll(harness)
     for (const one of [p, q]) await acknowledge(harness, one)
     expect(picture(recorded)).toEqual([
+      'recovered ~ take up',
       '/take up ~ caller',
       '  votes',
       '    payments/prepare',
@@ -147,8 +155,81 @@ describe('work that no caller waits for', () => {
     const { list: _, ...bare } = held()
     harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [bare] })
     await harness.clock.pass(defaultSettings.takeUpBudgetMs)
-    expect(picture(recorded).slice(0, 2)).toEqual(['/take up ~ caller', '  decide'])
+    expect(picture(recorded).slice(0, 3)).toEqual(['recovered ~ take up', '/take up ~ caller', '  decide'])
     expect(recorded.named('take up').attributes['verdict.outcome']).toBe('aborted')
+  })
+})
+
+describe('the original trace of a recovered transaction', () => {
+  const inOriginalTrace = () => recorded.spans.filter((span) => span.spanContext().traceId === caller.traceId)
+  const inheriting = (found: TraceContext) =>
+    LeaderHarness.leading({}, ({ replica }) => replica.record({ ...decision(id(1), 'committed'), trace: found }))
+
+  test('shows an abort and its reason as soon as it is decided', async () => {
+    const harness = LeaderHarness.leading()
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
+    await harness.clock.pass(defaultSettings.takeUpBudgetMs)
+    expect(inOriginalTrace()).toMatchObject([
+      {
+        name: 'recovered',
+        attributes: {
+          'verdict.transaction.id': id(1),
+          'verdict.outcome': 'aborted',
+          'verdict.reason.code': 'budget-spent',
+        },
+      },
+    ])
+  })
+
+  test('shows a commit that needed no record', async () => {
+    const harness = LeaderHarness.leading()
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held()] })
+    for (const one of [p, q]) vote(harness, one, readOnly(one))
+    await settled()
+    expect(inOriginalTrace()).toMatchObject([{ name: 'recovered', attributes: { 'verdict.outcome': 'committed' } }])
+  })
+
+  test('gets one span after the last acknowledgement, however often the outcome was resent', async () => {
+    const harness = inheriting(trace)
+    await acknowledge(harness, p)
+    for (let resends = 0; resends < 5; resends += 1) await harness.clock.pass(defaultSettings.maxResendMs)
+    expect(inOriginalTrace()).toEqual([])
+    for (const one of [q, q, p]) await acknowledge(harness, one)
+    const toQuotes = recorded.spans.filter(({ name }) => name === 'quotes/outcome')
+    expect(toQuotes.length).toBeGreaterThan(2)
+    const last = [recorded.named('payments/outcome'), ...toQuotes.slice(-1)]
+    expect(inOriginalTrace()).toMatchObject([
+      {
+        name: 'settled',
+        status: { code: SpanStatusCode.UNSET },
+        attributes: { 'verdict.transaction.id': id(1), 'verdict.outcome': 'committed' },
+        links: last.map((span) => ({ context: { spanId: idOf(span) } })),
+      },
+    ])
+  })
+
+  test('does not show a plain commit after a hazard', async () => {
+    const harness = inheriting(trace)
+    harness.sendAs(p, { type: 'hazard', id: id(1), digest: commit().digest, kind: 'effects-lost', note: 'gone' })
+    await settled()
+    for (const one of [p, q]) await acknowledge(harness, one)
+    expect(inOriginalTrace()).toMatchObject([
+      { name: 'settled', status: { code: SpanStatusCode.ERROR }, attributes: { 'verdict.hazard': 'effects-lost' } },
+    ])
+  })
+
+  test('gets no span if it is not sampled, even from a sampler that records everything', async () => {
+    activeSpan.disable()
+    const started: string[] = []
+    const onStart = ({ name }: { readonly name: string }): void => void started.push(name)
+    const spanProcessors = [{ onStart, onEnd() {}, async forceFlush() {}, async shutdown() {} }]
+    activeSpan.setGlobalTracerProvider(new TracerProvider({ sampler: new AlwaysOnSampler(), spanProcessors }))
+    const harness = inheriting(unsampled)
+    for (const one of [p, q]) await acknowledge(harness, one)
+    harness.sendAs(p, { type: 'inquiry', instance: instance(p), branches: [held(2, { trace: unsampled })] })
+    await voteAll(harness, 2)
+    expect(started).toEqual(expect.arrayContaining(['quotes/outcome', 'take up', 'decide']))
+    expect(started.filter((name) => name === 'recovered' || name === 'settled')).toEqual([])
   })
 })
 

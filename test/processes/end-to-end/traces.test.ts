@@ -241,6 +241,10 @@ describe('an order whose leader is killed after the decision, before the outcome
       expect(root.attributes).toMatchObject({ 'verdict.transaction.id': id, 'verdict.outcome': 'committed' })
       expect(root.attributes['service.instance.id']).toBe(serverSpan.attributes['service.instance.id'])
     }
+
+    const settled = named((await traceWith(id, (all) => all.some(({ name }) => name === 'settled'))).spans, 'settled')
+    expect(settled).toMatchObject({ parentSpanId: clientSpan.spanId, attributes: { 'verdict.outcome': 'committed' } })
+    expect(settled.links).toHaveLength(participants.length)
   })
 })
 
@@ -266,10 +270,17 @@ describe('an order whose leader and client are killed during prepare', () => {
     }
 
     const [link] = root.links ?? []
-    const [first] = await backend.traces(`trace_id = "${link?.traceId}"`)
+    const first = await until(async () => {
+      const [found] = await backend.traces(`trace_id = "${link?.traceId}"`)
+      return found?.spans.some(({ name }) => name === 'recovered') && found
+    })
+    expect(named(first.spans, 'recovered')).toMatchObject({
+      attributes: { 'verdict.outcome': 'committed' },
+      links: [{ traceId: trace.traceId, spanId: root.spanId }],
+    })
     // The trace has the customer's call. The span of its process was lost in the crash: it is the one that is linked.
-    const call = first?.spans.find(({ parentSpanId, kind }) => parentSpanId === link?.spanId && kind === 'SERVER')
+    const call = first.spans.find(({ parentSpanId, kind }) => parentSpanId === link?.spanId && kind === 'SERVER')
     expect(call?.attributes).toMatchObject({ 'verdict.transaction.id': id })
-    expect(first?.spans.some(({ name }) => name === 'transaction')).toBe(false)
+    expect(first.spans.some(({ name }) => name === 'transaction')).toBe(false)
   })
 })

@@ -1,12 +1,5 @@
 import { type Context, context, ROOT_CONTEXT, type Span, trace } from '@opentelemetry/api'
-import {
-  type Decision,
-  type Outcome,
-  type ParticipantName,
-  type Reason,
-  reasonCodes,
-  type TraceContext,
-} from '@verdict/protocol'
+import { type Decision, type ParticipantName, type Reason, reasonCodes, type TraceContext } from '@verdict/protocol'
 import {
   labels,
   linksTo,
@@ -19,10 +12,14 @@ import {
   startChildSpan,
 } from '@verdict/protocol/telemetry'
 import type { Commit, CommitEvent } from '../core/commit.ts'
+import { traceOutcome } from './outcome-span.ts'
 import type { RequestSpan } from './request-span.ts'
 import { abandon, describeReason, fail, type TraceField, toParticipant, traceOf } from './span.ts'
 
 type Inquired = Extract<CommitEvent, { kind: 'inquired' }>
+
+/** The outcome of a commit, and the reason for an abort. */
+export type CommitResult = Pick<Decision, 'outcome' | 'reason'>
 
 /** The span of a prepare, until its participant has voted. */
 interface Prepare {
@@ -128,12 +125,16 @@ export class CommitTracing {
     return context.with(trace.setSpan(ROOT_CONTEXT, this.#decide), propose)
   }
 
-  /** The decision was applied. `outcome` is undefined when nothing was recorded. */
-  decided(outcome: Outcome | undefined): void {
+  /** The decision was applied. `result` is undefined when nothing was recorded. */
+  decided(result: CommitResult | undefined): void {
     for (const span of [this.#decide, this.#takeUp]) {
-      if (outcome !== undefined) span?.setAttribute(labels.outcome, outcome)
+      if (result !== undefined) span?.setAttribute(labels.outcome, result.outcome)
       span?.end()
     }
+    if (this.#takeUp === undefined || result === undefined) return
+    const { id, trace: original } = this.commit
+    const { outcome, reason } = result
+    traceOutcome(this.#tracer, spanNames.recovered, { id, outcome, reason, trace: original }, [this.#takeUp])
   }
 
   /** The decision was not recorded, or that is unknown here. */

@@ -1,5 +1,5 @@
 import { type Context, ROOT_CONTEXT, type Span } from '@opentelemetry/api'
-import type { HazardKind, OutcomeMessage, ParticipantName } from '@verdict/protocol'
+import type { DecisionRecord, HazardKind, OutcomeMessage, ParticipantName } from '@verdict/protocol'
 import {
   labels,
   linksTo,
@@ -7,8 +7,10 @@ import {
   methods,
   type SpanStarter,
   spanAttributes,
+  spanNames,
   startChildSpan,
 } from '@verdict/protocol/telemetry'
+import { traceOutcome } from './outcome-span.ts'
 import { abandon, fail, type TraceField, toParticipant, traceOf } from './span.ts'
 
 /** An outcome on its way to one participant. */
@@ -25,6 +27,8 @@ export class DeliveryTracing {
   readonly #within: Context | undefined
   readonly #tracer: SpanStarter
   readonly #sent = new Map<ParticipantName, SentOutcome>()
+  /** The last span for each participant, if it began a separate trace. */
+  #separate: Map<ParticipantName, Span> | undefined
 
   /** @param within the context of the decision; undefined when the record was read from the store. */
   constructor(tracer: SpanStarter, within?: Context) {
@@ -44,11 +48,16 @@ export class DeliveryTracing {
       if (attempt > 1) spanOptions.attributes[spanAttributes.attempt] = attempt
       return spanOptions
     }
+    const within = attempt === 1 ? this.#within : undefined
     const span =
-      this.#within !== undefined && attempt === 1
-        ? startChildSpan(this.#tracer, method, this.#within, options)
+      within !== undefined
+        ? startChildSpan(this.#tracer, method, within, options)
         : this.#tracer.startSpan(method, { ...options(), links: linksTo([transaction]) }, ROOT_CONTEXT)
     this.#sent.set(participant, { span, attempt })
+    if (within === undefined) {
+      this.#separate ??= new Map()
+      this.#separate.set(participant, span)
+    }
     return traceOf(span, transaction)
   }
 
@@ -67,6 +76,12 @@ export class DeliveryTracing {
   hazardous(participant: ParticipantName, hazard: HazardKind): void {
     this.#open(participant)?.setAttribute(labels.hazard, hazard)
     this.#fail(participant, hazard, 'the participant could not honour the outcome')
+  }
+
+  /** Every participant has acknowledged, or an operator has resolved its branch. After separate traces or a hazard, the original trace gets a span. */
+  settled(record: DecisionRecord): void {
+    if (this.#separate === undefined && record.hazards.length === 0) return
+    traceOutcome(this.#tracer, spanNames.settled, record, [...(this.#separate?.values() ?? [])])
   }
 
   /** The delivery has ended. Without a failure, participants that missed the outcome inquire. */

@@ -3,7 +3,6 @@ import type {
   Answer,
   Decision,
   Message,
-  Outcome,
   ParticipantName,
   ReplyAddress,
   TransactionId,
@@ -20,7 +19,7 @@ import type { Applied } from '../core/machine/decisions.ts'
 import type { CoordinatorEvent } from '../core/observer-event.ts'
 import type { CoordinatorSettings } from '../core/settings.ts'
 import type { Waiter } from '../core/waiter.ts'
-import { CommitTracing } from './commit-tracing.ts'
+import { type CommitResult, CommitTracing } from './commit-tracing.ts'
 import { DeliveryTracing } from './delivery-tracing.ts'
 import { type CoordinatorGauges, CoordinatorMetrics, type DecidedCommit } from './metrics.ts'
 import { NoteStore } from './note-store.ts'
@@ -128,7 +127,7 @@ export class Instrumentation {
       if (effect.kind === 'prepare') continue
       const isFailure = effect.kind === 'propose' && event.kind !== 'abortRequested'
       tracing.collected(isFailure ? effect.decision.reason : undefined)
-      if (effect.kind === 'readOnly') this.#decided(tracing, 'committed', 'read-only')
+      if (effect.kind === 'readOnly') this.#decided(tracing, { outcome: 'committed' }, 'read-only')
     }
   }
 
@@ -136,7 +135,11 @@ export class Instrumentation {
   deliveryStepped({ record }: Delivery, event: DeliveryEvent, effects: readonly DeliveryEffect[]): void {
     const tracing = this.#deliveries.get(record.id)
     if (event.kind === 'unreachable' && effects.length > 0) tracing?.noResponders(event.participant)
-    for (const effect of effects) if (effect.kind === 'recipientDone') tracing?.acknowledged(effect.participant)
+    for (const effect of effects) {
+      if (effect.kind === 'recipientDone') tracing?.acknowledged(effect.participant)
+      // An operator may resolve an outcome that waits in the store, so that this delivery has sent nothing.
+      else if (effect.kind === 'settled') (tracing ?? new DeliveryTracing(this.#tracer)).settled(record)
+    }
   }
 
   /** The delivery of an outcome has ended: it is settled, has returned to the store, or has failed. */
@@ -161,7 +164,7 @@ export class Instrumentation {
     this.#notes?.decided(decision.id, record)
     const tracing = this.#commits.get(decision.id)
     if (tracing?.decision !== decision) return
-    this.#decided(tracing, record?.outcome, 'logged')
+    this.#decided(tracing, record, 'logged')
     // The first messages with the outcome belong to the commit.
     if (record?.settled === false && !this.#deliveries.has(record.id)) this.#deliver(record.id, tracing.context)
   }
@@ -221,13 +224,13 @@ export class Instrumentation {
     return tracing
   }
 
-  #decided(tracing: CommitTracing, outcome: Outcome | undefined, path: DecidedCommit['path']): void {
+  #decided(tracing: CommitTracing, result: CommitResult | undefined, path: DecidedCommit['path']): void {
     const { commit, requestedAtMs } = tracing
     this.#commits.delete(commit.id)
-    tracing.decided(outcome)
-    if (outcome === undefined || requestedAtMs === undefined) return
+    tracing.decided(result)
+    if (result === undefined || requestedAtMs === undefined) return
     const mode = modeOf(commit.sealed?.list)
-    this.#metrics.committed(this.#clock.nowMs() - requestedAtMs, { outcome, path, mode })
+    this.#metrics.committed(this.#clock.nowMs() - requestedAtMs, { outcome: result.outcome, path, mode })
   }
 
   #deliver(id: TransactionId, within?: Context): DeliveryTracing {

@@ -114,7 +114,7 @@ export class Attempt {
         return undefined
       }
       this.#hasOpened = true
-      const call = { id: this.#id, operation: open.operation, trace: open.trace, attempt: claim.tries }
+      const call = { id: this.#id, operation: open.operation, key: claim.key, trace: open.trace, attempt: claim.tries }
       return await instrumentation.deferred(call, () => this.#runOperation(id, open))
     } catch (error) {
       // A store without room is no failure of the job. The row of an uncounted attempt is unchanged, and a poll finds it when its lease has ended.

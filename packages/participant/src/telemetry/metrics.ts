@@ -95,10 +95,9 @@ export class ParticipantMetrics {
   /** A call got its reply. */
   called(operation: string, durationMs: number, { kind, reason }: Answer): void {
     const errorType = reason === undefined ? kind : codeLabel(reason.code)
-    const isKnown = Object.hasOwn(this.#operations, operation)
     this.#calls.record(durationMs / msPerSecond, {
       [conventions.rpcSystem]: rpcSystem,
-      [conventions.rpcMethod]: isKnown ? methodName(this.#participant, operation) : otherLabel,
+      [conventions.rpcMethod]: this.#methodLabel(operation),
       ...(kind === 'value' ? {} : { [conventions.errorType]: errorType }),
     })
   }
@@ -107,7 +106,7 @@ export class ParticipantMetrics {
   attemptFailed(operation: string, code: string): void {
     this.#failedAttempts.add(1, {
       ...this.#here,
-      [conventions.rpcMethod]: methodName(this.#participant, operation),
+      [conventions.rpcMethod]: this.#methodLabel(operation),
       [conventions.errorType]: code === 'interrupted' || code === 'commit-unknown' ? code : codeLabel(code),
     })
   }
@@ -202,5 +201,10 @@ export class ParticipantMetrics {
   /** Stops reading gauges from the instance. */
   stop(): void {
     this.#unobserve()
+  }
+
+  /** Callers choose the names of unknown operations, so these share one label. */
+  #methodLabel(operation: string): string {
+    return Object.hasOwn(this.#operations, operation) ? methodName(this.#participant, operation) : otherLabel
   }
 }

@@ -62,6 +62,7 @@ export interface Answer {
 export interface TracedAttempt {
   readonly id: TransactionId
   readonly operation: string
+  readonly key: string
   /** The trace of the transaction that has deferred the call. */
   readonly trace: TraceContext | undefined
   /** How often it was tried, this time included. */
@@ -142,8 +143,9 @@ export class Tracing {
   }
 
   /** The span of one attempt of a job. Its transaction does not wait for it, so each attempt starts a new trace. */
-  deferred({ id, operation, trace: from, attempt }: TracedAttempt): Work {
+  deferred({ id, operation, key, trace: from, attempt }: TracedAttempt): Work {
     const work = this.#serve({ ...this.#call(operation), root: true, links: linksTo([from]) }, id, undefined)
+    work.span.setAttributes({ [spanAttributes.callOperation]: operation, [spanAttributes.callKey]: key })
     if (attempt > 1) work.span.setAttribute(spanAttributes.attempt, attempt)
     return work
   }

@@ -53,6 +53,10 @@ export const spanAttributes = {
   caller: 'verdict.caller',
   /** The number of the attempt or resend. It is set from the second attempt on. */
   attempt: 'verdict.attempt',
+  /** The operation of a deferred call as it is stored, even if the instance does not have that operation. */
+  callOperation: 'verdict.call.operation',
+  /** The key of a deferred call, which is the same in every attempt. The log and `verdict call list` show the same key. */
+  callKey: 'verdict.call.key',
   /** Why the branch was refused or the transaction aborted: your operation's own code, or one of Verdict's (docs/reference/errors.md#reasons). */
   reasonCode: 'verdict.reason.code',
   /** The human-readable message of the reason. */
@@ -113,6 +117,13 @@ export const spanNames = {
   decide: 'decide',
   /** A root span. After an inquiry from a participant, a later leader completes a transaction whose original leader or client is gone. */
   takeUp: 'take up',
+  /** Shows in the transaction's original trace which outcome `take up` has decided. */
+  recovered: 'recovered',
+  /**
+   * Shows in the transaction's original trace that no participant is waiting for the outcome any more. It exists only if the outcome was resent, was
+   * sent by a later leader, or had a hazard. After a hazard, it has error status and the attribute `verdict.hazard`.
+   */
+  settled: 'settled',
   /** The branch waits for the resource to admit it, and begins its local transaction. */
   open: 'open',
   /** One write to the embedded store, until the data is on disk. */
