@@ -12,7 +12,7 @@ export class InternedValues<Value> {
     return this.#values.length - 1
   }
 
-  /** The stored value, which must not be changed: `structuredClone` it first. */
+  /** The stored value, which must not be changed: clone it first. */
   at(number: number): Value {
     const value = this.#values[number]
     if (value === undefined) throw new Error(`Broken invariant: no value has the number ${number}.`)
@@ -27,13 +27,18 @@ export class InternedValues<Value> {
 /** A text that is the same for equal plain data, in whatever order members and map entries were written. */
 function canonical(value: unknown): string {
   if (value === undefined) return 'u'
-  if (typeof value === 'number' || typeof value === 'boolean' || value === null) return String(value)
-  if (typeof value === 'string') return JSON.stringify(value)
+  if (typeof value === 'string') return `"${value.length}"${value}`
+  if (typeof value !== 'object' || value === null) return `${value as number | boolean | null}`
   if (value instanceof Uint8Array) return `<${Buffer.from(value).toString('base64')}>`
-  if (Array.isArray(value)) return `[${value.map(canonical).join()}]`
-  if (value instanceof Map) return `m${canonical([...value].toSorted(([a], [b]) => (a < b ? -1 : 1)))}`
-  const members = Object.entries(value as object)
-    .filter(([, member]) => member !== undefined)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return `{${members.map(([name, member]) => `${name}:${canonical(member)}`).join()}}`
+  if (value instanceof Map) return `m${canonical([...value].sort(([a], [b]) => (a < b ? -1 : 1)))}`
+  let text = ''
+  if (Array.isArray(value)) {
+    for (const member of value) text += `${canonical(member)},`
+    return `[${text}]`
+  }
+  for (const name of Object.keys(value).sort()) {
+    const member = (value as Record<string, unknown>)[name]
+    if (member !== undefined) text += `${name}:${canonical(member)},`
+  }
+  return `{${text}}`
 }

@@ -23,7 +23,7 @@ export interface Circumstances {
   readonly left: Faults
 }
 
-export const wordBits = 16
+const wordBits = 16
 export const logSlot = 1
 export const replicaSlot = 2
 export const replicas = 2
@@ -169,14 +169,13 @@ export class Parts {
   }
 
   protected afterWay(state: State, slot: number, { next, sent }: Way): State {
-    if (next === state[slot]) return this.withMails(state, sent)
-    const after = [...state]
+    const after = this.withMails(state, sent)
     after[slot] = next
-    return this.withMails(after, sent)
+    return after
   }
 
-  protected withMails(state: State, sent: readonly number[]): State {
-    const after = [...state]
+  protected withMails(state: State, sent: readonly number[]): number[] {
+    const after = state.slice()
     for (const number of sent) {
       const word = this.wordSlot + Math.floor(number / wordBits)
       while (after.length <= word) after.push(0)
@@ -188,6 +187,22 @@ export class Parts {
   protected hasMail(state: State, number: number): boolean {
     const bits = state[this.wordSlot + Math.floor(number / wordBits)] ?? 0
     return (bits & (1 << (number % wordBits))) !== 0
+  }
+
+  protected hasMails(state: State, numbers: readonly number[]): boolean {
+    for (const number of numbers) if (!this.hasMail(state, number)) return false
+    return true
+  }
+
+  /** The numbers of the messages that a state has and `before` lacks, in ascending order. */
+  protected mailsIn(state: State, before: State = []): number[] {
+    const numbers: number[] = []
+    for (let word = this.wordSlot; word < state.length; word += 1) {
+      // Each round takes the lowest bit that is set.
+      for (let bits = (state[word] ?? 0) & ~(before[word] ?? 0); bits !== 0; bits &= bits - 1)
+        numbers.push((word - this.wordSlot) * wordBits + 31 - Math.clz32(bits & -bits))
+    }
+    return numbers
   }
 
   protected spaceIn(state: State): Space {

@@ -1,11 +1,11 @@
 import type { InstanceId } from '@verdict/protocol'
 import { applied } from './log.ts'
-import { describe, type Proposal, type ToParticipant } from './message.ts'
+import { describe, type ModelMessage, type Proposal, type ToParticipant } from './message.ts'
 import type { Participant, ParticipantEvent } from './participant-state.ts'
-import { logSlot, Parts, participantSlot, replicaSlot, replicas, wordBits } from './parts.ts'
+import { logSlot, Parts, participantSlot, replicaSlot, replicas } from './parts.ts'
 import type { Faults } from './scenario.ts'
 import { at, isSame, type State, type Successor } from './state.ts'
-import type { Steps } from './steps.ts'
+import type { Steps, Way } from './steps.ts'
 
 // Offsets in the table of known numbers, far enough apart.
 const appended = 2 ** 16
@@ -15,10 +15,31 @@ const spending = 2 ** 19
 const crashing = spending + 64
 const losing = spending + 256
 
+type Received = Exclude<ModelMessage, Proposal>
+
+/** An event at one part: the ways in which it can go, and its description for a trace. */
+interface Move {
+  readonly ways: readonly Way[]
+  readonly label: () => string
+}
+
+/** What a message does to a part in one of its states. */
+interface Reaction {
+  readonly moves: readonly Move[]
+  /** The dead instance that the message is addressed to. */
+  readonly unreachable?: InstanceId | undefined
+}
+
 /** All parts of a scenario together: in which state it begins, and which states follow which. */
 export class StateSpace extends Parts {
   #found: Successor[] = []
   #delivered: number | undefined
+  /** While it is set, steps that change a part are left out. */
+  #isSaturating = false
+  /** By slot, by the state of the part and whether it is the live replica, and by message. */
+  readonly #reactions: Reaction[][][] = []
+  /** By slot, and by the state of the part and whether it is the live replica. */
+  readonly #ownMoves: (readonly Move[])[][] = []
 
   /** Where a search begins. */
   initial(): State {
@@ -27,12 +48,8 @@ export class StateSpace extends Parts {
 
   successors(state: State): readonly Successor[] {
     this.#found = []
-    for (let word = this.wordSlot; word < state.length; word += 1) {
-      const bits = state[word] ?? 0
-      for (let bit = 0; bit < wordBits; bit += 1) {
-        if ((bits & (1 << bit)) !== 0) this.#deliver(state, (word - this.wordSlot) * wordBits + bit)
-      }
-    }
+    this.#isSaturating = false
+    for (const number of this.mailsIn(state)) this.#deliver(state, number)
     this.#delivered = undefined
     for (let slot = replicaSlot; slot < this.wordSlot; slot += 1) this.#idle(state, slot)
     this.#fail(state)
@@ -45,30 +62,25 @@ export class StateSpace extends Parts {
    */
   saturated(before: State, state: State, note?: (step: Successor) => void): State {
     let full = state
-    const fresh: number[] = []
+    const fresh = this.mailsIn(state, before)
     const send = (): void => {
-      const found = this.#found
-      this.#found = []
-      for (const step of found) {
-        if (!this.#onlySends(full, step.state)) continue
+      if (this.#found.length === 0) return
+      for (const step of this.#found) {
         const sent = step.sent.filter((number) => !this.hasMail(full, number))
         if (sent.length === 0) continue
         full = this.withMails(full, sent)
         note?.({ ...step, state: full, sent })
         fresh.push(...sent)
       }
+      this.#found = []
     }
     this.#found = []
-    for (let number = 0; number < (full.length - this.wordSlot) * wordBits; number += 1) {
-      if (this.hasMail(full, number) && !this.hasMail(before, number)) fresh.push(number)
-    }
+    this.#isSaturating = true
     for (let slot = replicaSlot; slot < this.wordSlot; slot += 1) {
       if (before[slot] === full[slot] && before[0] === full[0]) continue
       this.#delivered = undefined
       this.#idle(full, slot)
-      for (let number = 0; number < (full.length - this.wordSlot) * wordBits; number += 1) {
-        if (this.hasMail(full, number)) this.#deliver(full, number, slot)
-      }
+      for (const number of this.mailsIn(full)) this.#deliver(full, number, slot)
       send()
     }
     for (let number = fresh.pop(); number !== undefined; number = fresh.pop()) {
@@ -76,11 +88,6 @@ export class StateSpace extends Parts {
       send()
     }
     return full
-  }
-
-  #onlySends(before: State, after: State): boolean {
-    for (let slot = 0; slot < this.wordSlot; slot += 1) if (before[slot] !== after[slot]) return false
-    return true
   }
 
   /** The calls of every run are made and answered, and nothing else has happened. */
@@ -103,49 +110,71 @@ export class StateSpace extends Parts {
         if (only === undefined || only === replicaSlot + this.liveReplica(state)) this.#append(state, mail, number)
         return
       case 'group':
-        for (let index = 0; index < replicas; index += 1) {
-          const slot = replicaSlot + index
-          if (only !== undefined && only !== slot) continue
-          if (this.replicaSteps.at(at(state, slot)).leading === undefined) continue
-          const confirmed = index === this.liveReplica(state)
-          const event = this.numbered(number, confirmed ? 1 : 0, () =>
-            this.replicaSteps.eventOf({ kind: 'received', mail, confirmed }),
-          )
-          const suffix = confirmed ? '' : ' (deposed)'
-          this.#take(state, slot, this.replicaSteps, event, () => `${describe(mail)} at replica ${index}${suffix}`)
-        }
+        for (let slot = replicaSlot; slot < participantSlot; slot += 1)
+          if (only === undefined || only === slot) this.#receive(state, slot, mail, number)
         return
-      case 'participant':
-        this.#deliverTo(state, mail, number, only)
-        return
-      case 'run': {
-        if (only !== undefined && only !== this.runSlot + mail.run) return
-        const steps = this.stepsAt(this.runSteps, mail.run)
-        const event = this.numbered(number, 0, () => steps.eventOf({ kind: 'received', mail }))
-        this.#take(state, this.runSlot + mail.run, steps, event, () => describe(mail))
+      case 'participant': {
+        if (only !== undefined && (only < participantSlot || only >= this.runSlot)) return
+        const index = this.indexes.get(mail.participant)
+        if (index === undefined)
+          throw new Error(`Broken invariant: a message to ${mail.participant}, which does not exist.`)
+        if (only !== undefined && only !== participantSlot + index) return
+        const { unreachable } = this.#receive(state, participantSlot + index, mail, number)
+        if (unreachable !== undefined) this.#bounce(state, mail, number, unreachable)
         return
       }
+      case 'run':
+        if (only === undefined || only === this.runSlot + mail.run)
+          this.#receive(state, this.runSlot + mail.run, mail, number)
+        return
     }
   }
 
-  #deliverTo(state: State, mail: ToParticipant, number: number, only: number | undefined): void {
-    const index = this.indexes.get(mail.participant)
-    if (index === undefined)
-      throw new Error(`Broken invariant: a message to ${mail.participant}, which does not exist.`)
-    const slot = participantSlot + index
-    if (only !== undefined && only !== slot) return
-    const steps = this.stepsAt(this.participantSteps, index)
-    const { instances } = steps.at(at(state, slot))
-    instances.forEach(({ name, isAlive }, instance) => {
-      const isNamed = mail.instance !== undefined && mail.instance !== 'all'
-      if (isNamed && mail.instance !== name) return
-      if (!isAlive) {
-        if (isNamed) this.#bounce(state, mail, number, name)
-        return
+  #receive(state: State, slot: number, mail: Received, number: number): Reaction {
+    const known = rowOf(rowOf(this.#reactions, slot), this.#situation(state, slot))
+    const reaction = known[number] ?? this.#reactionTo(mail, state, slot)
+    known[number] = reaction
+    for (const { ways, label } of reaction.moves) this.#take(state, slot, ways, label)
+    return reaction
+  }
+
+  /** A number for all that the moves of a part depend on: its state, and whether it is the live replica. */
+  #situation(state: State, slot: number): number {
+    return slot < participantSlot
+      ? 2 * at(state, slot) + (slot === replicaSlot + this.liveReplica(state) ? 1 : 0)
+      : at(state, slot)
+  }
+
+  #reactionTo(mail: Received, state: State, slot: number): Reaction {
+    const part = at(state, slot)
+    switch (mail.to) {
+      case 'group': {
+        const steps = this.replicaSteps
+        if (steps.at(part).leading === undefined) return { moves: [] }
+        const index = slot - replicaSlot
+        const confirmed = index === this.liveReplica(state)
+        const ways = steps.ways(part, steps.eventOf({ kind: 'received', mail, confirmed }))
+        return {
+          moves: [{ ways, label: () => `${describe(mail)} at replica ${index}${confirmed ? '' : ' (deposed)'}` }],
+        }
       }
-      const event = this.numbered(number, instance, () => steps.eventOf({ kind: 'received', instance, mail }))
-      this.#take(state, slot, steps, event, () => (isNamed ? describe(mail) : `${describe(mail)} at ${name}`))
-    })
+      case 'participant': {
+        const steps = this.stepsAt(this.participantSteps, slot - participantSlot)
+        const { instances } = steps.at(part)
+        const isNamed = mail.instance !== undefined && mail.instance !== 'all'
+        const moves = instances.flatMap(({ name, isAlive }, instance) => {
+          if (!isAlive || (isNamed && mail.instance !== name)) return []
+          const ways = steps.ways(part, steps.eventOf({ kind: 'received', instance, mail }))
+          return [{ ways, label: () => (isNamed ? describe(mail) : `${describe(mail)} at ${name}`) }]
+        })
+        return { moves, unreachable: instances.find(({ name, isAlive }) => !isAlive && name === mail.instance)?.name }
+      }
+      case 'run': {
+        const steps = this.stepsAt(this.runSteps, mail.run)
+        const ways = steps.ways(part, steps.eventOf({ kind: 'received', mail }))
+        return { moves: [{ ways, label: () => describe(mail) }] }
+      }
+    }
   }
 
   /** No instance listened, which the bus reports to a leader that sent such a message. */
@@ -161,8 +190,7 @@ export class StateSpace extends Parts {
       this.#take(
         state,
         slot,
-        this.replicaSteps,
-        event,
+        this.replicaSteps.ways(at(state, slot), event),
         () => `replica ${index} learns that ${instance} does not listen`,
       )
     }
@@ -170,40 +198,44 @@ export class StateSpace extends Parts {
 
   /** Commits an entry: late, out of order or again, whichever replica proposed it. Raft allows less. */
   #append(state: State, { command, term }: Proposal, number: number): void {
+    const log = this.numbered(number, appended + at(state, logSlot), () =>
+      this.spaces.numberOf(applied(this.spaceIn(state), command).space),
+    )
+    const isChanged = log !== at(state, logSlot)
+    if (isChanged && this.#isSaturating) return
     const own = term === this.circumstances(state).term
     const event = this.numbered(number, 2 * at(state, logSlot) + (own ? 1 : 0), () =>
       this.replicaSteps.eventOf({ kind: 'applied', ...applied(this.spaceIn(state), command), own }),
     )
-    const logged = [...state]
-    logged[logSlot] = this.numbered(number, appended + at(state, logSlot), () =>
-      this.spaces.numberOf(applied(this.spaceIn(state), command).space),
-    )
+    const slot = replicaSlot + this.liveReplica(state)
+    const ways = this.replicaSteps.ways(at(state, slot), event)
     const label = (): string => `the log applies: ${describe(this.mail(number))} (proposed in term ${term})`
-    this.#take(logged, replicaSlot + this.liveReplica(state), this.replicaSteps, event, label, state)
+    this.#take(isChanged ? state.with(logSlot, log) : state, slot, ways, label, state)
   }
 
   #idle(state: State, slot: number): void {
+    const known = rowOf(this.#ownMoves, slot)
+    const situation = this.#situation(state, slot)
+    known[situation] ??= this.#movesWithoutMail(state, slot)
+    for (const { ways, label } of known[situation]) this.#take(state, slot, ways, label)
+  }
+
+  #movesWithoutMail(state: State, slot: number): readonly Move[] {
+    const part = at(state, slot)
+    const movesOf = <Part, Event>(steps: Steps<Part, Event>, describeEvent: (event: number) => string): Move[] =>
+      steps.ownEvents(part).map((event) => ({ ways: steps.ways(part, event), label: () => describeEvent(event) }))
     if (slot < participantSlot) {
       const index = slot - replicaSlot
       const suffix = index === this.liveReplica(state) ? '' : ' (deposed)'
-      for (const event of this.replicaSteps.ownEvents(at(state, slot)))
-        this.#take(
-          state,
-          slot,
-          this.replicaSteps,
-          event,
-          () => `replica ${index}${suffix}: ${this.replicaSteps.event(event).kind}`,
-        )
-    } else if (slot < this.runSlot) {
-      const steps = this.stepsAt(this.participantSteps, slot - participantSlot)
-      for (const event of steps.ownEvents(at(state, slot)))
-        this.#take(state, slot, steps, event, () => this.#nameOf(steps, at(state, slot), event))
-    } else {
-      const index = slot - this.runSlot
-      const steps = this.stepsAt(this.runSteps, index)
-      for (const event of steps.ownEvents(at(state, slot)))
-        this.#take(state, slot, steps, event, () => `run ${index} ${steps.event(event).kind}`)
+      return movesOf(this.replicaSteps, (event) => `replica ${index}${suffix}: ${this.replicaSteps.event(event).kind}`)
     }
+    if (slot < this.runSlot) {
+      const steps = this.stepsAt(this.participantSteps, slot - participantSlot)
+      return movesOf(steps, (event) => this.#nameOf(steps, part, event))
+    }
+    const index = slot - this.runSlot
+    const steps = this.stepsAt(this.runSteps, index)
+    return movesOf(steps, (event) => `run ${index} ${steps.event(event).kind}`)
   }
 
   #nameOf(steps: Steps<Participant, ParticipantEvent>, state: number, event: number): string {
@@ -221,7 +253,14 @@ export class StateSpace extends Parts {
           if (!isAlive || !this.#mayDie(index, at(state, slot))) return
           const event = this.numbered(index, crashing + instance, () => steps.eventOf({ kind: 'crashed', instance }))
           const spent = this.#spend(state, 'instanceCrashes')
-          this.#take(spent, slot, steps, event, () => `${name} is gone, another one starts`, state, true)
+          this.#take(
+            spent,
+            slot,
+            steps.ways(at(state, slot), event),
+            () => `${name} is gone, another one starts`,
+            state,
+            true,
+          )
         })
       })
     }
@@ -232,7 +271,7 @@ export class StateSpace extends Parts {
         if (resource.row.state !== 'prepared') return
         const event = this.numbered(index, losing, () => steps.eventOf({ kind: 'lost' }))
         const label = (): string => `the database of ${name} loses its prepared branch`
-        this.#take(this.#spend(state, 'lostBranches'), slot, steps, event, label, state, true)
+        this.#take(this.#spend(state, 'lostBranches'), slot, steps.ways(at(state, slot), event), label, state, true)
       })
     }
   }
@@ -259,8 +298,7 @@ export class StateSpace extends Parts {
     this.#take(
       next,
       replicaSlot + index,
-      this.replicaSteps,
-      event,
+      this.replicaSteps.ways(at(next, replicaSlot + index), event),
       () => `replica ${index} leads in term ${term}`,
       state,
       true,
@@ -277,19 +315,18 @@ export class StateSpace extends Parts {
   }
 
   /** A part takes a step. `before` is the state that is compared with, when something else has changed already. */
-  #take<Part, Event>(
+  #take(
     state: State,
     slot: number,
-    steps: Steps<Part, Event>,
-    event: number,
+    ways: readonly Way[],
     label: () => string,
     before: State = state,
     isFault = false,
   ): void {
-    for (const way of steps.ways(at(state, slot), event)) {
-      const isNothing =
-        before === state && way.next === state[slot] && way.sent.every((number) => this.hasMail(state, number))
-      if (isNothing) continue
+    for (const way of ways) {
+      if (way.next !== state[slot]) {
+        if (this.#isSaturating) continue
+      } else if (before === state && this.hasMails(state, way.sent)) continue
       const after = this.afterWay(state, slot, way)
       if (before !== state && isSame(before, after)) continue
       const sent = way.sent.filter((number) => !this.hasMail(state, number))
@@ -302,4 +339,10 @@ export class StateSpace extends Parts {
       })
     }
   }
+}
+
+/** The row of a table, which is created when it is first used. */
+function rowOf<Cell>(table: Cell[][], index: number): Cell[] {
+  table[index] ??= []
+  return table[index]
 }

@@ -1,3 +1,4 @@
+import { cloneState } from '../../packages/raft/test/search/clone-state.ts'
 import { type Choose, everyWay } from './choice.ts'
 import { InternedValues } from './interned-values.ts'
 import type { ModelMessage } from './message.ts'
@@ -65,7 +66,7 @@ export class Steps<State, Event> {
     const known = this.#ways[state].get(event)
     if (known !== undefined) return known
     const ways = everyWay((choose) => {
-      const after = structuredClone(this.at(state))
+      const after = cloneState(this.at(state))
       const sent: number[] = []
       const chosen: string[] = []
       const noting: Choose = (...options) => {

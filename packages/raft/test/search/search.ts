@@ -5,6 +5,7 @@ import type { Message } from '../../src/core/leader/message.ts'
 import { defaultSettings } from '../../src/core/leader/settings.ts'
 import { createState, type RaftState } from '../../src/core/leader/state.ts'
 import type { Entry, LogIndex, ReplicaId, Term } from '../../src/core/log/entry.ts'
+import { cloneState } from './clone-state.ts'
 
 /** How much happens in a world. Its size grows fast with each. */
 export interface Bounds {
@@ -124,7 +125,7 @@ function after(consensus: Consensus, world: World, at: ReplicaId, event: Event, 
     const { to: id } = turn
     const position = voters.indexOf(id)
     const before = replicas[position] as RaftState
-    const state = before === world.replicas[position] ? structuredClone(before) : before
+    const state = before === world.replicas[position] ? cloneState(before) : before
     replicas[position] = state
     for (const effect of consensus.step(state, [turn.event])) {
       if (effect.kind === 'persist') waiting.unshift({ to: id, event: { kind: 'persisted', write: effect.write } })
