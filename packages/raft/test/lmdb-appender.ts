@@ -2,7 +2,7 @@
 // it.
 import { writeSync } from 'node:fs'
 import { openLmdbStore } from '../src/store/lmdb/store.ts'
-import { batchOf, entryAt, identity } from './store-contract.ts'
+import { batchOf, entryAt, identity } from './store-samples.ts'
 
 const path = process.argv[2]
 if (path === undefined) throw new Error('Expected the folder of a store.')

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { expect, vi } from 'vitest'
+import { startOptions } from '../../../infra/servers/process.ts'
 import { DiskLatency } from '../src/store/lmdb/engine.ts'
 
 /** Gives a test its own folder. The name has a dot and a space, as users' folders may. */
@@ -22,7 +23,7 @@ export async function inFolder(body: (path: string) => Promise<void>): Promise<v
 /** Starts one of the programs in this folder on a store. */
 export function startWriter(path: string, name = 'lmdb-writer.ts'): ChildProcessByStdio<null, Readable, null> {
   const program = fileURLToPath(new URL(name, import.meta.url))
-  return spawn(process.execPath, ['--conditions=@verdict/source', program, path], {
+  return spawn(process.execPath, [...startOptions, program, path], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
 }

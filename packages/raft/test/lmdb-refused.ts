@@ -3,7 +3,7 @@
 import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { openLmdbStore } from '../src/store/lmdb/store.ts'
-import { batchOf, entryAt, identity } from './store-contract.ts'
+import { batchOf, entryAt, identity } from './store-samples.ts'
 
 const [path = '', part] = process.argv.slice(2)
 const store = await openLmdbStore({ ...identity, path })

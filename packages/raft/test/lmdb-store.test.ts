@@ -10,8 +10,9 @@ import { addChecksum } from '../src/store/lmdb/engine.ts'
 import { initLmdbStore, openLmdbStore } from '../src/store/lmdb/store.ts'
 import type { LogStore, StoreBatch } from '../src/store/store.ts'
 import { inFolder, onQuickDisk, startWriter, writeAndKill } from './lmdb-folder.ts'
-import { chunkAt, describeSnapshots, headerAt, spaceOf } from './snapshot-contract.ts'
-import { batchOf, describeStore, entryAt, identity, type StoreFixture } from './store-contract.ts'
+import { describeSnapshots, spaceOf } from './snapshot-contract.ts'
+import { describeStore, type StoreFixture } from './store-contract.ts'
+import { batchOf, chunkAt, entryAt, headerAt, identity } from './store-samples.ts'
 
 describe.each([
   ['in LMDB', false],

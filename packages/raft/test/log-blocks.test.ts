@@ -7,7 +7,7 @@ import { MalformedMessageError } from '../src/core/log/errors.ts'
 import { blocksOf, decodeBlock, encodeBlock, maxBlockBytes, maxBlockEntries } from '../src/store/log-blocks.ts'
 import { initSimulatedStore, openSimulatedStore } from '../src/store/simulated-store.ts'
 import type { LogStore } from '../src/store/store.ts'
-import { batchOf, entryAt, identity } from './store-contract.ts'
+import { batchOf, entryAt, identity } from './store-samples.ts'
 
 function entriesFrom(first: number, sizes: readonly number[]): readonly Entry[] {
   return sizes.map((size, position) => ({

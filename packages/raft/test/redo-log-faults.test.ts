@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SeededRandom } from '@verdict/runtime/simulated'
@@ -6,7 +7,7 @@ import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { initLmdbStore, openLmdbStore } from '../src/store/lmdb/store.ts'
 import type { LogStore } from '../src/store/store.ts'
 import { inFolder } from './lmdb-folder.ts'
-import { batchOf, entryAt, identity } from './store-contract.ts'
+import { batchOf, entryAt, identity } from './store-samples.ts'
 
 // Faults to inject: into the next flush of the redo log, the next write to it, or the next check of free space before a write to LMDB.
 const faults = vi.hoisted(() => ({ next: '', left: 0 }))
@@ -56,6 +57,15 @@ function formatEntry({ index, term, command }: Entry): string {
   return `${index} ${term} ${Buffer.from(command).toString().trim()}`
 }
 
+/** The model's entries are compared after each step, so each is formatted once. */
+const formatted = new WeakMap<Entry, string>()
+
+function formatModelEntry(entry: Entry): string {
+  const text = formatted.get(entry) ?? formatEntry(entry)
+  formatted.set(entry, text)
+  return text
+}
+
 function contentsOf(store: LogStore): unknown {
   const { base, state, lastIndex } = store
   const entries =
@@ -74,7 +84,7 @@ function expectedContents({ log, base, space, ...others }: Model): unknown {
   }
   const entries = log.filter(({ index }) => index > base)
   return {
-    log: entries.map(formatEntry),
+    log: entries.map(formatModelEntry),
     base,
     ...rest,
   }
@@ -84,7 +94,9 @@ type Image = Readonly<Record<'data.mdb' | 'redo', Buffer | undefined>>
 
 /** Returns the files as kill -9 would leave them at this moment. This thread is blocked meanwhile, so no commit begins, but a running one goes on. */
 function imageOf(path: string): Image {
-  return { 'data.mdb': readWhenStable(join(path, 'data.mdb')), redo: readWhenStable(join(path, 'redo')) }
+  const data = readWhenStable(join(path, 'data.mdb'))
+  const redo = join(path, 'redo') // only this thread writes records to it
+  return { 'data.mdb': data, redo: existsSync(redo) ? readFileSync(redo) : undefined }
 }
 
 /**
@@ -201,7 +213,7 @@ test.each([
       }
       if (await done) {
         model = after
-        expect(contentsOf(store)).toEqual(expectedContents(model))
+        deepStrictEqual(contentsOf(store), expectedContents(model))
         const now = imageOf(path)
         if (
           now.redo &&

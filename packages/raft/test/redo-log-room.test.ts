@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest'
 import type { Term } from '../src/core/log/entry.ts'
 import { initLmdbStore, openLmdbStore } from '../src/store/lmdb/store.ts'
 import { inFolder } from './lmdb-folder.ts'
-import { batchOf, entryAt, identity } from './store-contract.ts'
+import { batchOf, entryAt, identity } from './store-samples.ts'
 
 /** The file or folder `filledBy` takes all free space. */
 const disk = vi.hoisted(() => ({ freeMiB: 1000, filledBy: '' }))

@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import fc from 'fast-check'
 import { open } from 'lmdb'
 import { expect, test } from 'vitest'
+import { startOptions } from '../../../infra/servers/process.ts'
 import type { LogIndex, Term } from '../src/core/log/entry.ts'
 import { copyLmdbStore } from '../src/store/lmdb/copy.ts'
 import { verifyChecksum } from '../src/store/lmdb/engine.ts'
@@ -13,7 +14,7 @@ import { sectorBytes, sectorRoom, toSectors } from '../src/store/lmdb/sector.ts'
 import { initLmdbStore, openLmdbStore } from '../src/store/lmdb/store.ts'
 import type { LogStore } from '../src/store/store.ts'
 import { inFolder, onQuickDisk, writeAndKill } from './lmdb-folder.ts'
-import { batchOf, entryAt, identity, onPaxos } from './store-contract.ts'
+import { batchOf, entryAt, identity, onPaxos } from './store-samples.ts'
 
 const mark = Buffer.alloc(saltBytes, 1)
 const earlierMark = Buffer.alloc(saltBytes, 2)
@@ -307,7 +308,7 @@ test.skipIf(process.platform !== 'linux').each(['pages', 'root'])(
     inFolder(async (path) => {
       await (await opened(path, 4)).close()
       await promisify(execFile)(process.execPath, [
-        '--conditions=@verdict/source',
+        ...startOptions,
         join(import.meta.dirname, 'lmdb-refused.ts'),
         path,
         part,

@@ -3,7 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { MemoryDisk } from '../../testing/src/memory-store.ts'
 import { initSimulatedStore, openSimulatedStore } from '../src/store/simulated-store.ts'
 import { describeSnapshots } from './snapshot-contract.ts'
-import { batchOf, describeStore, identity, type StoreFixture } from './store-contract.ts'
+import { describeStore, type StoreFixture } from './store-contract.ts'
+import { batchOf, identity } from './store-samples.ts'
 
 describe('on a simulated disk', () => {
   const run = async (body: (fixture: StoreFixture) => Promise<void>): Promise<void> => {

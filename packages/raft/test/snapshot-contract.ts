@@ -1,26 +1,11 @@
 import { expect, test } from 'vitest'
 import type { LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { InvariantError } from '../src/core/log/invariant.ts'
-import type { SnapshotHeader, StagedChunk } from '../src/core/log/snapshot.ts'
 import { type LogStore, maxCompactedPerWrite } from '../src/store/store.ts'
-import { batchOf, entryAt, identity, onPaxos, type StoreFixture } from './store-contract.ts'
+import type { StoreFixture } from './store-contract.ts'
+import { batchOf, chunkAt, entryAt, headerAt, identity, onPaxos } from './store-samples.ts'
 
 const hardState = { term: 4 as Term, votedFor: undefined }
-
-export function headerAt(index: number, term = 3): SnapshotHeader {
-  const voters = ['n1', 'n2', 'n4'] as ReplicaId[]
-  return { index: index as LogIndex, term: term as Term, membership: { index: 2 as LogIndex, voters, learners: [] } }
-}
-
-/** A chunk of values that name their origin. */
-export function chunkAt(header: SnapshotHeader, after: string, keys: readonly string[]): StagedChunk {
-  return {
-    header,
-    after,
-    values: keys.map((key) => [key, Buffer.from(`${header.index} ${key}`)]),
-    checksum: keys.length,
-  }
-}
 
 export function spaceOf(store: Pick<LogStore, 'list'>): readonly string[] {
   return store.list('', 1_000_000).map(([key, value]) => `${key}=${Buffer.from(value).toString()}`)

@@ -6,6 +6,7 @@ import { setImmediate } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { Ownership } from '@verdict/runtime'
 import { describe, expect, test, vi } from 'vitest'
+import { startOptions } from '../../../infra/servers/process.ts'
 import type { LogIndex } from '../src/core/log/entry.ts'
 import { copyLmdbStore, initLmdbStore, type LogStore, openLmdbStore, StoreError } from '../src/index.ts'
 import { CopyServer } from '../src/store/lmdb/copy-request.ts'
@@ -13,7 +14,7 @@ import { Snapshots } from '../src/store/snapshots.ts'
 import type { StorageEngine } from '../src/store/storage-engine.ts'
 import { inFolder } from './lmdb-folder.ts'
 import { spaceOf } from './snapshot-contract.ts'
-import { batchOf, entryAt, identity } from './store-contract.ts'
+import { batchOf, entryAt, identity } from './store-samples.ts'
 
 const valueBytes = 100_000
 const keys = Array.from({ length: 100 }, (_, at) => `k${String(at).padStart(2, '0')}`)
@@ -144,7 +145,7 @@ describe('a copy for another process', () => {
         mkdirSync(to)
         execFileSync('mkfifo', [join(to, 'data.mdb')]) // blocks writes until it is read
         const program = fileURLToPath(new URL('lmdb-copier.ts', import.meta.url))
-        const copying = spawn(process.execPath, ['--conditions=@verdict/source', program, path, to], {
+        const copying = spawn(process.execPath, [...startOptions, program, path, to], {
           stdio: 'inherit',
         })
         await vi.waitFor(() => expect(full.beside.some((name) => name.endsWith('.done'))).toBe(true), 20_000)

@@ -5,7 +5,7 @@ import type { RaftEvent } from '../src/core/leader/observer-event.ts'
 import type { LogIndex, ReplicaId } from '../src/core/log/entry.ts'
 import { SnapshotSender } from '../src/replica/snapshot-sender.ts'
 import type { LogStore, SnapshotReader } from '../src/store/store.ts'
-import { headerAt } from './snapshot-contract.ts'
+import { headerAt } from './store-samples.ts'
 
 /** A store whose snapshots the test completes, and a sender that reads them. */
 class Stage {

@@ -9,7 +9,7 @@ import { createState, type RaftState } from '../src/core/leader/state.ts'
 import type { LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { checksumAfter, type SpaceValues } from '../src/core/log/snapshot.ts'
 import { raft } from '../src/core/raft/step.ts'
-import { entryAt } from './store-contract.ts'
+import { entryAt } from './store-samples.ts'
 
 const term = 4 as Term
 const leader = 'n2' as ReplicaId

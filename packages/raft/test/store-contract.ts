@@ -1,39 +1,13 @@
 import { expect, test } from 'vitest'
 import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import type { StoreError } from '../src/core/log/errors.ts'
-import type { PlacedMembership } from '../src/core/log/membership.ts'
-import type { LogStore, StoreBatch, StoreIdentity } from '../src/store/store.ts'
-
-export const identity: StoreIdentity = {
-  group: 'shop.aaaa',
-  replica: 'n1' as ReplicaId,
-  members: ['n1', 'n2', 'n3'] as ReplicaId[],
-}
-
-/** The same, of a group on Paxos. */
-export const onPaxos: StoreIdentity = { ...identity, consensus: 'paxos' }
-
-const membership: PlacedMembership = { index: 0 as LogIndex, voters: identity.members, learners: [] }
+import type { LogStore, StoreIdentity } from '../src/store/store.ts'
+import { batchOf, entryAt, identity, membership, onPaxos } from './store-samples.ts'
 
 /** How a kind of store is made, opened and left. Each test has its own. */
 export interface StoreFixture {
   init(identity: StoreIdentity): Promise<void>
   open(identity: StoreIdentity): Promise<LogStore>
-}
-
-export function entryAt(index: number, term: number): Entry {
-  return { index: index as LogIndex, term: term as Term, kind: 'command', command: Buffer.from(`${term}.${index}`) }
-}
-
-export function batchOf(batch: Partial<StoreBatch>): StoreBatch {
-  return {
-    hardState: { term: 1 as Term, votedFor: undefined },
-    appliedIndex: 0 as LogIndex,
-    membership,
-    entries: [],
-    changes: new Map(),
-    ...batch,
-  }
 }
 
 function texts(list: readonly (readonly [string, Uint8Array])[]): readonly string[] {
