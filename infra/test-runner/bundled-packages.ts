@@ -3,9 +3,10 @@
  * Its program and most libraries are loaded as they are.
  */
 import { copyFileSync, globSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { basename, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { rolldown } from 'rolldown'
+import { type RolldownOutput, rolldown } from 'rolldown'
 import { bundledPackages, Guard } from '../servers/process.ts'
 
 const root = join(import.meta.dirname, '..', '..')
@@ -35,14 +36,48 @@ export default async function setup(): Promise<void> {
   // The pages of `verdict console` have files beside the code.
   for (const file of globSync('packages/cli/src/console/*.{css,js}', { cwd: root }))
     copyFileSync(join(root, file), join(folder, basename(file)))
-  const addresses = output.flatMap((file) =>
+  const addresses = [...addressesOf(output, folder), ...(await bundleCommonJs(join(folder, 'libraries')))]
+  const list = join(folder, 'addresses.json')
+  writeFileSync(list, JSON.stringify(addresses))
+  process.env[bundledPackages] = `${import.meta.resolve('./use-bundle.ts')}?${encodeURI(list)}`
+}
+
+/** The URL of each entry of a bundle, with the URL of the file that replaces it. */
+function addressesOf(output: RolldownOutput['output'], folder: string): string[][] {
+  return output.flatMap((file) =>
     file.type === 'chunk' && file.isEntry && file.facadeModuleId !== null
       ? [[pathToFileURL(file.facadeModuleId).href, pathToFileURL(join(folder, file.fileName)).href]]
       : [],
   )
-  const list = join(folder, 'addresses.json')
-  writeFileSync(list, JSON.stringify(addresses))
-  process.env[bundledPackages] = `${import.meta.resolve('./use-bundle.ts')}?${encodeURI(list)}`
+}
+
+/**
+ * Bundles the NATS client and pino, which almost every process loads from seventy CommonJS files. A bundle of such a library has only a default export,
+ * so each library gets an entry that lists its names.
+ */
+async function bundleCommonJs(folder: string): Promise<string[][]> {
+  const resolve = (name: string, from: string): string => createRequire(from).resolve(name)
+  const nats = resolve('@nats-io/transport-node', join(root, 'packages/runtime/package.json'))
+  const files = {
+    nats,
+    // JetStream imports these two, and must get the same classes as the client.
+    'nats-core': resolve('@nats-io/nats-core', nats),
+    'nats-internal': resolve('@nats-io/nats-core/internal', nats),
+    pino: resolve('pino', join(root, 'packages/telemetry/package.json')),
+  }
+  const bundle = await rolldown({ cwd: root, input: files, platform: 'node' })
+  await bundle.write({ dir: folder, format: 'esm' })
+  return Object.entries(files).map(([name, file]) => {
+    const names = Object.keys(createRequire(file)(file)).filter((key) => key !== 'default')
+    const entry = join(folder, `${name}-names.js`)
+    writeFileSync(
+      entry,
+      `import library from './${name}.js'
+      export const { ${names.join(', ')} } = library
+      export { library as default, library as 'module.exports' }`,
+    )
+    return [pathToFileURL(file).href, pathToFileURL(entry).href]
+  })
 }
 
 /** The sources that packages export. */
