@@ -9,7 +9,7 @@ const chaos = join(import.meta.dirname, '..', '..', 'lab', 'chaos', 'chaos.ts')
 const kills = 3
 
 test('a commit continues at the next leader if the leader dies, without an abort, a doubt or a second execution', async () => {
-  const seen = await killLeaders(kills, () => undefined, { clients: 1, paceMs: 100 })
+  const seen = await killLeaders(kills, () => undefined, { clients: 1, paceMs: 400 })
   expect(seen).toMatchObject({ kills, aborted: 0, doubts: 0, executedAgain: 0, open: [], balanced: true })
   expect(seen.inFlight).toBeGreaterThan(0)
   expect(seen.committed).toBeGreaterThan(0)

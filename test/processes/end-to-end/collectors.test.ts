@@ -7,7 +7,8 @@ import { Collector, type Manner } from './collector.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { newOrders } from './order.ts'
 
-const load = 24 // orders: more spans of checkout than its queue holds
+const load = 12 // orders, so that the median is not one of the slow first orders
+const overload = 24 // orders: more spans of checkout than its queue holds
 const inFlight = 4
 const maxRatio = 3 // of the median without telemetry: both are of services that have just started, on a machine that does other things too
 const maxOrderMs = 2_000 // half of what the late collector takes, a fifth of what an exporter waits for one
@@ -51,8 +52,8 @@ afterAll(async () => {
 })
 
 /** Places orders, each of which must be committed, and returns how long each customer waited. */
-async function placeMany(): Promise<number[]> {
-  const orders = newOrders(load).values()
+async function placeMany(count = load): Promise<number[]> {
+  const orders = newOrders(count).values()
   const waitsMs: number[] = []
   const customer = async (): Promise<void> => {
     for (const order of orders) {
@@ -115,11 +116,11 @@ test('a service buffers no more spans than its queue holds while the collector a
     OTEL_BSP_EXPORT_TIMEOUT: exportTimeoutMs,
     OTEL_EXPORTER_OTLP_TIMEOUT: exportTimeoutMs,
   })
-  await placeMany()
+  await placeMany(overload)
   await collector.become('works')
   await terminate() // what is left is exported
 
-  const made = 3 * load // by checkout: each order, its calls, and its commit
+  const made = 3 * overload // by checkout: each order, its calls, and its commit
   expect(made).toBeGreaterThan(maxQueuedSpans + maxBatchSpans)
   const taken = [...collector.queuedSpans]
   expect(taken.map(([sender]) => sender)).toContainEqual(expect.stringMatching(/^checkout /))

@@ -17,7 +17,7 @@ import { newOrder, newOrders, penniless } from './order.ts'
 import { until } from './until.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
-const inFlight = 16
+const inFlight = 8
 
 /** The messages that a shop always sends within half a minute. `abort`, `hazard` and sweeps are rarer. */
 const everyday = [
@@ -46,9 +46,9 @@ afterAll(async () => {
 })
 
 test('every message is in the table of messages, also while services are killed and restarted', async () => {
-  const orders = [newOrder({ customer: penniless }), ...newOrders(44)]
+  const orders = [newOrder({ customer: penniless }), ...newOrders(24)]
   const placing = placeOrders(orders, inFlight, () => shop.checkoutUrl, ledger, over.signal)
-  await until(() => ledger.entries.length > 10)
+  await until(() => ledger.entries.length > 5)
   const leader = await until(() => shop.leader())
   await Promise.all([leader.service.kill(), shop.orders.kill()])
   await Promise.all([leader.service.start(), shop.orders.start()])

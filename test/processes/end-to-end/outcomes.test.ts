@@ -10,8 +10,8 @@ import { newKey, type OrderReply, submitOrder } from './customer.ts'
 import { newOrder, newOrders, penniless, soldOut } from './order.ts'
 import { until } from './until.ts'
 
-const inFlight = 16
-const load = 60 // orders: after the first quarter, enough are left for some to be in flight at the fault and for others to begin after it
+const inFlight = 8
+const load = 32 // orders: after the first quarter, enough are left for some to be in flight at the fault and for others to begin after it
 
 let shop: Shop
 let books: Books

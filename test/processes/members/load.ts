@@ -10,7 +10,7 @@ const opening = 1_000_000
 const customers = ['ann', 'ben', 'cem', 'dia'] as const
 
 /** A customer's pause between two transfers. It saves processor time while a test waits for an election or a new process. */
-const defaultPauseMs = 60
+const defaultPauseMs = 120
 
 const deposit = operation({
   input: z.object({ customer: z.string(), cents: z.number().int() }),

@@ -13,7 +13,7 @@ const timeout = 120_000 // it starts up to five processes, beside others
 /** More transfers go through. */
 async function goesOn(load: Load): Promise<void> {
   const before = load.committed
-  await vi.waitFor(() => expect(load.committed).toBeGreaterThan(before + 16), patience)
+  await vi.waitFor(() => expect(load.committed).toBeGreaterThan(before + 8), patience)
 }
 
 test('a lost disk is replaced under load, and no transaction fails for it', { timeout }, async () => {

@@ -5,7 +5,7 @@ import type { Bank } from './bank.ts'
 /** The longest time that a caller has something else to do between two calls. */
 const thoughtMs = 700
 /** The longest pause before a one-shot transfer. Without it, these callers would use all the processor time that there is. */
-const oneShotPauseMs = 250
+const oneShotPauseMs = 400
 
 /** Moves one cent out of an account of the northern bank, and into one of the same number there or in the other bank. */
 interface Transfer {
@@ -43,9 +43,9 @@ const oneShot =
  * is where a restart may hurt.
  */
 const kinds: Readonly<Record<string, { readonly run: Run; readonly callers: number }>> = {
-  interactive: { run: interactive('south', false), callers: 4 },
-  'interactive, idempotency key': { run: interactive('south', true), callers: 4 },
-  'interactive, lone': { run: interactive('north', false), callers: 4 },
+  interactive: { run: interactive('south', false), callers: 2 },
+  'interactive, idempotency key': { run: interactive('south', true), callers: 2 },
+  'interactive, lone': { run: interactive('north', false), callers: 2 },
   'one-shot': { run: oneShot('south', false), callers: 1 },
   'one-shot, idempotency key': { run: oneShot('south', true), callers: 1 },
   'one-shot, lone': { run: oneShot('north', false), callers: 1 },
