@@ -2,6 +2,7 @@ import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
 import { modelMutants } from '../protocol/model-mutants.ts'
 import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
+import { consoleMutants } from './console-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
@@ -23,7 +24,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   model: modelMutants,
   formats: formatMutants,
   values: valueMutants,
-  services: [...serviceMutants, ...chainToolMutants, ...permissionMutants],
+  services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants],
   sessions: sessionMutants,
   functions: ownBranchMutants,
   chains: chainMutants,

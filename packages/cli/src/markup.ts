@@ -1,3 +1,5 @@
+import { escapeLines } from './terminal/control-characters.ts'
+
 /** Text that is markup, and was made by `markup`. */
 export class Markup {
   readonly text: string
@@ -8,7 +10,10 @@ export class Markup {
 
 type Part = Markup | string | number | undefined | false | readonly Part[]
 
-/** Makes HTML or SVG. All that is put into it stays text, unless it was made by `markup` as well. */
+/**
+ * Makes HTML or SVG. An inserted value stays text, unless it was made by `markup` as well. Its control characters are shown as escape sequences, so
+ * that they cannot reorder the text around it.
+ */
 export function markup(literals: TemplateStringsArray, ...parts: readonly Part[]): Markup {
   return new Markup(literals.reduce((text, literal, index) => text + written(parts[index - 1]) + literal))
 }
@@ -17,5 +22,5 @@ function written(part: Part): string {
   if (part instanceof Markup) return part.text
   if (part === undefined || part === false) return ''
   if (typeof part === 'object') return part.map(written).join('')
-  return String(part).replace(/[&<>"']/g, (letter) => `&#${letter.charCodeAt(0)};`)
+  return escapeLines(String(part)).replace(/[&<>"']/g, (letter) => `&#${letter.charCodeAt(0)};`)
 }

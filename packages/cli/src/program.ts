@@ -20,6 +20,7 @@ import { addStoreCommand } from './commands/store.ts'
 import { addTransactionCommand } from './commands/transaction.ts'
 import type { RunProgram } from './console/start-console.ts'
 import { CommandError, type ExitCode, exitCodes } from './terminal/exit-codes.ts'
+import { protectTerminal } from './terminal/terminal.ts'
 
 /** All commands, which can run `args`. */
 export function makeProgram(args: readonly string[], version: string, context: CommandContext): Command {
@@ -55,8 +56,9 @@ export function makeProgram(args: readonly string[], version: string, context: C
 
 /** Runs one command line and returns the exit code of the process. Errors go to `err`. */
 export async function runProgram(args: readonly string[], version: string, context: CommandContext): Promise<ExitCode> {
-  const { err } = context.terminal
-  const program = makeProgram(args, version, context)
+  const terminal = protectTerminal(context.terminal)
+  const { err } = terminal
+  const program = makeProgram(args, version, { ...context, terminal })
   const [first, ...rest] = args
   if (first === 'help' && rest.length > 0) return help(program, rest, err)
   try {

@@ -4,7 +4,9 @@ import { participantName } from '@verdict/protocol'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Console, refusalOf, Session } from '../src/console/console.ts'
 import type { Observation } from '../src/findings/observation.ts'
+import { logIn } from './console-login.ts'
 import { FakeGroup, type FakeGroupOptions } from './fake-group.ts'
+import { controls, examples, randomMessage } from './random-text.ts'
 import { recorded } from './samples.ts'
 import { situations } from './situations.ts'
 
@@ -12,10 +14,11 @@ test('a link works once, and the browser that used it stays logged in', () => {
   const session = new Session()
   const { key } = session
   expect(session.enter('another')).toBeUndefined()
-  const cookie = session.enter(key)
-  expect(session.isOpenTo(cookie)).toBe(true)
-  expect([session.enter(key), session.isOpenTo(undefined), session.isOpenTo(key)]).toEqual([undefined, false, false])
-  expect(session.enter(session.key)).toBe(cookie)
+  const { cookie, prefix } = session.enter(key) ?? expect.fail('the key was refused')
+  expect(session.isOpenTo(cookie, prefix)).toBe(true)
+  expect(session.enter(key)).toBeUndefined()
+  expect([session.isOpenTo(undefined, prefix), session.isOpenTo(key, prefix)]).toEqual([false, false])
+  expect(session.enter(session.key)).toEqual({ cookie, prefix })
 })
 
 const host = '127.0.0.1:7070'
@@ -66,11 +69,11 @@ async function browse(options: FakeGroupOptions, maySendOrders = true, seen: Obs
     }),
   )
   const { link } = served
-  const [cookie = ''] = (await fetch(link)).headers.getSetCookie()
+  const { cookie, urlOf } = await logIn(link)
   const { origin } = new URL(link)
   const request = async (path: string, form?: Readonly<Record<string, string>>) => {
     const sent = form && { method: 'POST', body: new URLSearchParams(form) }
-    const response = await fetch(new URL(path, link), { ...sent, headers: { cookie, origin } })
+    const response = await fetch(urlOf(path), { ...sent, headers: { cookie, origin } })
     return { code: response.status, text: await response.text() }
   }
   /** Sends a form with other headers than a browser would. Returns the status code. */
@@ -80,7 +83,7 @@ async function browse(options: FakeGroupOptions, maySendOrders = true, seen: Obs
     form: Readonly<Record<string, string>>,
   ) => {
     const type = 'application/x-www-form-urlencoded'
-    const sent = startRequest(new URL(path, link), {
+    const sent = startRequest(urlOf(path), {
       method: 'POST',
       headers: { cookie, origin, 'content-type': type, ...headers },
     })
@@ -89,17 +92,39 @@ async function browse(options: FakeGroupOptions, maySendOrders = true, seen: Obs
     response.resume()
     return response.statusCode
   }
-  return { group, link, links, request, send }
+  return { group, link, links, cookie, urlOf, request, send }
 }
 
 test('pages are refused without the session cookie', async () => {
-  const { link, links } = await browse({})
+  const { link, links, urlOf } = await browse({})
+  expect((await fetch(urlOf('/'))).status).toBe(401)
   expect([(await fetch(link)).status, (await fetch(new URL('/', link))).status]).toEqual([403, 401])
   expect(links).toEqual([expect.stringMatching(/\/enter\?key=/)])
   expect(links).not.toContain(link)
 })
 
 const page = `/transaction?name=${recorded.id}`
+
+test('the cookie alone neither reads a page nor runs a command', async () => {
+  const { group, link, cookie, urlOf, request } = await browse({ leader: 'n1', found: recorded })
+  const { origin } = new URL(link)
+  const headers = { cookie, origin, 'sec-fetch-site': 'same-origin' }
+  const secretPath = urlOf('/').pathname.slice(1, -1)
+  for (const prefix of ['', '/other', `/${cookie.split('=')[1]}`]) {
+    const responses = await Promise.all([
+      ...['/', '/live', '/checks', page].map((path) => fetch(`${origin}${prefix}${path}`, { headers })),
+      fetch(`${origin}${prefix}${page}`, { method: 'POST', headers, body: new URLSearchParams(form) }),
+    ])
+    for (const response of responses) {
+      expect(response.status).toBe(401)
+      expect(JSON.stringify([...response.headers, await response.text()])).not.toContain(secretPath)
+    }
+  }
+  expect((await fetch(`${origin}/enter`, { headers })).status).toBe(403)
+  expect(group.orders).toEqual([])
+  await request(page, form)
+  expect(group.orders).not.toEqual([])
+})
 
 test('the transaction page offers commands only if the login has operator permissions', async () => {
   const found = { ...recorded, about: 'order <4711>' }
@@ -121,6 +146,39 @@ test('a transaction has a picture, if the leader has notes of it', async () => {
   expect(text).toMatch(/As a table[\s\S]*<td>4\.0<\/td><td>stock<\/td><td>n1<\/td><td>vote: refused: &#60;b&#62;<\/td>/)
   expect(text).not.toContain('style=') // the browser would refuse it
   expect((await request('/console.css')).text).toContain('.picture .locks')
+})
+
+test('no page, picture or live update contains a character that changes the direction of text', async () => {
+  for (const message of examples(3).map(randomMessage)) {
+    const found = { ...recorded, about: message, reason: { code: 'declined', message, retryable: false } }
+    const notes = {
+      id: recorded.id,
+      sinceMs: 0,
+      notes: [{ atMs: 1, what: 'vote', participant: participantName('stock'), detail: message }],
+    }
+    const failed = situations['a failed call']
+    const calls = failed.calls.map((each) => ({
+      ...each,
+      participant: message,
+      calls: each.calls.map((call) => ({ ...call, reason: message })),
+    }))
+    const options = { leader: 'n1', found, notes, reports: { n1: { lacking: message } } }
+    const { request, cookie, urlOf } = await browse(options, true, { ...failed, calls })
+    const texts: string[] = []
+    for (const path of ['/', '/checks', page, `/calls?name=${encodeURIComponent(message)}`])
+      texts.push((await request(path)).text)
+    expect(texts[0]).toMatch(/<title>[^<]*MESSAGE/)
+    expect(texts[2]).toMatch(/<svg.*MESSAGE.*<\/svg>/s)
+    let live = ''
+    for await (const chunk of (await fetch(urlOf('/live'), { headers: { cookie } })).body ?? []) {
+      live += Buffer.from(chunk).toString()
+      if (live.includes('event: beat')) break
+    }
+    for (const text of [...texts, live]) {
+      expect(text).toContain('MESSAGE\\u061c')
+      expect(text).not.toMatch(controls)
+    }
+  }
 })
 
 test('no page reports an empty list while the state of the group is unknown', async () => {

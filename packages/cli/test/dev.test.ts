@@ -14,6 +14,7 @@ import { natsProgram, startBroker, whyNoNatsServer } from '../../../infra/server
 import { freePort } from '../../../infra/servers/port.ts'
 import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import type { RunningDev } from '../src/dev/run.ts'
+import { logIn } from './console-login.ts'
 import { FakeGroup } from './fake-group.ts'
 import { documentedFields, fieldsIn } from './reference.ts'
 import { verdict } from './replica/replica.ts'
@@ -97,9 +98,8 @@ test('verdict dev is enough for a transaction between two services, and Ctrl-C s
   expect(value).toEqual([-70, 70])
   expect(await verdict('status', '--servers', url)).toMatchObject({ code: 0, err: '' })
 
-  const [cookie = ''] = (await fetch(running.console)).headers.getSetCookie()
-  const read = async (path: string): Promise<string> =>
-    (await fetch(new URL(path, running.console), { headers: { cookie } })).text()
+  const { cookie, urlOf } = await logIn(running.console)
+  const read = async (path: string): Promise<string> => (await fetch(urlOf(path), { headers: { cookie } })).text()
   await client.transaction((tx) => tx.after<typeof alice>('alice').close())
   await expect.poll(() => read('/checks'), { timeout: 30_000 }).toMatch(/Action needed.*alice.* failed/)
   await expect.poll(() => read('/'), { timeout: 30_000 }).toContain('A call from alice has failed permanently.')

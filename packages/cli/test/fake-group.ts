@@ -21,6 +21,7 @@ import {
   type Request,
   type Revision,
   type RunningInstance,
+  type SessionOperation,
   type StatusReport,
   subjects,
   type TransactionNotes,
@@ -84,6 +85,8 @@ export class FakeGroup {
   readonly moves: Move['order'][] = []
   /** Changes of the members that have arrived, as `add n4`. */
   readonly changes: string[] = []
+  /** Operations of sessions that have arrived, such as changes of settings. They are not applied. */
+  readonly sessionOperations: SessionOperation[] = []
   private readonly options: FakeGroupOptions
   private runs = 0
 
@@ -218,6 +221,12 @@ export class FakeGroup {
       if (options.ignoresOrders) return undefined
       if (message.type === 'reconfigure') return this.reconfigured(message)
       if (message.type === 'move') return this.moved(message)
+      if (message.type === 'enter') return { type: 'entered', session: 1 as Revision }
+      if (message.type === 'stay') return { type: 'stayed', session: message.session, isOver: true }
+      if (message.type === 'act') {
+        this.sessionOperations.push(...message.deeds)
+        return { type: 'acted', session: message.session, n: message.n, done: [{}] }
+      }
       if (options.operated !== undefined) return { type: 'operated', ...options.operated }
       return options.upgraded === undefined ? undefined : { type: 'upgraded', format: options.upgraded }
     })

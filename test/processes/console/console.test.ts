@@ -1,3 +1,6 @@
+import { once } from 'node:events'
+import { createServer, type IncomingHttpHeaders } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { systemClock, systemRandom, type World } from '@verdict/runtime'
@@ -152,6 +155,23 @@ test('a hazard is resolved from the page, which first shows the transaction and 
   await page.getByRole('status').getByText('Done.').waitFor()
   const reasons = ['--participant=orders', '--by=alice', '--because=<b>by hand</b>', '--yes']
   expect(orders).toEqual([['txn', 'resolve', ...reasons, '--', recorded.id]])
+})
+
+test('another server on the same host receives neither the cookie nor the secret path, and the page still reloads', async () => {
+  const received: IncomingHttpHeaders[] = []
+  const other = createServer(({ headers }, response) => {
+    received.push(headers)
+    response.writeHead(200, { 'content-type': 'text/html', connection: 'close' }).end('<h1>Other</h1>')
+  })
+  end.defer(() => other.close().closeAllConnections())
+  await once(other.listen(0, '127.0.0.1'), 'listening')
+  const page = await open(await serve())
+  await page.evaluate(`location.href = 'http://127.0.0.1:${(other.address() as AddressInfo).port}/'`)
+  await waitForHeading(page, 'Other')
+  expect([received[0]?.cookie, received[0]?.referer]).toEqual([undefined, undefined])
+  await page.goBack()
+  await page.reload()
+  await waitForHeading(page, 'All is well.')
 })
 
 test('names and reasons that look like markup are escaped', async () => {

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { describeHolder, nameOf, readKeys, type ShownClaim, showClaims } from '../requests/keys.ts'
 import { describeAge } from '../terminal/age.ts'
+import { escapeControlCharacters } from '../terminal/control-characters.ts'
 import { table } from '../terminal/table.ts'
 import { addEndCommand } from './lock.ts'
 import { type GroupOptions, withGroupOptions } from './options.ts'
@@ -35,7 +36,8 @@ async function show(context: CommandContext, name: string | undefined, options: 
     })
     return { group, elections }
   })
-  print(context, options.json, result, ({ group, elections }) => {
+  print(context, options.json, result, () => {
+    const { group, elections } = result // values are escaped after they are written as JSON, which keeps their meaning
     if (elections.length === 0) return `group ${group}: no process leads ${name ?? 'any election'}\n`
     const columns = [
       { title: 'ELECTION' },
@@ -51,6 +53,6 @@ async function show(context: CommandContext, name: string | undefined, options: 
       String(waiting),
       JSON.stringify(leader?.value ?? null),
     ])
-    return table(columns, rows, context.terminal.paint)
+    return table(columns, escapeControlCharacters(rows), context.terminal.paint)
   })
 }

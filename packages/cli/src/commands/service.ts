@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { describeHolder, nameOf, readKeys, type ShownClaim, showClaims } from '../requests/keys.ts'
 import { describeAge } from '../terminal/age.ts'
+import { escapeControlCharacters } from '../terminal/control-characters.ts'
 import { table } from '../terminal/table.ts'
 import { type GroupOptions, withGroupOptions } from './options.ts'
 
@@ -24,7 +25,8 @@ async function list(context: CommandContext, name: string | undefined, options: 
     const viewed = await readKeys(client, group, 'service', name)
     return { group, services: viewed.map((key) => ({ name: nameOf(key.place), instances: showClaims(key).holders })) }
   })
-  print(context, options.json, result, ({ group, services }) => {
+  print(context, options.json, result, () => {
+    const { group, services } = result // values are escaped after they are written as JSON, which keeps their meaning
     if (services.length === 0) return `group ${group}: no instance of ${name ?? 'any service'} has registered\n`
     const columns = [
       { title: 'SERVICE' },
@@ -38,6 +40,6 @@ async function list(context: CommandContext, name: string | undefined, options: 
         return [service, describeHolder(instance), describeAge(ageMs), JSON.stringify(value)]
       }),
     )
-    return table(columns, rows, context.terminal.paint)
+    return table(columns, escapeControlCharacters(rows), context.terminal.paint)
   })
 }

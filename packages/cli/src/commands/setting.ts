@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from 'node:util'
 import {
+  decodePayload,
   encodePayload,
   type GroupId,
   type Key,
@@ -15,6 +17,7 @@ import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { type GroupClient, noReplyError } from '../requests/group-client.ts'
 import { nameOf, readKey, readKeys, toJson, typedKey, waitForChange } from '../requests/keys.ts'
+import { escapeControlCharacters } from '../terminal/control-characters.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { table } from '../terminal/table.ts'
 import { becauseOption, byOption, type GroupOptions, revision, withGroupOptions } from './options.ts'
@@ -83,7 +86,8 @@ async function list(context: CommandContext, options: GroupOptions): Promise<voi
     const viewed = await readKeys(client, group, 'setting', undefined)
     return { group, settings: viewed.map(show) }
   })
-  print(context, options.json, shown, ({ group, settings }) => {
+  print(context, options.json, shown, () => {
+    const { group, settings } = shown // values are escaped after they are written as JSON, which keeps their meaning
     if (settings.length === 0) return `group ${group}: there are no settings\n`
     const rows = settings.map(({ name, value, revision, changed }) => [
       ...[name, String(revision), JSON.stringify(value)],
@@ -91,7 +95,8 @@ async function list(context: CommandContext, options: GroupOptions): Promise<voi
     ])
     const isExplained = settings.some(({ changed }) => changed !== undefined)
     const columns = [{ title: 'SETTING' }, { title: 'REVISION', align: 'right' }, { title: 'VALUE' }] as const
-    return table(isExplained ? [...columns, { title: 'CHANGED' }] : columns, rows, context.terminal.paint)
+    const shownColumns = isExplained ? [...columns, { title: 'CHANGED' }] : columns
+    return table(shownColumns, escapeControlCharacters(rows), context.terminal.paint)
   })
 }
 
@@ -99,7 +104,41 @@ async function get(context: CommandContext, name: string, options: GroupOptions)
   const key = typedKey('setting', name)
   const viewed = await withGroup(context, options, (client, group) => readKey(client, group, key))
   if (viewed.occupants.length === 0) throw new CommandError('notFound', `The setting ${name} has no value.`)
-  print(context, options.json, show(viewed), ({ value }) => `${JSON.stringify(value)}\n`)
+  printValue(context, options, show(viewed))
+  if (inexactJson(viewed) !== undefined)
+    context.terminal.err(
+      `${describeInexact(name)} Passing this output to \`verdict setting set\` would not store the same value.\n`,
+    )
+}
+
+/** Prints the value as JSON that `set` reads back. The terminal escapes the control characters that remain in it. */
+function printValue(context: CommandContext, { json }: GroupOptions, shown: ShownSetting): void {
+  print(context, json, shown, () => `${JSON.stringify(shown.value)}\n`)
+}
+
+/** Returns the JSON that is printed for a setting, if it differs from the stored value. */
+function inexactJson({ occupants: [set] }: Viewed): unknown {
+  if (set?.value === undefined) return undefined
+  try {
+    const json = toJson(set.value)
+    return isDeepStrictEqual(json, decodePayload(set.value, 'A value')) ? undefined : json
+  } catch {
+    return undefined // a value that cannot be decoded is never printed, and `set` must be able to replace it
+  }
+}
+
+function describeInexact(name: string): string {
+  return `The setting ${name} contains a value that JSON cannot represent, such as a Date, a bigint, a Map, a Set, bytes, undefined or NaN.`
+}
+
+/** @throws CommandError if the new value is the inexact JSON that `get` prints for the current one */
+function refuseInexactCopy(current: Viewed, value: Payload): void {
+  if (!isDeepStrictEqual(inexactJson(current), decodePayload(value, 'The value'))) return
+  throw new CommandError(
+    'unsafe',
+    `Nothing was changed. ${describeInexact(nameOf(current.place))} The new value is its JSON form, so only the types would change. ` +
+      'If you want that, set the value from a program, or delete the setting first.',
+  )
 }
 
 async function set(
@@ -129,12 +168,13 @@ async function change(
 ): Promise<void> {
   const key = typedKey('setting', name)
   const viewed = await withGroup(context, options, async (client, group) => {
-    const expect = options.expect ?? (await readKey(client, group, key)).version
-    await assign(client, group, key, { ...wanted, expect })
+    const current = await readKey(client, group, key)
+    if (wanted.value !== undefined) refuseInexactCopy(current, wanted.value)
+    await assign(client, group, key, { ...wanted, expect: options.expect ?? current.version })
     return await readKey(client, group, key)
   })
   const shown = viewed.occupants.length === 0 ? { name, value: null, revision: 0 } : show(viewed)
-  print(context, options.json, shown, (data) => `${JSON.stringify(data.value)}\n`)
+  printValue(context, options, shown)
 }
 
 /** Changes a setting in a new session, so that the change takes effect once, however often the request arrives. */
@@ -223,12 +263,13 @@ function read(text: string, describe: (why: string) => string): Payload {
   )
 }
 
-/** Finds a number in a JSON text that JavaScript cannot represent. */
+/** Finds a number in a JSON text that JavaScript cannot represent. A number in the form in which JavaScript prints it is accepted. */
 function lostNumber(text: string): string | undefined {
   const tokens = text.match(/"(?:\\.|[^"\\])*"|-?\d[\d.eE+-]*/g) ?? []
   return tokens.find((token) => {
     if (token.startsWith('"')) return false
     const number = Number(token)
+    if (String(number) === token) return false
     return !Number.isFinite(number) || (/^-?\d+$/.test(token) && BigInt(token) !== BigInt(number))
   })
 }

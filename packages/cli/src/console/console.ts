@@ -10,6 +10,7 @@ import type { DoctorReport } from '../commands/doctor.ts'
 import type { Subject } from '../findings/finding.ts'
 import { type Markup, markup } from '../markup.ts'
 import { pictureStyle } from '../picture/style.ts'
+import { escapeLines } from '../terminal/control-characters.ts'
 import { LiveStreams, type Observer } from './live-streams.ts'
 import { nowPage } from './now-page.ts'
 import { runOrder, writeResult } from './orders.ts'
@@ -22,6 +23,8 @@ const defaultPort = 7070
 
 /** Most characters of a form: a name, a reason and an id fit many times. */
 const maxFormLength = 16_384
+
+const cookieName = 'verdict'
 
 const subjectKinds = ['transaction', 'calls', 'store'] as const satisfies readonly Subject['kind'][]
 
@@ -56,7 +59,9 @@ export class Console implements AsyncDisposable {
     this.#options = options
     this.#streams = new LiveStreams(options.watch)
     this.#server = createServer((request, response) => {
-      this.#handle(request, response).catch((error: unknown) => send(response, 500, 'text/plain', messageOf(error)))
+      this.#handle(request, response).catch((error: unknown) =>
+        send(response, 500, 'text/plain', escapeLines(messageOf(error))),
+      )
     })
   }
 
@@ -80,24 +85,20 @@ export class Console implements AsyncDisposable {
     return (this.#server.address() as AddressInfo).port
   }
 
-  /** Browsers keep cookies by host, whatever the port. */
-  get #cookieName(): string {
-    return `verdict-${this.#port}`
-  }
-
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(guardHeaders)) response.setHeader(name, value)
     const refusal = refusalOf(request)
     if (refusal !== undefined) return send(response, refusal.code, 'text/plain', refusal.why)
     const url = new URL(request.url ?? '/', 'http://127.0.0.1')
     if (url.pathname === '/enter') return this.#enter(response, url.searchParams.get('key'))
-    if (!this.#session.isOpenTo(cookieOf(request, this.#cookieName)))
+    const [, prefix, path] = /^\/([^/]+)(\/.*)$/.exec(url.pathname) ?? []
+    if (!this.#session.isOpenTo(cookieOf(request, cookieName), prefix))
       return send(response, 401, 'text/plain', 'Open the most recent link that `verdict console` printed.')
-    const file = Object.entries(this.#files).find(([path]) => path === url.pathname)?.[1]
+    const file = Object.entries(this.#files).find(([name]) => name === path)?.[1]
     if (file !== undefined) return send(response, 200, file.type, file.text)
-    if (url.pathname === '/' || url.pathname === '/live') return this.#now(response, url.pathname === '/live')
-    if (url.pathname === '/checks') return this.#checks(response)
-    const kind = subjectKinds.find((each) => url.pathname === `/${each}`)
+    if (path === '/' || path === '/live') return this.#now(response, path === '/live')
+    if (path === '/checks') return this.#checks(response)
+    const kind = subjectKinds.find((each) => path === `/${each}`)
     if (kind === undefined) return send(response, 404, 'text/plain', 'There is no such page.')
     const subject = { kind, name: url.searchParams.get('name')?.trim() ?? '' }
     return this.#subject(response, subject, request.method === 'POST' ? await readForm(request) : undefined)
@@ -131,15 +132,17 @@ export class Console implements AsyncDisposable {
   }
 
   #enter(response: ServerResponse, key: string | null): void {
-    const cookie = this.#session.enter(key)
-    if (cookie === undefined) {
+    const credentials = this.#session.enter(key)
+    if (credentials === undefined) {
       send(response, 403, 'text/plain', 'This link has already been used. `verdict console` has printed a new one.')
       return
     }
     this.#options.onLink(this.link)
-    response.setHeader('set-cookie', `${this.#cookieName}=${cookie}; HttpOnly; SameSite=Strict; Path=/`)
+    const home = `/${credentials.prefix}/`
+    // The path keeps the cookie out of requests to other servers on this host, and apart from the cookies of other consoles.
+    response.setHeader('set-cookie', `${cookieName}=${credentials.cookie}; HttpOnly; SameSite=Strict; Path=${home}`)
     // After a redirect the browser would send no cookie if the link was clicked in a page of another site.
-    response.setHeader('refresh', '0; url=/')
+    response.setHeader('refresh', `0; url=${home}`)
     send(response, 200, 'text/html', '<!doctype html><title>Verdict</title>')
   }
 
@@ -207,7 +210,8 @@ const guardHeaders = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
   'x-content-type-options': 'nosniff',
-  'referrer-policy': 'same-origin', // without a referrer, forms would have the origin `null`
+  // The secret path must not reach another origin. With `no-referrer`, forms would have the origin `null`.
+  'referrer-policy': 'same-origin',
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
   'cache-control': 'no-store',
@@ -229,9 +233,19 @@ export function refusalOf({ headers, method }: Pick<IncomingMessage, 'headers' |
   return isOwn ? undefined : { code: 403, why: 'Commands are accepted only from the pages of this console.' }
 }
 
-/** Decides which browsers may see the console. A link has a key that works once, and becomes a cookie: other users of the machine reach the port, too. */
+/** The two secrets that a browser sends with every request. */
+interface Credentials {
+  readonly cookie: string
+  /** The first segment of the path of every page. */
+  readonly prefix: string
+}
+
+/**
+ * Decides which browsers may use the console, because other users of the machine can reach its port too. A link has a key that works once, and is
+ * exchanged for two secrets. Neither is enough alone: browsers do not separate cookies by port, and an address can be seen on a screen or in the history.
+ */
 export class Session {
-  readonly #cookie = newSecret()
+  readonly #credentials: Credentials = { cookie: newSecret(), prefix: newSecret() }
   #key = newSecret()
 
   /** The key for the next browser. */
@@ -239,15 +253,17 @@ export class Session {
     return this.#key
   }
 
-  /** Returns the cookie for a browser that has the key, which is replaced by another one. */
-  enter(key: string | null): string | undefined {
+  /** Returns the credentials for a browser that has the key, and replaces the key. */
+  enter(key: string | null): Credentials | undefined {
     if (!isSame(key, this.#key)) return undefined
     this.#key = newSecret()
-    return this.#cookie
+    return this.#credentials
   }
 
-  isOpenTo(cookie: string | undefined): boolean {
-    return isSame(cookie ?? null, this.#cookie)
+  isOpenTo(cookie: string | undefined, prefix: string | undefined): boolean {
+    const hasCookie = isSame(cookie ?? null, this.#credentials.cookie)
+    const hasPrefix = isSame(prefix ?? null, this.#credentials.prefix)
+    return hasCookie && hasPrefix
   }
 }
 

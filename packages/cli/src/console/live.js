@@ -20,7 +20,7 @@ function follow() {
     events?.close()
     clearTimeout(alarm)
     if (document.hidden) return
-    events = new EventSource('/live')
+    events = new EventSource('live')
     events.addEventListener('beat', () => {
       resetAlarm()
       lost.hidden = true

@@ -23,20 +23,20 @@ export function writeText(text: string): readonly Markup[] {
   return text.split('`').map((part, index) => (index % 2 === 0 ? markup`${part}` : markup`<code>${part}</code>`))
 }
 
-/** The path of the page that shows a subject. */
+/** The address of the page that shows a subject. Like every address in a page it is relative, because all pages are below a secret path. */
 export function pathOf({ kind, name }: Subject): string {
-  return `/${kind}?name=${encodeURIComponent(name)}`
+  return `${kind}?name=${encodeURIComponent(name)}`
 }
 
 /** Writes a whole page. It is complete without its script, which keeps it up to date, and writes into `spoken` what a screen reader reads out. */
 export function writePage({ title, at, main }: Page): string {
   const links = Object.entries(menuItems).map(
-    ([path, name]) => markup`<a href="${path}"${path === at && markup` aria-current="page"`}>${name}</a>`,
+    ([path, name]) => markup`<a href=".${path}"${path === at && markup` aria-current="page"`}>${name}</a>`,
   )
   return markup`<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>${title} – Verdict</title>
 <meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark">
-<link rel="icon" href="data:,"><link rel="stylesheet" href="/console.css"><script type="module" src="/live.js"></script></head>
+<link rel="icon" href="data:,"><link rel="stylesheet" href="console.css"><script type="module" src="live.js"></script></head>
 <body><header><b>Verdict</b><nav aria-label="Pages">${links}</nav></header>
 <p id="lost" role="alert" hidden>The console has stopped, or the connection to it was lost. This page is out of date. Start <code>verdict console</code> again, and open its link.</p>
 <p id="spoken" role="status" class="unseen"></p>

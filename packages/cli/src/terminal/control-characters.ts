@@ -12,7 +12,13 @@ export function escapeControlCharacters<T>(data: T): T {
   return Object.fromEntries(Object.entries(data).map(([name, value]) => [name, escapeControlCharacters(value)])) as T
 }
 
+/** Returns the text with all control characters escaped, except for line feeds and tabs. The output of `JSON.stringify` keeps its meaning. */
+export function escapeLines(text: string): string {
+  return text.replace(controls, (letter) => (letter === '\n' || letter === '\t' ? letter : escaped(letter)))
+}
+
+/** The characters from U+007F on, which `JSON.stringify` does not escape, get an escape sequence that is valid in JSON. */
 function escaped(letter: string): string {
   const code = letter.charCodeAt(0).toString(16)
-  return code.length > 2 ? `\\u${code}` : `\\x${code.padStart(2, '0')}`
+  return letter < ' ' ? `\\x${code.padStart(2, '0')}` : `\\u${code.padStart(4, '0')}`
 }

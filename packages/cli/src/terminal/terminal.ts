@@ -1,4 +1,5 @@
 import { styleText } from 'node:util'
+import { escapeLines } from './control-characters.ts'
 
 export type Style = 'bold' | 'dim' | 'green' | 'yellow' | 'red'
 
@@ -18,4 +19,21 @@ export const processTerminal: Terminal = {
   out: (text) => process.stdout.write(text),
   err: (text) => process.stderr.write(text),
   paint: (style, text) => styleText(style, text, { stream: process.stdout }),
+}
+
+/** The escape sequences that start and end a `Style`. */
+const styleSequences = new RegExp(`(${String.fromCharCode(0x1b)}\\[(?:1|2|22|31|32|33|39)m)`)
+
+/** Returns a terminal that escapes control characters in everything that is written to it, except for line feeds, tabs and the colours of `paint`. */
+export function protectTerminal({ out, err, paint }: Terminal): Terminal {
+  const escapeAroundStyles = (text: string): string =>
+    text
+      .split(styleSequences)
+      .map((part, index) => (index % 2 === 0 ? escapeLines(part) : part))
+      .join('')
+  return {
+    out: (text) => out(escapeAroundStyles(text)),
+    err: (text) => err(escapeLines(text)),
+    paint: (style, text) => paint(style, escapeLines(text)),
+  }
 }
