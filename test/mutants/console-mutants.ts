@@ -3,11 +3,11 @@ import { type Mutant, test } from './mutant.ts'
 /** Who may use the console, and how the console and the command line show the text of others. */
 export const consoleMutants: readonly Mutant[] = [
   {
-    fault: 'the cookie alone opens the console',
+    fault: 'the cookie alone runs a command',
     package: 'cli',
     code: 'hasCookie && hasPrefix',
     replacement: 'hasCookie',
-    caughtBy: [test('cli/console', 'the cookie alone neither reads a page nor runs a command')],
+    caughtBy: [test('cli/console', 'neither reveals the secret path nor runs a command')],
   },
   {
     fault: 'the secret path alone opens the console',

@@ -105,20 +105,20 @@ test('pages are refused without the session cookie', async () => {
 
 const page = `/transaction?name=${recorded.id}`
 
-test('the cookie alone neither reads a page nor runs a command', async () => {
+test('the cookie alone reads pages, but neither reveals the secret path nor runs a command', async () => {
   const { group, link, cookie, urlOf, request } = await browse({ leader: 'n1', found: recorded })
   const { origin } = new URL(link)
   const headers = { cookie, origin, 'sec-fetch-site': 'same-origin' }
   const secretPath = urlOf('/').pathname.slice(1, -1)
   for (const prefix of ['', '/other', `/${cookie.split('=')[1]}`]) {
-    const responses = await Promise.all([
-      ...['/', '/live', '/checks', page].map((path) => fetch(`${origin}${prefix}${path}`, { headers })),
-      fetch(`${origin}${prefix}${page}`, { method: 'POST', headers, body: new URLSearchParams(form) }),
-    ])
-    for (const response of responses) {
-      expect(response.status).toBe(401)
+    const paths = ['/', '/checks', '/live.js', page]
+    const reads: Response[] = []
+    for (const path of paths) reads.push(await fetch(`${origin}${prefix}${path}`, { headers }))
+    const sent = await fetch(`${origin}${prefix}${page}`, { method: 'POST', headers, body: new URLSearchParams(form) })
+    expect(reads.map(({ status }) => status)).toEqual(paths.map(() => (prefix === '' ? 200 : 401)))
+    expect(sent.status).toBe(401)
+    for (const response of [...reads, sent])
       expect(JSON.stringify([...response.headers, await response.text()])).not.toContain(secretPath)
-    }
   }
   expect((await fetch(`${origin}/enter`, { headers })).status).toBe(403)
   expect(group.orders).toEqual([])

@@ -157,7 +157,7 @@ test('a hazard is resolved from the page, which first shows the transaction and 
   expect(orders).toEqual([['txn', 'resolve', ...reasons, '--', recorded.id]])
 })
 
-test('another server on the same host receives neither the cookie nor the secret path, and the page still reloads', async () => {
+test('another server on the same host does not receive the secret path, and the page still reloads', async () => {
   const received: IncomingHttpHeaders[] = []
   const other = createServer(({ headers }, response) => {
     received.push(headers)
@@ -166,9 +166,12 @@ test('another server on the same host receives neither the cookie nor the secret
   end.defer(() => other.close().closeAllConnections())
   await once(other.listen(0, '127.0.0.1'), 'listening')
   const page = await open(await serve())
+  await waitForHeading(page, 'All is well.')
+  const secretPath = new URL(page.url()).pathname.slice(1, -1)
   await page.evaluate(`location.href = 'http://127.0.0.1:${(other.address() as AddressInfo).port}/'`)
   await waitForHeading(page, 'Other')
-  expect([received[0]?.cookie, received[0]?.referer]).toEqual([undefined, undefined])
+  expect(received[0]?.referer).toBeUndefined()
+  expect(JSON.stringify(received)).not.toContain(secretPath)
   await page.goBack()
   await page.reload()
   await waitForHeading(page, 'All is well.')

@@ -24,8 +24,6 @@ const defaultPort = 7070
 /** Most characters of a form: a name, a reason and an id fit many times. */
 const maxFormLength = 16_384
 
-const cookieName = 'verdict'
-
 const subjectKinds = ['transaction', 'calls', 'store'] as const satisfies readonly Subject['kind'][]
 
 export interface ConsoleOptions {
@@ -85,14 +83,22 @@ export class Console implements AsyncDisposable {
     return (this.#server.address() as AddressInfo).port
   }
 
+  /** Browsers keep cookies by host, whatever the port. */
+  get #cookieName(): string {
+    return `verdict-${this.#port}`
+  }
+
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(guardHeaders)) response.setHeader(name, value)
     const refusal = refusalOf(request)
     if (refusal !== undefined) return send(response, refusal.code, 'text/plain', refusal.why)
     const url = new URL(request.url ?? '/', 'http://127.0.0.1')
     if (url.pathname === '/enter') return this.#enter(response, url.searchParams.get('key'))
-    const [, prefix, path] = /^\/([^/]+)(\/.*)$/.exec(url.pathname) ?? []
-    if (!this.#session.isOpenTo(cookieOf(request, cookieName), prefix))
+    const [, prefix, path = url.pathname] = /^\/([^/]+)(\/.*)$/.exec(url.pathname) ?? []
+    const cookie = cookieOf(request, this.#cookieName)
+    const mayAct = this.#session.isOpenTo(cookie, prefix)
+    const onlyReads = request.method === 'GET' && prefix === undefined
+    if (!mayAct && !(onlyReads && this.#session.mayRead(cookie)))
       return send(response, 401, 'text/plain', 'Open the most recent link that `verdict console` printed.')
     const file = Object.entries(this.#files).find(([name]) => name === path)?.[1]
     if (file !== undefined) return send(response, 200, file.type, file.text)
@@ -101,7 +107,7 @@ export class Console implements AsyncDisposable {
     const kind = subjectKinds.find((each) => path === `/${each}`)
     if (kind === undefined) return send(response, 404, 'text/plain', 'There is no such page.')
     const subject = { kind, name: url.searchParams.get('name')?.trim() ?? '' }
-    return this.#subject(response, subject, request.method === 'POST' ? await readForm(request) : undefined)
+    return this.#subject(response, subject, request.method === 'POST' ? await readForm(request) : undefined, mayAct)
   }
 
   async #now(response: ServerResponse, isLive: boolean): Promise<void> {
@@ -116,13 +122,18 @@ export class Console implements AsyncDisposable {
   }
 
   /** Shows a subject, after the command of the form, if there is one. */
-  async #subject(response: ServerResponse, subject: Subject, form: URLSearchParams | undefined): Promise<void> {
+  async #subject(
+    response: ServerResponse,
+    subject: Subject,
+    form: URLSearchParams | undefined,
+    mayAct: boolean,
+  ): Promise<void> {
     const { name: group, run, maySendOrders, watch, latest = [], listInstances = async () => [] } = this.#options
     const done = form && (await runOrder(run, subject, form, group))
     const options = {
       run,
       group,
-      maySendOrders: await maySendOrders(),
+      maySendOrders: mayAct && (await maySendOrders()),
       observed: await watch.look(),
       latest,
       listInstances,
@@ -139,8 +150,7 @@ export class Console implements AsyncDisposable {
     }
     this.#options.onLink(this.link)
     const home = `/${credentials.prefix}/`
-    // The path keeps the cookie out of requests to other servers on this host, and apart from the cookies of other consoles.
-    response.setHeader('set-cookie', `${cookieName}=${credentials.cookie}; HttpOnly; SameSite=Strict; Path=${home}`)
+    response.setHeader('set-cookie', `${this.#cookieName}=${credentials.cookie}; HttpOnly; SameSite=Strict; Path=/`)
     // After a redirect the browser would send no cookie if the link was clicked in a page of another site.
     response.setHeader('refresh', `0; url=${home}`)
     send(response, 200, 'text/html', '<!doctype html><title>Verdict</title>')
@@ -242,7 +252,7 @@ interface Credentials {
 
 /**
  * Decides which browsers may use the console, because other users of the machine can reach its port too. A link has a key that works once, and is
- * exchanged for two secrets. Neither is enough alone: browsers do not separate cookies by port, and an address can be seen on a screen or in the history.
+ * exchanged for two secrets. Neither is enough to run a command: browsers do not separate cookies by port, and an address can be seen on a screen or in the history.
  */
 export class Session {
   readonly #credentials: Credentials = { cookie: newSecret(), prefix: newSecret() }
@@ -260,8 +270,13 @@ export class Session {
     return this.#credentials
   }
 
+  /** The cookie alone opens the pages at the addresses that they have had since 0.3.0. No page contains the secret path. */
+  mayRead(cookie: string | undefined): boolean {
+    return isSame(cookie ?? null, this.#credentials.cookie)
+  }
+
   isOpenTo(cookie: string | undefined, prefix: string | undefined): boolean {
-    const hasCookie = isSame(cookie ?? null, this.#credentials.cookie)
+    const hasCookie = this.mayRead(cookie)
     const hasPrefix = isSame(prefix ?? null, this.#credentials.prefix)
     return hasCookie && hasPrefix
   }

@@ -23,7 +23,7 @@ export function writeText(text: string): readonly Markup[] {
   return text.split('`').map((part, index) => (index % 2 === 0 ? markup`${part}` : markup`<code>${part}</code>`))
 }
 
-/** The address of the page that shows a subject. Like every address in a page it is relative, because all pages are below a secret path. */
+/** The address of the page that shows a subject. Like every address in a page it is relative, so that no page contains the secret path. */
 export function pathOf({ kind, name }: Subject): string {
   return `${kind}?name=${encodeURIComponent(name)}`
 }
