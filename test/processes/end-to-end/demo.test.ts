@@ -13,10 +13,10 @@ import { until } from './until.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const folder = mkdtempSync(join(tmpdir(), 'verdict-orders-'))
-const plenty = 340 // enough load for each disaster, so that a service killed in a bad moment is killed again
+const plenty = 700 // enough load for each disaster, so that a service killed in a bad moment is killed again
 // Refused orders cost little, so they make up most of the load before the first disaster.
 const withoutMoney = 6
-const withoutStock = 54
+const withoutStock = 94
 const canListProcesses = existsSync('/proc/self/stat')
 const hasLoyalty = (await findLoyaltyServer()) !== undefined
 const many = 100 // not placed before the interrupt comes
