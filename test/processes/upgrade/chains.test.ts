@@ -107,7 +107,7 @@ describe.skipIf(!hasCommit(commit))('beside release 0.3.0', () => {
     expect(await settled('plain')).toEqual([1, 1])
   })
 
-  test('an earlier owner is told to upgrade if an operation calls another participant', async () => {
+  test('a transaction of an earlier owner aborts with advice to upgrade if an operation calls another participant', async () => {
     const begunAtMs = performance.now()
     const { reason } = await ask('transact', 'reserve', 'owner')
     expect(performance.now() - begunAtMs).toBeLessThan(promptlyMs)
