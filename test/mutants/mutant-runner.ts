@@ -14,7 +14,12 @@ const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs')
 /** A mutant that loops forever counts as caught after this time. It is well above the slowest catcher on a busy machine. */
 const mutantTimeoutMs = 180_000
 
-const common = { testTimeout: 60_000, hookTimeout: 60_000, setupFiles: './infra/test-runner/seeded-properties.ts' }
+const common = {
+  testTimeout: 60_000,
+  hookTimeout: 60_000,
+  setupFiles: './infra/test-runner/seeded-properties.ts',
+  env: { NO_SHRINKING: '1' }, // a mutant only has to fail, and the search for the smallest failing example can take minutes
+}
 
 /** As in `npm test`, Node runs the sources itself unless a test needs Vite's transformations. */
 const configs = {

@@ -24,6 +24,9 @@ const bytes = (maxLength: number): fc.Arbitrary<Buffer> =>
 const somePuts: fc.Arbitrary<readonly Put[]> = fc.array(fc.tuple(bytes(20), bytes(3_000)), { maxLength: 4 })
 const someCommits = fc.array(somePuts, { minLength: 1, maxLength: 6 })
 
+/** Shrinking a failed example takes minutes, because fast-check tries to simplify each of its thousands of bytes. */
+const withoutShrinking = { endOnFailure: true }
+
 /** A log of so many pages that has these commits in order, written over its earlier contents. */
 function logOf(
   commits: readonly (readonly Put[])[],
@@ -47,7 +50,7 @@ test('a redo log returns all commits of its salt in order, written over those of
       const { log } = logOf(commits, logOf(earlier, empty, earlierMark).log, mark)
       expect(decodeRedo(log, mark, true)).toEqual({ puts: commits.flat(), isDamaged: false })
     }),
-    { endOnFailure: true }, // as below
+    withoutShrinking,
   )
 })
 
@@ -63,7 +66,7 @@ test('a commit that a power cut tore is ignored, wherever it was torn, and those
       // The lost part may have been empty, or only zeros after the last byte.
       expect([commits.slice(0, -1).flat(), commits.flat()]).toContainEqual(puts)
     }),
-    { endOnFailure: true }, // a smaller example would take minutes to find
+    withoutShrinking,
   )
 })
 
@@ -76,6 +79,7 @@ test('a missing commit before another one was damaged, because the later one req
       empty.copy(log, start, start, start + sectorBytes)
       expect(decodeRedo(log, mark, true)).toEqual({ puts: commits.slice(0, broken).flat(), isDamaged: true })
     }),
+    withoutShrinking,
   )
 })
 
@@ -111,6 +115,7 @@ test.each(Object.keys(sectorCorruptions))(
         if (found.puts.length < commits.flat().length)
           expect(found).toEqual({ puts: commits.slice(0, -1).flat(), isDamaged: true })
       }),
+      withoutShrinking,
     )
   },
 )
