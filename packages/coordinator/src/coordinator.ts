@@ -37,6 +37,8 @@ import {
 import { epochOf, horizonOf } from './core/machine/retention.ts'
 import { type CoordinatorEvent, unusableMessage } from './core/observer-event.ts'
 import { type CoordinatorSettings, defaultSettings } from './core/settings.ts'
+import { ActivityHistory } from './health/activity-history.ts'
+import { listenForActivity } from './health/activity-listener.ts'
 import { Leader } from './leader/leader.ts'
 import type { LeaderPorts } from './leader/leader-context.ts'
 import { Publisher } from './leader/publisher.ts'
@@ -85,6 +87,7 @@ function shortened(report: StatusReport, limit: number): StatusReport {
     awaited = [],
     refusedStores = [],
     instances,
+    activity,
     ...counts
   } = report
   return {
@@ -98,6 +101,7 @@ function shortened(report: StatusReport, limit: number): StatusReport {
     ...(limit === 0 || awaited.length === 0 ? {} : { awaited: awaited.slice(0, limit) }),
     ...(limit === 0 || refusedStores.length === 0 ? {} : { refusedStores: refusedStores.slice(0, limit) }),
     ...(instances && { instances: instances.slice(0, limit) }),
+    ...(activity && limit > 1 && { activity }),
   }
 }
 
@@ -147,6 +151,7 @@ class RunningCoordinator implements Coordinator {
   #leader: Leader | undefined
   #leadsAtOnce: number | undefined
   #statusSubscription: Subscription | undefined
+  #activity: { readonly history: ActivityHistory; readonly subscription: Subscription } | undefined
   #leaderlessWelcome: LeaderlessWelcome | undefined
   #stopping: Promise<void> | undefined
   #flushMs: number | undefined
@@ -203,6 +208,10 @@ class RunningCoordinator implements Coordinator {
     this.#statusSubscription = queue.subscribe(subject, (message) => this.#onStatusRequest(message), {
       onForeign: (from) => this.#unusable(from, foreignMessage().message),
     })
+    if (world.process !== undefined) {
+      const history = new ActivityHistory(world.clock.nowMs())
+      this.#activity = { history, subscription: listenForActivity(this.#ports, history) }
+    }
     this.#leaderlessWelcome = this.#newLeaderlessWelcome(this.#replica, queue)
     this.#leaderlessWelcome.leaderChanged(this.#replica.status().leader)
     if (this.#leadsAtOnce !== undefined) this.#lead(this.#leadsAtOnce)
@@ -303,6 +312,7 @@ class RunningCoordinator implements Coordinator {
 
   #stopReplies(): void {
     this.#statusSubscription?.unsubscribe()
+    this.#activity?.subscription.unsubscribe()
     this.#leaderlessWelcome?.stop()
     this.#leaderlessWelcome = undefined
   }
@@ -366,8 +376,9 @@ class RunningCoordinator implements Coordinator {
     try {
       const { request, message } = decodePacket(payload)
       if (message.type === 'status') {
-        const instances = message.instances && this.#leader?.instanceReports.look()
-        const report = { ...this.status(), ...(instances && { instances }) }
+        const services = message.instances && this.#leader?.instanceReports.look()
+        const activity = services && this.#activity?.history.summary(this.#ports.world.clock.nowMs())
+        const report = { ...this.status(), ...services, ...(activity && { activity }) }
         const shorter = shorterLists.map((limit) => shortened(report, limit))
         publisher.reply({ inbox: replyTo, request }, report, ...shorter)
       } else throw new WireError('malformed-message', `A replica handles no ${message.type}.`, request)

@@ -87,7 +87,7 @@ export class LeaderlessWelcome {
 }
 
 /** Undefined for a packet that cannot be read: the next leader reports it. */
-function readPacket(payload: Uint8Array): ReturnType<typeof decodePacket> | undefined {
+export function readPacket(payload: Uint8Array): ReturnType<typeof decodePacket> | undefined {
   try {
     return decodePacket(payload)
   } catch (error) {

@@ -1,26 +1,20 @@
 import { groupIdOf } from '@verdict/coordinator'
-import { groupName, type StatusReport } from '@verdict/protocol'
+import { groupName } from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
-import type { Check, CheckFinding, Examination, NatsFacts } from '../findings/check.ts'
+import { type CheckFinding, type Examination, toCheckFindings } from '../findings/check.ts'
+import { checks } from '../findings/checks.ts'
 import { diagnose } from '../findings/diagnose.ts'
-import { count, type Finding } from '../findings/finding.ts'
-import { clockCheck, diskCheck, memberCheck, natsCheck, versionCheck } from '../findings/group-checks.ts'
+import { count } from '../findings/finding.ts'
 import { leaderReport, observe } from '../findings/observation.ts'
-import { databaseCheck, orphanCheck, waitingCheck } from '../findings/store-checks.ts'
 import { examineDatabase } from '../requests/database.ts'
 import { findReplicas } from '../requests/group.ts'
-import type { GroupClient } from '../requests/group-client.ts'
-import { requestInstances } from '../requests/instances.ts'
-import { readKeys } from '../requests/keys.ts'
+import { natsFacts, requestDetails } from '../requests/instances.ts'
 import { readManifest } from '../requests/manifest.ts'
 import { requestReports } from '../requests/reports.ts'
 import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import type { Paint } from '../terminal/terminal.ts'
 import { type GroupOptions, list, withGroupOptions } from './options.ts'
-
-/** The maximum number of locks that are checked. */
-const maxLocks = 500
 
 interface DoctorOptions extends GroupOptions {
   readonly manifest?: string
@@ -60,7 +54,7 @@ export function addDoctorCommand(commands: Command, context: CommandContext): vo
       const isUnreachable = group instanceof CommandError
       const observed = isUnreachable ? { atMs: context.wallMs(), replicas: [] } : group
       const examination: Examination = { ...observed, databases }
-      const diagnosed = isUnreachable ? unreachableFindings(group) : diagnose(examination).flatMap(toCheckFindings)
+      const diagnosed = isUnreachable ? unreachableFindings(group) : currentFindings(examination)
       const report = examine(examination, diagnosed)
       print(context, options.json, report, (data) => describe(data, context.terminal.paint))
       if (examination.replicas.every((replica) => replica.report === undefined))
@@ -84,7 +78,7 @@ async function examineGroup(context: CommandContext, options: DoctorOptions): Pr
       const group = knownGroup ?? (await findReplicas(client, name))
       const observed = observe(await requestReports(client, group), context.wallMs())
       const leader = leaderReport(observed)
-      return { ...observed, nats: natsFacts(client), ...(leader && (await queryLeader(client, leader))) }
+      return { ...observed, ...(leader ? await requestDetails(client, leader, true) : natsFacts(client)) }
     })
   } catch (error) {
     if (error instanceof CommandError && error.exitCode === exitCodes.unavailable) return error
@@ -92,35 +86,12 @@ async function examineGroup(context: CommandContext, options: DoctorOptions): Pr
   }
 }
 
-/** Requests the instances and locks. Empty if the leader no longer replies, so that the other results are still shown. */
-async function queryLeader(
-  client: GroupClient,
-  { group, replica }: StatusReport,
-): Promise<Pick<Examination, 'instances' | 'locks'>> {
-  try {
-    const [instances, locks] = await Promise.all([
-      requestInstances(client, group, replica),
-      readKeys(client, group, 'lock', undefined, maxLocks),
-    ])
-    return { locks, ...(instances && { instances }) }
-  } catch (error) {
-    if (error instanceof CommandError) return {}
-    throw error
-  }
-}
-
-function natsFacts({ world: { bus } }: GroupClient): NatsFacts {
-  const { maxPayloadBytes } = bus
-  const certificateEndsMs = bus.certificateEndsMs?.()
-  return { maxPayloadBytes, ...(certificateEndsMs !== undefined && { certificateEndsMs }) }
-}
-
-/** Converts a current problem to the format of `verdict doctor --json`. */
-function toCheckFindings({ key, level, summary, quote, action, command, warning }: Finding): readonly CheckFinding[] {
-  if (level === 'well') return []
-  const finding = quote === undefined ? summary : `${summary} ${quote.by}: "${quote.text}"`
-  const cure = [action, command && `\`${command.text}\``, warning].filter((part) => part !== undefined).join(' ')
-  return [{ key, level, finding, cure }]
+/** The diagnosis, without the findings that a check reports too. These keep the keys that they have had since 0.3.0. */
+function currentFindings(examination: Examination): readonly CheckFinding[] {
+  const checked = examine(examination).findings
+  return diagnose(examination)
+    .filter(({ checkKey, level }) => !checked.some((found) => found.key === checkKey && found.level === level))
+    .flatMap(toCheckFindings)
 }
 
 function unreachableFindings({ message }: CommandError): readonly CheckFinding[] {
@@ -151,18 +122,6 @@ function describe({ findings, passed, skipped }: DoctorReport, paint: Paint): st
       : `- skipped, because no data is available: ${skipped.join(', ')}\n`
   return `${lines.join('')}${good}${open}`
 }
-
-/** All checks, in the order in which they are shown. */
-const checks: readonly Check[] = [
-  natsCheck,
-  memberCheck,
-  versionCheck,
-  clockCheck,
-  diskCheck,
-  databaseCheck,
-  orphanCheck,
-  waitingCheck,
-]
 
 /** Runs the checks for problems that may not block anything yet. The current problems in `diagnosed` come first in each level. */
 export function examine(examination: Examination, diagnosed: readonly CheckFinding[] = []): DoctorReport {

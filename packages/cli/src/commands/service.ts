@@ -1,10 +1,23 @@
+import { encodePayload, groupName, participantName } from '@verdict/protocol'
+import { retiredKey } from '@verdict/protocol/internal'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
-import { describeHolder, nameOf, readKeys, type ShownClaim, showClaims } from '../requests/keys.ts'
+import { assign } from '../requests/assign.ts'
+import { leaderStatus } from '../requests/group.ts'
+import { requestDetails } from '../requests/instances.ts'
+import { describeHolder, nameOf, readKey, readKeys, type ShownClaim, showClaims } from '../requests/keys.ts'
+import { typedName } from '../requests/typed-names.ts'
 import { describeAge } from '../terminal/age.ts'
 import { escapeControlCharacters } from '../terminal/control-characters.ts'
+import { CommandError } from '../terminal/exit-codes.ts'
 import { table } from '../terminal/table.ts'
-import { type GroupOptions, withGroupOptions } from './options.ts'
+import {
+  type DecisionOptions,
+  type GroupOptions,
+  groupOption,
+  withDecisionOptions,
+  withGroupOptions,
+} from './options.ts'
 
 /** What `verdict service list --json` prints. */
 export interface ServiceList {
@@ -12,12 +25,84 @@ export interface ServiceList {
   readonly services: readonly { readonly name: string; readonly instances: readonly ShownClaim[] }[]
 }
 
-/** Adds `verdict service list`. */
+/** What `verdict service retire --json` and `verdict service restore --json` print. */
+export interface ServiceRetirement {
+  readonly group: string
+  readonly participant: string
+  /** Whether the service is marked as retired now. */
+  readonly retired: boolean
+}
+
+/** Adds `verdict service list`, `retire` and `restore`. */
 export function addServiceCommand(program: Command, context: CommandContext): void {
-  const services = program.command('service').description('inspect the service registry')
+  const services = program.command('service').description('inspect the service registry, and retire services')
   withGroupOptions(services.command('list [name]'))
     .description('list the registered instances and the values that they publish')
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))
+  withDecisionOptions(services.command('retire <participant>'))
+    .description('mark a participant as permanently removed, so that health checks no longer expect it to run')
+    .addOption(groupOption())
+    .addHelpText(
+      'after',
+      '\nExample:\n  verdict service retire coupons --by alice --because "merged into orders" --yes',
+    )
+    .action((name: string, options: DecisionOptions & { readonly group: string }) => retire(context, name, options))
+  withGroupOptions(services.command('restore <participant>'))
+    .description('remove the mark that `verdict service retire` has set')
+    .action((name: string, options: GroupOptions) => restore(context, name, options))
+}
+
+async function retire(
+  context: CommandContext,
+  name: string,
+  options: DecisionOptions & { readonly group: string },
+): Promise<void> {
+  const { by, because, yes } = options
+  const participant = participantName(typedName(name))
+  const result = await withGroup(context, options, async (client, group): Promise<ServiceRetirement> => {
+    const { survey } = await requestDetails(client, await leaderStatus(client, groupName(options.group)))
+    if (survey === undefined)
+      throw new CommandError(
+        'unavailable',
+        'The leader has not listed its services. If it runs a release before 0.4, upgrade the replicas.',
+      )
+    const names = survey.services.map((service) => service.participant)
+    if (!names.includes(participant) && survey.known === names.length)
+      throw new CommandError(
+        'notFound',
+        `${group} knows no service ${participant}. It knows: ${names.join(', ') || 'none'}. Nothing was changed.`,
+      )
+    const key = retiredKey(participant)
+    const { version, occupants } = await readKey(client, group, key)
+    if (yes)
+      await assign(client, group, key, {
+        value: encodePayload(true, 'The mark'),
+        order: { by, because },
+        expect: version,
+      })
+    return { group, participant, retired: yes === true || occupants.length > 0 }
+  })
+  print(context, options.json, result, describeRetirement)
+  if (!yes)
+    throw new CommandError(
+      'unsafe',
+      `Nothing was done. Once ${participant} is retired, no finding reports that it is not running. To confirm, add --yes.`,
+    )
+}
+
+async function restore(context: CommandContext, name: string, options: GroupOptions): Promise<void> {
+  const participant = participantName(typedName(name))
+  const result = await withGroup(context, options, async (client, group): Promise<ServiceRetirement> => {
+    const key = retiredKey(participant)
+    const { version, occupants } = await readKey(client, group, key)
+    if (occupants.length > 0) await assign(client, group, key, { expect: version })
+    return { group, participant, retired: false }
+  })
+  print(context, options.json, result, describeRetirement)
+}
+
+function describeRetirement({ participant, retired }: ServiceRetirement): string {
+  return `${participant} is ${retired ? '' : 'not '}retired.\n`
 }
 
 async function list(context: CommandContext, name: string | undefined, options: GroupOptions): Promise<void> {

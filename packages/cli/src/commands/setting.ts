@@ -2,20 +2,16 @@ import { isDeepStrictEqual } from 'node:util'
 import {
   decodePayload,
   encodePayload,
-  type GroupId,
-  type Key,
   maxSettingBytes,
-  minLeaseMs,
   type Payload,
   type Revision,
-  type SessionOperation,
   type Viewed,
 } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
-import { type GroupClient, noReplyError } from '../requests/group-client.ts'
+import { assign, type WantedChange } from '../requests/assign.ts'
 import { nameOf, readKey, readKeys, toJson, typedKey, waitForChange } from '../requests/keys.ts'
 import { escapeControlCharacters } from '../terminal/control-characters.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
@@ -157,9 +153,6 @@ async function set(
   await change(context, name, { value: payload, ...(order && { order }) }, options)
 }
 
-/** Without a value the setting is deleted. */
-type WantedChange = Pick<Extract<SessionOperation, { kind: 'set' }>, 'value' | 'order'>
-
 async function change(
   context: CommandContext,
   name: string,
@@ -175,27 +168,6 @@ async function change(
   })
   const shown = viewed.occupants.length === 0 ? { name, value: null, revision: 0 } : show(viewed)
   printValue(context, options, shown)
-}
-
-/** Changes a setting in a new session, so that the change takes effect once, however often the request arrives. */
-async function assign(
-  client: GroupClient,
-  group: GroupId,
-  key: Key,
-  wanted: WantedChange & { readonly expect: Revision },
-): Promise<void> {
-  const entered = await client.sendOrder(group, { type: 'enter', ttlMs: minLeaseMs }, 'entered')
-  if (entered === undefined) throw noReplyError(client, group, 'unavailable', 'Nothing was changed.')
-  const { session } = entered.message
-  const act = { type: 'act', session, n: 1, deeds: [{ kind: 'set', place: key, ...wanted }] } as const
-  const acted = await client.sendOrder(group, act, 'acted')
-  if (acted === undefined) {
-    const advice = 'The change may have been applied. Check with `verdict setting get`.'
-    throw noReplyError(client, group, 'unknown', advice)
-  }
-  await client.sendOrder(group, { type: 'stay', session, leaves: true }, 'stayed')
-  const refused = acted.message.done[0]?.refused
-  if (refused !== undefined) throw new CommandError('unsafe', `Nothing was changed: ${refused.message}`)
 }
 
 async function watch(context: CommandContext, name: string, options: GroupOptions): Promise<void> {

@@ -2,11 +2,14 @@ import { groupIdOf } from '@verdict/coordinator'
 import { groupName, type SilentReplica, type StatusReport } from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
+import { type CheckFinding, toCheckFindings } from '../findings/check.ts'
 import { diagnose } from '../findings/diagnose.ts'
 import type { Finding, Level } from '../findings/finding.ts'
-import { observe } from '../findings/observation.ts'
+import { leaderReport, observe } from '../findings/observation.ts'
+import { servicesOf } from '../findings/services.ts'
 import { defaultHttpPort } from '../replica/configuration.ts'
 import { findReplicas, type KnownGroup } from '../requests/group.ts'
+import { requestDetails } from '../requests/instances.ts'
 import { readManifest } from '../requests/manifest.ts'
 import { type GroupReports, membersOf, type ReplicaReply, requestReports } from '../requests/reports.ts'
 import { describeAge } from '../terminal/age.ts'
@@ -15,6 +18,7 @@ import { CommandError } from '../terminal/exit-codes.ts'
 import { type Cell, type Column, table } from '../terminal/table.ts'
 import type { Paint, Style } from '../terminal/terminal.ts'
 import { type GroupOptions, replicaIds, withGroupOptions } from './options.ts'
+import { describeServices, type ServiceStatus, serviceStatus } from './service-status.ts'
 import { program } from './start-command.ts'
 
 interface StatusOptions extends GroupOptions {
@@ -25,7 +29,7 @@ interface StatusOptions extends GroupOptions {
 /** Adds `verdict status`. */
 export function addStatusCommand(commands: Command, context: CommandContext): void {
   withGroupOptions(commands.command('status'))
-    .description("show the group's health and the state of each replica")
+    .description('show whether transactions can commit, and the state of each service and replica')
     .option(
       '--manifest <file>',
       "the group's manifest, instead of --group; finds replicas of release 0.2 when there is no leader",
@@ -42,30 +46,40 @@ export function addStatusCommand(commands: Command, context: CommandContext): vo
     .action(async (options: StatusOptions) => {
       const name = groupName(options.group)
       const known = options.manifest === undefined ? undefined : knownGroup(options.manifest)
-      const reports = await context.withGroupClient(options, async (client) => {
+      const { reports, observed } = await context.withGroupClient(options, async (client) => {
         const { group, replicas } = known ?? (await findReplicas(client, name))
         const replicaList = [...new Set([...replicas, ...(options.replicas ?? [])])]
-        return await requestReports(client, { group, replicas: replicaList })
+        const reports = await requestReports(client, { group, replicas: replicaList })
+        const observed = observe(reports, context.wallMs())
+        const leader = leaderReport(observed)
+        return { reports, observed: { ...observed, ...(leader && (await requestDetails(client, leader))) } }
       })
-      const status = groupStatus(reports, context.wallMs())
-      const [{ summary, level, quote }] = diagnose(observe(reports, context.wallMs()))
+      const findings = diagnose(observed)
+      const status: GroupStatus = {
+        ...groupStatus(reports, context.wallMs()),
+        findings: findings.flatMap(toCheckFindings),
+        services: servicesOf(observed)?.map(serviceStatus) ?? null,
+      }
       const { paint } = context.terminal
-      print(
-        context,
-        options.json,
-        status,
-        (found) => `${paint(colours[level], summary)}\n${describeQuote(quote)}\n${describeStatus(found, paint)}`,
+      print(context, options.json, status, (found) =>
+        [
+          describeFindings(escapeControlCharacters(findings), paint),
+          describeServices(found.services ?? [], paint),
+          describeStatus(found, paint),
+        ].join(''),
       )
       if (!options.json) context.terminal.err(adviseOnSilent(status))
       if (status.leader === null) throw new CommandError('unavailable', describeLeaderless(status))
     })
 }
 
-/** Formats the quoted message of a service or replica as a separate line. */
-function describeQuote(quote: Finding['quote']): string {
-  if (quote === undefined) return ''
-  const { by, text } = escapeControlCharacters(quote)
-  return `${by}: ${text}\n`
+/** Writes each finding with the quoted message of a service or replica, and with what to do. */
+function describeFindings(findings: readonly Finding[], paint: Paint): string {
+  const described = findings.map(({ level, summary, quote, action, command }) => {
+    const advice = level === 'well' ? '' : `  ${action}${command ? ` \`${command.text}\`` : ''}\n`
+    return `${paint(colours[level], summary)}\n${quote ? `${quote.by}: ${quote.text}\n` : ''}${advice}`
+  })
+  return `${described.join('')}\n`
 }
 
 const colours: Readonly<Record<Level, Style>> = { act: 'red', wait: 'yellow', well: 'green' }
@@ -96,6 +110,10 @@ export interface GroupStatus {
   readonly leader: string | null
   /** All replicas of the group, with the original replicas first. */
   readonly replicas: readonly ReplicaStatus[]
+  /** The current problems, in the format of `verdict doctor`. Those that need an operator come first. Empty if all is well. */
+  readonly findings: readonly CheckFinding[]
+  /** All services that the group knows; null if no leader has listed them. */
+  readonly services: readonly ServiceStatus[] | null
 }
 
 /** Membership of a replica: `learner` until it has its vote, `removed` if it answers but is no member any more. */
@@ -160,7 +178,7 @@ export type ReplicaStatus =
 type AnsweringStatus = Extract<ReplicaStatus, { answered: true }>
 
 /** The status of the replicas that belong to the group, and of others that reply though they have left it. */
-function groupStatus({ group, answered }: GroupReports, nowMs: number): GroupStatus {
+function groupStatus({ group, answered }: GroupReports, nowMs: number): Omit<GroupStatus, 'findings' | 'services'> {
   const members = membersOf(answered)
   const statuses = answered
     .filter(({ replica, report }) => report !== undefined || members.all.length === 0 || members.all.includes(replica))

@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import type { RunningInstance } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import type { DoctorReport } from '../commands/doctor.ts'
 import type { Subject } from '../findings/finding.ts'
@@ -24,7 +23,7 @@ const defaultPort = 7070
 /** Most characters of a form: a name, a reason and an id fit many times. */
 const maxFormLength = 16_384
 
-const subjectKinds = ['transaction', 'calls', 'store'] as const satisfies readonly Subject['kind'][]
+const subjectKinds = ['transaction', 'calls', 'store', 'service'] as const satisfies readonly Subject['kind'][]
 
 export interface ConsoleOptions {
   /** Name of the group. */
@@ -33,8 +32,6 @@ export interface ConsoleOptions {
   readonly run: RunCommand
   /** Whether the login of NATS lets operator commands through. Without it their forms are left out. */
   readonly maySendOrders: () => Promise<boolean>
-  /** Returns the running instances of all services. */
-  readonly listInstances?: () => Promise<readonly RunningInstance[]>
   /** The transactions that were decided last, if they are known. The list may grow. */
   readonly latest?: readonly DecidedTransaction[] | undefined
   readonly port?: number | undefined
@@ -128,7 +125,7 @@ export class Console implements AsyncDisposable {
     form: URLSearchParams | undefined,
     mayAct: boolean,
   ): Promise<void> {
-    const { name: group, run, maySendOrders, watch, latest = [], listInstances = async () => [] } = this.#options
+    const { name: group, run, maySendOrders, watch, latest = [] } = this.#options
     const done = form && (await runOrder(run, subject, form, group))
     const options = {
       run,
@@ -136,7 +133,6 @@ export class Console implements AsyncDisposable {
       maySendOrders: mayAct && (await maySendOrders()),
       observed: await watch.look(),
       latest,
-      listInstances,
     }
     const page = await subjectPage(subject, { ...options, result: done && writeResult(done) })
     return send(response, 200, 'text/html', writePage(page))

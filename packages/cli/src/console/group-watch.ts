@@ -1,4 +1,4 @@
-import type { GroupName } from '@verdict/protocol'
+import type { GroupName, StatusReport } from '@verdict/protocol'
 import type { Clock, Timer } from '@verdict/runtime'
 import {
   leaderReport,
@@ -9,6 +9,7 @@ import {
 } from '../findings/observation.ts'
 import { findReplicas, type KnownGroup } from '../requests/group.ts'
 import { GroupClient } from '../requests/group-client.ts'
+import { type LeaderDetails, requestDetails } from '../requests/instances.ts'
 import { membersOf, requestReports } from '../requests/reports.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 
@@ -20,6 +21,9 @@ const replyMs = 800
 
 /** After a longer pause without requests it is not known when a replica stopped. */
 const gapMs = 10_000
+
+/** Pause between two requests for the services and locks. */
+const detailsMs = 2_000
 
 /** Pause between two requests to services for their deferred calls, since each is a transaction. */
 const callsMs = 30_000
@@ -47,6 +51,8 @@ export class GroupWatch {
   #ledMs: number | undefined
   readonly #calls = new Map<string, ObservedCalls>()
   #callsAtMs = -Infinity
+  #details: { readonly found: LeaderDetails; readonly atMs: number } | undefined
+  #pendingDetails: Promise<LeaderDetails> | undefined
   #last: Observation | undefined
   #pending: Promise<Observation> | undefined
   #timer: Timer | undefined
@@ -68,8 +74,9 @@ export class GroupWatch {
     this.#disconnected = why
   }
 
-  /** A command has changed deferred calls, so the next observation requests them again. */
+  /** A command has changed deferred calls, services or locks, so the next observation requests them again. */
   callsChanged(): void {
+    this.#details = undefined
     this.#callsAtMs = -Infinity
     this.#last = undefined
   }
@@ -130,12 +137,31 @@ export class GroupWatch {
       else this.#group = await findReplicas(client, this.#options.name).catch(() => this.#group)
       const observed = observe(reports, atMs)
       this.#requestCalls(atMs)
-      return { ...observed, ...this.#durations(observed), calls: [...this.#calls.values()] }
+      const leader = leaderReport(observed)
+      const details = leader && (await this.#detailsOf(client, leader, atMs))
+      return { ...observed, ...this.#durations(observed), ...details, calls: [...this.#calls.values()] }
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
       const isRefused = error.cause !== undefined // by NATS, for want of a permission
       return this.#unreachable(atMs, { why: error.message, ...(isRefused && { lostNats: this.#options.address }) })
     }
+  }
+
+  /** Returns recent details and refreshes them in the background, because a silent instance delays the reply for seconds. */
+  async #detailsOf(client: GroupClient, leader: StatusReport, atMs: number): Promise<LeaderDetails> {
+    const known = this.#details
+    if (known !== undefined && atMs - known.atMs < detailsMs) return known.found
+    this.#pendingDetails ??= requestDetails(client, leader)
+      .then((found) => {
+        // One lost reply does not make the state unknown.
+        const isLost = found.instances === undefined && known !== undefined && atMs - known.atMs < gapMs
+        if (!isLost) this.#details = { found, atMs: this.#options.clock.wallMs() }
+        return found
+      })
+      .finally(() => {
+        this.#pendingDetails = undefined
+      })
+    return known !== undefined && atMs - known.atMs < gapMs ? known.found : await this.#pendingDetails
   }
 
   #forget(): void {

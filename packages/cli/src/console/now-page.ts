@@ -39,9 +39,9 @@ function clockTime(ms: number): string {
 
 function writeDetails({ data, blocked, recovery, action, command, warning, quote, manual }: Finding): Markup {
   return markup`${quote && markup`<blockquote><cite>${quote.by}</cite> ${quote.text}</blockquote>`}
-<dl><div><dt>Data safety</dt><dd>${data}</dd></div>
-<div><dt>Impact</dt><dd>${blocked}</dd></div>
-<div><dt>Automatic recovery</dt><dd>${recovery}</dd></div>
+<dl>${data !== undefined && markup`<div><dt>Data safety</dt><dd>${data}</dd></div>`}
+${blocked !== undefined && markup`<div><dt>Impact</dt><dd>${blocked}</dd></div>`}
+${recovery !== undefined && markup`<div><dt>Automatic recovery</dt><dd>${recovery}</dd></div>`}
 <div><dt>Action needed</dt><dd>${writeText(action)}${command && writeCommand(command)}${warning !== undefined && markup`<p class="never">${warning}</p>`}${manual !== undefined && markup`<p class="effect">See the manual: <i>${manual}</i></p>`}</dd></div></dl>`
 }
 

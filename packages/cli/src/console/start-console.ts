@@ -1,10 +1,9 @@
-import { type GroupId, type GroupName, participantName, type RunningInstance } from '@verdict/protocol'
+import { type GroupId, type GroupName, participantName } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
 import type { CommandContext } from '../command-context.ts'
 import type { ObservedCalls } from '../findings/observation.ts'
 import { findGroup, type KnownGroup } from '../requests/group.ts'
 import type { GroupClient } from '../requests/group-client.ts'
-import { requestInstances } from '../requests/instances.ts'
 import { CommandError, type ExitCode, exitCodes } from '../terminal/exit-codes.ts'
 import { Console, type ConsoleOptions } from './console.ts'
 import { GroupWatch } from './group-watch.ts'
@@ -45,10 +44,7 @@ export async function startConsole(options: StartOptions): Promise<ConnectedCons
     known,
     address,
     clock,
-    requestCalls: async () => {
-      const [named, instances] = await Promise.all([requestCalls(run, group, services), listInstances(client, group)])
-      return [...countCalls(instances.filter(({ participant }) => !services.includes(participant))), ...named]
-    },
+    requestCalls: () => requestCalls(run, group, services),
   })
   const maySendOrders = async (): Promise<boolean> => {
     const found = client && (await findGroup(client, group).catch(() => undefined)) // while none leads, it is not known
@@ -56,7 +52,7 @@ export async function startConsole(options: StartOptions): Promise<ConnectedCons
   }
   const runForPage: RunCommand = async (...args) => {
     const result = await run(...args)
-    if (args[0] === 'call' && args[1] !== 'list') watch.callsChanged()
+    if (['call', 'service', 'lock'].includes(args[0] ?? '') && args[1] !== 'list') watch.callsChanged()
     return result
   }
   const served = await Console.start({
@@ -64,7 +60,6 @@ export async function startConsole(options: StartOptions): Promise<ConnectedCons
     watch,
     run: runForPage,
     maySendOrders,
-    listInstances: () => listInstances(client, group),
     latest,
     port,
     onLink,
@@ -101,25 +96,6 @@ function commandRunner({ context, runProgram }: StartOptions, client: () => Grou
       },
     })
     return { code, ...output }
-  }
-}
-
-/** How many calls of each service have failed, as reported by its instances. */
-function countCalls(instances: readonly RunningInstance[]): readonly ObservedCalls[] {
-  return instances.flatMap(({ participant, calls }) =>
-    calls === undefined ? [] : [{ participant, failed: calls.failed, calls: [] }],
-  )
-}
-
-/** The running instances of all services. Empty without a leader, or if it is of an earlier release. */
-async function listInstances(client: GroupClient | undefined, name: GroupName): Promise<readonly RunningInstance[]> {
-  if (client === undefined) return []
-  try {
-    const { group, leader } = await findGroup(client, name)
-    return (await requestInstances(client, group, leader)) ?? []
-  } catch (error) {
-    if (error instanceof CommandError) return [] // the page shows what is wrong with the group
-    throw error
   }
 }
 

@@ -1,9 +1,8 @@
-import type { RunningInstance } from '@verdict/protocol'
 import type { CallList } from '../commands/call-list.ts'
 import type { ShownStore } from '../commands/store.ts'
 import { describeOnePhase, type RecordedTransaction, type ShownTransaction } from '../commands/transaction.ts'
 import type { Subject } from '../findings/finding.ts'
-import { leaderReport, type Observation } from '../findings/observation.ts'
+import { callsOf, leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
 import { lanesOf, type Picture, textOf } from '../picture/picture.ts'
 import { drawSvg } from '../picture/svg.ts'
@@ -28,8 +27,6 @@ export interface SubjectOptions {
   readonly observed: Observation
   /** The transactions that were decided last, the newest first. */
   readonly latest: readonly DecidedTransaction[]
-  /** Returns the running instances of all services. */
-  readonly listInstances: () => Promise<readonly RunningInstance[]>
   /** The result of the command that was sent from this page. */
   readonly result?: Markup | undefined
 }
@@ -74,6 +71,12 @@ const subjects: Readonly<Record<Subject['kind'], SubjectKind>> = {
     write: writeStore,
     writeAll: writeInstances,
   },
+  service: {
+    title: { page: 'Services', label: 'Service name', of: (name) => `The ${name} service` },
+    at: '/store',
+    write: writeStore,
+    writeAll: writeInstances,
+  },
 }
 
 /** The transactions that have waited for longest, of which a report has 50 of each kind, and those that were decided last. */
@@ -105,7 +108,8 @@ ${latest.length > 0 && markup`<h2>Recently decided</h2>${writeTable(['Outcome', 
 }
 
 /** Links to the services whose calls the console watches. */
-function writeServicesWithCalls({ observed: { calls = [] } }: SubjectOptions): Markup {
+function writeServicesWithCalls({ observed }: SubjectOptions): Markup {
+  const calls = callsOf(observed)
   if (calls.length === 0) return markup`<p>No service has reported on its deferred calls yet.</p>`
   const rows = calls.map(({ participant, failed }) => [
     markup`<a href="${pathOf({ kind: 'calls', name: participant })}">${participant}</a>`,
@@ -115,8 +119,7 @@ function writeServicesWithCalls({ observed: { calls = [] } }: SubjectOptions): M
 }
 
 /** The stores that services use now. The group remembers the one of each. */
-async function writeInstances({ listInstances }: SubjectOptions): Promise<Markup> {
-  const instances = await listInstances()
+function writeInstances({ observed: { instances = [] } }: SubjectOptions): Markup {
   if (instances.length === 0) return markup`<p>No service is running, or none has reported which store it uses.</p>`
   const rows = instances
     .toSorted((one, other) => one.participant.localeCompare(other.participant))

@@ -1,6 +1,6 @@
 import { type Coordinator, groupIdOf, type Manifest, startCoordinator } from '@verdict/coordinator'
 import { openLmdbStore } from '@verdict/raft'
-import { systemClock, systemRandom, type World } from '@verdict/runtime'
+import { systemClock, systemProcess, systemRandom, type World } from '@verdict/runtime'
 import type { Log } from '@verdict/telemetry'
 import type { DecidedTransaction } from '../console/subject-pages.ts'
 import { EventLog } from '../replica/event-log.ts'
@@ -53,7 +53,7 @@ export async function startGroup({ manifest, home, log, namespace, bus }: GroupO
         manifest,
         replica,
         store,
-        world: { clock: systemClock, random: systemRandom, bus },
+        world: { clock: systemClock, random: systemRandom, process: systemProcess, bus },
         namespace,
         version,
         // Developers often create their databases anew, and want a picture of each transaction.

@@ -1,5 +1,5 @@
-import type { RunningInstance, StoreCondition, Viewed } from '@verdict/protocol'
-import type { Level } from './finding.ts'
+import type { StoreCondition } from '@verdict/protocol'
+import type { Finding, Level } from './finding.ts'
 import type { Observation } from './observation.ts'
 
 /** Something that an operator should change, though it may block nothing yet. */
@@ -12,21 +12,9 @@ export interface CheckFinding {
   readonly cure: string
 }
 
-/** The data that `verdict doctor` has collected about the group, its NATS connection and the specified databases. */
+/** An observation of the group, with the databases that were passed to `verdict doctor`. */
 export interface Examination extends Observation {
-  readonly nats?: NatsFacts
-  /** The running instances of all services, as they have described themselves. */
-  readonly instances?: readonly RunningInstance[]
   readonly databases?: readonly ExaminedDatabase[]
-  /** Locks of the group, with their holders and waiters. */
-  readonly locks?: readonly Viewed[]
-}
-
-/** What a connection shows of the NATS server. */
-export interface NatsFacts {
-  readonly maxPayloadBytes: number
-  /** When the first certificate of the connection ends, in ms since 1970. Absent without TLS. */
-  readonly certificateEndsMs?: number
 }
 
 /** A database whose address was in a variable. */
@@ -40,4 +28,20 @@ export interface Check {
   readonly name: string
   /** Returns undefined if the data that it needs is not available. */
   readonly run: (examination: Examination) => readonly CheckFinding[] | undefined
+}
+
+/** Converts a finding of the diagnosis to the format that `--json` prints. */
+export function toCheckFindings({
+  key,
+  level,
+  summary,
+  quote,
+  action,
+  command,
+  warning,
+}: Finding): readonly CheckFinding[] {
+  if (level === 'well') return []
+  const finding = quote === undefined ? summary : `${summary} ${quote.by}: "${quote.text}"`
+  const cure = [action, command && `\`${command.text}\``, warning].filter((part) => part !== undefined).join(' ')
+  return [{ key, level, finding, cure }]
 }

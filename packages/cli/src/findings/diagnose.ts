@@ -1,7 +1,10 @@
 import type { StatusReport } from '@verdict/protocol'
+import { checks } from './checks.ts'
 import { count, type Finding, gracePeriodMs, type Level, lateMs, manualFinishWarning } from './finding.ts'
 import { leaderReport, type Observation, type Unreachable } from './observation.ts'
 import { leaderless, silentReplicas } from './replicas.ts'
+import { failingTransactions, lockTimeouts, serviceFindings, servicesOf } from './services.ts'
+import { waitingCheck } from './store-checks.ts'
 import {
   failedCalls,
   hazards,
@@ -15,7 +18,10 @@ import {
 
 const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, well: 2 }
 
-/** Returns the findings about a group, the most severe first. There is always at least one. */
+/**
+ * Returns the findings about a group and its services, the most severe first. There is always at least one. `verdict status`, `verdict doctor` and the
+ * console all show this diagnosis.
+ */
 export function diagnose(observed: Observation): readonly [Finding, ...Finding[]] {
   const [worst, ...others] = findingsOf(observed).toSorted((one, other) => weights[one.level] - weights[other.level])
   return worst === undefined ? [healthyFinding(observed)] : [worst, ...others]
@@ -25,17 +31,30 @@ function findingsOf(observed: Observation): readonly Finding[] {
   if (observed.unreachable !== undefined) return [unreachableFinding(observed.unreachable)]
   const leader = leaderReport(observed)
   if (leader === undefined) return [leaderless(observed)]
-  return [
+  const found = [
     ...hazards(leader, observed.atMs),
     ...unaccounted(leader),
     ...stuck(leader),
     ...refusedStores(leader),
+    ...serviceFindings(observed),
+    ...lockTimeouts(observed),
     ...failedCalls(observed),
     ...unknownCalls(observed),
     ...lateOutcomes(leader, observed.atMs),
     ...lateVotes(leader),
     ...silentReplicas(observed, leader),
+    ...failingTransactions(observed),
   ]
+  return [...found, ...checkFindings(observed).filter(({ key }) => found.every(({ checkKey }) => checkKey !== key))]
+}
+
+/** The findings of checks that need an operator, or that concern work that is waiting. The others are advice, which only `verdict doctor` lists. */
+function checkFindings(observed: Observation): readonly Finding[] {
+  return checks.flatMap(({ name, run }) =>
+    (run(observed) ?? [])
+      .filter(({ level }) => level === 'act' || name === waitingCheck.name)
+      .map(({ key, level, finding, cure }) => ({ key, checkKey: key, level, summary: finding, action: cure })),
+  )
 }
 
 function healthyFinding(observed: Observation): Finding {
@@ -51,7 +70,7 @@ function healthyFinding(observed: Observation): Finding {
     key: 'well',
     level: 'well',
     summary: 'All is well.',
-    data: 'Safe.',
+    data: `Safe. ${describeServices(observed)}`,
     blocked:
       waits === 0
         ? 'None.'
@@ -59,6 +78,12 @@ function healthyFinding(observed: Observation): Finding {
     recovery: `${leader.replica} leads. ${spare === 0 && voters > 1 ? 'Both replicas are needed.' : safety}`,
     action: 'None.',
   }
+}
+
+function describeServices(observed: Observation): string {
+  const running = (servicesOf(observed) ?? []).filter(({ reporting }) => reporting > 0).length
+  if (running === 0) return 'No service is connected.'
+  return `${count(running, 'service')} and ${running === 1 ? 'its database' : 'their databases'} answered the health check.`
 }
 
 function unreachableFinding({ why, forMs, lostNats }: Unreachable): Finding {

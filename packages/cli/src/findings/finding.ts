@@ -5,18 +5,22 @@ export type Level = 'act' | 'wait' | 'well'
 export interface Finding {
   /** Identifies the finding for as long as it lasts. */
   readonly key: string
+  /** The key under which a check of `verdict doctor` reports the same problem. */
+  readonly checkKey?: string
   readonly level: Level
+  /** Something could not be checked, so it may or may not be a problem. The level is `wait`. */
+  readonly isUnknown?: true
   readonly summary: string
   /** For how long it has lasted, if that is known. */
   readonly sinceMs?: number
   /** A message from a service or its database. It may contain any characters. */
   readonly quote?: { readonly by: string; readonly text: string }
   /** Whether data are at risk. */
-  readonly data: string
+  readonly data?: string
   /** What does not continue meanwhile. */
-  readonly blocked: string
+  readonly blocked?: string
   /** What happens without an operator. */
-  readonly recovery: string
+  readonly recovery?: string
   /** What an operator can safely do. */
   readonly action: string
   readonly command?: SuggestedCommand
@@ -37,7 +41,7 @@ export interface SuggestedCommand {
 
 /** A transaction by its id, or a service by its name with its store or its deferred calls. */
 export interface Subject {
-  readonly kind: 'transaction' | 'store' | 'calls'
+  readonly kind: 'transaction' | 'store' | 'calls' | 'service'
   readonly name: string
 }
 

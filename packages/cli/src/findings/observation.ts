@@ -1,4 +1,5 @@
-import type { StatusReport } from '@verdict/protocol'
+import type { RunningInstance, StatusReport, Viewed } from '@verdict/protocol'
+import type { ActivitySummary, ServiceSurvey } from '@verdict/protocol/internal'
 import { type GroupReports, membersOf, type ReplicaReply } from '../requests/reports.ts'
 
 /** What a tool knows of a group at one moment. */
@@ -14,6 +15,22 @@ export interface Observation {
   readonly removed?: readonly string[]
   /** Deferred calls of the services that were queried. */
   readonly calls?: readonly ObservedCalls[]
+  readonly nats?: NatsFacts
+  /** The running instances of all services, as they have described themselves. */
+  readonly instances?: readonly RunningInstance[]
+  /** The services that the group knows. Without it their state is unknown. */
+  readonly survey?: ServiceSurvey
+  /** The results of transactions, as clients have reported them. */
+  readonly activity?: ActivitySummary
+  /** Locks of the group, with their holders and waiters. */
+  readonly locks?: readonly Viewed[]
+}
+
+/** What a connection shows of the NATS server. */
+export interface NatsFacts {
+  readonly maxPayloadBytes: number
+  /** When the first certificate of the connection ends, in ms since 1970. Absent without TLS. */
+  readonly certificateEndsMs?: number
 }
 
 /** No request could be sent, or no replica replied. */
@@ -60,4 +77,12 @@ export function leaderReport({ replicas }: Observation): StatusReport | undefine
   return replicas
     .flatMap(({ report }) => (report?.role === 'leader' ? [report] : []))
     .toSorted((one, other) => other.term - one.term)[0]
+}
+
+/** The deferred calls of each service: in detail if it was queried, and otherwise as its instances count them. */
+export function callsOf({ calls = [], instances = [] }: Observation): readonly ObservedCalls[] {
+  const counted = instances
+    .flatMap(({ participant, calls: found }) => (found ? [{ participant, failed: found.failed, calls: [] }] : []))
+    .toSorted((one, other) => one.failed - other.failed)
+  return [...new Map([...counted, ...calls].map((each) => [each.participant, each])).values()]
 }

@@ -11,7 +11,7 @@ import {
   type TroubleKind,
 } from '@verdict/protocol'
 import { count, type Finding, lateMs, list, manualFinishWarning, urgentBranchMs } from './finding.ts'
-import type { Observation } from './observation.ts'
+import { callsOf, type Observation } from './observation.ts'
 
 const { maxUnacknowledged, deliveryWindow } = defaultSettings
 
@@ -333,14 +333,15 @@ export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
 }
 
 /** Services with deferred calls that have failed for good. */
-export function failedCalls({ calls = [] }: Observation): readonly Finding[] {
-  return calls.flatMap(({ participant, failed, calls: listed }) => {
+export function failedCalls(observed: Observation): readonly Finding[] {
+  return callsOf(observed).flatMap(({ participant, failed, calls: listed }) => {
     if (failed === 0) return []
     const isOne = failed === 1
     const first = listed.find(({ state }) => state === 'failed')
     const about = { kind: 'calls', name: participant } as const
     return {
       key: `calls ${participant}`,
+      checkKey: `failed calls ${participant}`,
       level: 'act',
       summary: isOne
         ? `A call from ${participant} has failed permanently${first === undefined ? '' : `: ${first.operation}`}.`

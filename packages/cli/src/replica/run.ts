@@ -10,6 +10,7 @@ import {
   natsAccess,
   readText,
   systemClock,
+  systemProcess,
   systemRandom,
   withoutLogins,
 } from '@verdict/runtime'
@@ -84,7 +85,7 @@ export async function runReplica(settings: Configuration, context: ReplicaContex
     manifest,
     replica,
     store,
-    world: { clock: systemClock, random: systemRandom, bus },
+    world: { clock: systemClock, random: systemRandom, process: systemProcess, bus },
     namespace: settings.namespace,
     version,
     describeProcess: () => processFacts(settings.dataFolder, bus),

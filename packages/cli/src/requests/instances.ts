@@ -1,33 +1,76 @@
-import type { GroupId, RunningInstance } from '@verdict/protocol'
+import type { GroupId, StatusReport } from '@verdict/protocol'
+import type { Observation } from '../findings/observation.ts'
+import { CommandError } from '../terminal/exit-codes.ts'
 import { requestStatus } from './group.ts'
 import type { GroupClient } from './group-client.ts'
+import { readKeys } from './keys.ts'
 
-/** Instances describe themselves within this time, or not at all. */
+/** Pause between two requests while instances are answering. */
+const pauseMs = 100
+
+/** A leader of release 0.3 does not report whether all instances have answered. They do so within this time. */
 const replyMs = 1_200
 
 /** The leader polls all instances every 5 s at most, so a request may have to wait for the next round. */
-const longestMs = 5_000 + 2 * replyMs
+const longestMs = 9_000
+
+/** The maximum number of locks that are checked. */
+const maxLocks = 500
+
+type Services = Pick<Observation, 'instances' | 'survey' | 'activity'>
+
+/** What a diagnosis needs besides the status of the replicas. */
+export type LeaderDetails = Services & Pick<Observation, 'locks' | 'nats'>
 
 /**
- * Requests the running instances of all services from the leader, as they describe themselves from now on. Undefined if the leader does not know them, as
- * one of an earlier release.
- * @throws CommandError
+ * Requests the services and locks from the leader. Whatever it does not report is absent, and then counts as unknown.
+ * @param isFresh whether to wait for reports that are made from now on. Otherwise they may be 5 s old.
  */
-export async function requestInstances(
+export async function requestDetails(
+  client: GroupClient,
+  { group, replica }: Pick<StatusReport, 'group' | 'replica'>,
+  isFresh = false,
+): Promise<LeaderDetails> {
+  const services = await requestServices(client, group, replica, isFresh).catch(unanswered)
+  const locks = await readKeys(client, group, 'lock', undefined, maxLocks).catch(unanswered)
+  return { ...services, ...(locks && { locks }), ...natsFacts(client) }
+}
+
+/** What the connection shows of the NATS server. */
+export function natsFacts({ world: { bus } }: GroupClient): Pick<Observation, 'nats'> {
+  const certificateEndsMs = bus.certificateEndsMs?.()
+  return {
+    nats: { maxPayloadBytes: bus.maxPayloadBytes, ...(certificateEndsMs !== undefined && { certificateEndsMs }) },
+  }
+}
+
+function unanswered(error: unknown): undefined {
+  if (error instanceof CommandError) return undefined
+  throw error
+}
+
+async function requestServices(
   client: GroupClient,
   group: GroupId,
   leader: string,
-): Promise<readonly RunningInstance[] | undefined> {
+  isFresh: boolean,
+): Promise<Services> {
   const { clock } = client.world
   const sinceMs = clock.nowMs()
   for (;;) {
-    const { instances } = (await requestStatus(client, group, leader, { instances: true })) ?? {}
-    if (instances === undefined) return undefined
+    const { instances, survey, activity } = (await requestStatus(client, group, leader, { instances: true })) ?? {}
+    if (instances === undefined) return {}
     const waitedMs = clock.nowMs() - sinceMs
-    const fresh = instances.filter(({ ageMs }) => ageMs <= waitedMs)
-    // One that has stopped is listed for some more seconds.
-    const isComplete = fresh.length === instances.length || waitedMs >= longestMs
-    if (waitedMs >= replyMs && isComplete) return fresh
-    await new Promise<void>((resolve) => clock.after(replyMs, resolve))
+    if (survey === undefined) {
+      // An instance that has stopped is listed for some more seconds.
+      const fresh = instances.filter(({ ageMs }) => !isFresh || ageMs <= waitedMs)
+      if (waitedMs >= longestMs || (waitedMs >= replyMs && fresh.length === instances.length))
+        return { instances: fresh }
+    } else {
+      // An instance that the leader does not know yet needs a moment to answer.
+      const isDone = survey.isAnswered && survey.ageMs >= pauseMs / 2 && (!isFresh || survey.ageMs <= waitedMs + 1)
+      if (isDone || waitedMs >= longestMs) return { instances, survey, ...(activity && { activity }) }
+    }
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve))
   }
 }

@@ -135,7 +135,12 @@ export async function claim(
       behind = waited.behind
     } while (!ended.signal.aborted && !late.signal.aborted)
     for (const one of given) one.throwIfAborted()
-    if (behind !== undefined) throw new LeaseUnavailable(...namesOf(key), waitMs, behind)
+    if (behind !== undefined) {
+      const error = new LeaseUnavailable(...namesOf(key), waitMs, behind)
+      // A caller that does not wait expects this result.
+      if (waitMs > 0 && error.lease.kind === 'lock') sessions.context.activity?.lockTimedOut(key, error.message)
+      throw error
+    }
     const message = `The group did not reply, so it is not known whether the ${namesOf(key).join(' ')} is free. It was not acquired. Try again.`
     throw new ClientError('unanswered', message)
   } finally {

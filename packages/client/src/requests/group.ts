@@ -25,6 +25,7 @@ import type { Timer, World } from '@verdict/runtime'
 import { pause } from '../abort-signal.ts'
 import { ClientError } from '../core/errors.ts'
 import { persistentTiming } from '../core/resend.ts'
+import type { ActivityReporter } from '../health/activity-reporter.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
 import type { Inbox } from './inbox.ts'
 import { type RequestResult, request } from './request.ts'
@@ -70,6 +71,8 @@ export interface ClientContext {
   /** Participants that have replied to a call, to recognise a misspelt one. */
   readonly knownParticipants: Set<ParticipantName>
   readonly instrumentation: Instrumentation
+  /** Absent in a test or a simulation. */
+  readonly activity?: ActivityReporter | undefined
   /** The instance of a participant that this process serves, if the service's own database objects take part there by themselves. */
   readonly ambientInstance: (participant: ParticipantName) => LocalInstance | undefined
 }

@@ -124,6 +124,11 @@ export class Inbox {
     this.#bus.publish(subject, encodePacket({ request: 0, message }))
   }
 
+  /** Sends a `hello` whose reply is ignored. It has a reply subject, because a leader rejects a request without one. */
+  greet(subject: string, message: Extract<Request, { type: 'hello' }>): void {
+    this.#bus.publish(subject, encodePacket({ request: 0, message }), { replyTo: this.#subject })
+  }
+
   /** Ends a request: replies that still arrive are late. */
   close(request: number): void {
     if (this.#waiting.delete(request)) this.#instrumentation.requestClosed(request)
@@ -151,6 +156,7 @@ export class Inbox {
     const { request, message } = packet
     // A leader checks by this message whether the client is connected: delivery alone is the reply (rule R19).
     if (request === 0 && message.type === 'stayed') return
+    if (request === 0 && message.type === 'welcome') return // the reply to `greet`
     const receiver = this.#waiting.get(request)
     if (receiver === undefined) {
       this.counters.late += 1

@@ -55,6 +55,8 @@ export interface LeaderContext extends LeaderPorts {
   readonly afterLeadershipCheck: (reply: () => void, replyTo?: ReplyAddress) => void
   /** Announces this leader, so that holders of prepared branches inquire now. `report` requests a report of each instance, and `search` a one-phase commit. */
   readonly announce: (more?: Pick<Announce, 'report' | 'search'>) => void
+  /** The message that `announce` sends. */
+  readonly announcement: () => Announce
   /** Replies that a request cannot be used. */
   readonly refuse: (subject: string, replyTo: ReplyAddress, why: string) => void
   /** Reports a message that can be read, but contradicts what is known of its transaction. */
@@ -85,8 +87,9 @@ export function leaderContext(ports: LeaderPorts): LeaderContext {
     },
     announce: (more) => {
       if (context.isStopped) return
-      publisher.announce({ type: 'announce', term, epoch: epochOf(space), horizon: horizonOf(space), ...more })
+      publisher.announce({ ...context.announcement(), ...more })
     },
+    announcement: () => ({ type: 'announce', term, epoch: epochOf(space), horizon: horizonOf(space) }),
     refuse: (subject, replyTo, why) => {
       observe(unusableMessage(subject, why))
       instrumentation.unanswered(replyTo, why)

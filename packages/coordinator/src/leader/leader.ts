@@ -17,6 +17,7 @@ import {
 import { type BusMessage, FairQueue, type Subscription } from '@verdict/runtime'
 import { coordinatingFormat, formatOf } from '../core/machine/format.ts'
 import { unusableMessage } from '../core/observer-event.ts'
+import { InstanceReports } from '../health/instance-reports.ts'
 import { welcomeOf } from '../welcome.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { CallOrders } from './call-orders.ts'
@@ -25,7 +26,6 @@ import { Coordination } from './coordination.ts'
 import { Deliveries } from './deliveries.ts'
 import { Epochs } from './epochs.ts'
 import { Inquiries } from './inquiries.ts'
-import { InstanceReports } from './instance-reports.ts'
 import { InstanceRouter } from './instance-router.ts'
 import { type LeaderContext, type LeaderPorts, leaderContext } from './leader-context.ts'
 import { reconfigure } from './members.ts'
@@ -232,6 +232,7 @@ export class Leader {
     if (message === undefined) return
     const instance = message.type === 'vote' ? message.vote.instance : 'instance' in message && message.instance
     this.#instances.noteContact(participant, instance || undefined)
+    this.instanceReports.noteContact(participant, instance || undefined)
     this.#context.instrumentation.received(participant, message)
     switch (message.type) {
       case 'vote':
@@ -275,6 +276,7 @@ export class Leader {
     if (message === undefined) return
     if (participant !== undefined && message.type === 'recall') {
       this.#instances.noteContact(participant, message.instance)
+      this.instanceReports.noteContact(participant, message.instance)
       recallStore(this.#context, participant, message, this.refusedStores)
     } else this.#unusable(subject, `a ${message.type} reports no store of a participant`)
   }

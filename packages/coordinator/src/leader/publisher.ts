@@ -60,6 +60,18 @@ export class Publisher {
     this.#publish(subject, 0, message, options)
   }
 
+  /** Asks NATS whether an instance, or any instance of a participant, is connected. Every release accepts an announcement on these subjects. */
+  probe(
+    participant: ParticipantName,
+    instance: InstanceId | undefined,
+    message: Announce,
+    onNoResponders: () => void,
+  ): void {
+    const { subjects, group } = this.#ports
+    const options = { replyTo: subjects.vote(group, participant), onNoResponders }
+    this.#publish(subjectOf(subjects, group, participant, instance), 0, message, options)
+  }
+
   /** Replies to an instance that has reported its store. */
   recalled(participant: ParticipantName, instance: InstanceId, message: Recalled): void {
     this.#publish(this.#ports.subjects.standingInstance(participant, instance), 0, message)

@@ -24,6 +24,7 @@ import { makeInstanceId } from '../core/instance-id.ts'
 import { type Counters, count, noCounters, type Observer } from '../core/observer-event.ts'
 import { groupAnswerOf } from '../core/outcome-action.ts'
 import type { CompleteSettings } from '../core/settings.ts'
+import { InstanceReporter } from '../health/instance-reporter.ts'
 import { Outbox, type OutboxHost, type OutboxOptions } from '../outbox/outbox.ts'
 import { Instrumentation } from '../telemetry/instrumentation.ts'
 import { AdmissionQueue, type Admittable, lockTimeoutFor } from './admission-queue.ts'
@@ -32,7 +33,6 @@ import { Branches } from './branches.ts'
 import { findOperation, unknownOperation } from './find-operation.ts'
 import { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
-import { InstanceReporter } from './instance-reporter.ts'
 import { JournalCleanup } from './journal-cleanup.ts'
 import { JournalSearch } from './journal-search.ts'
 import { PhaseTwo } from './phase-two.ts'
@@ -169,6 +169,7 @@ export class Instance {
     const emit: InstanceContext['emit'] = (event) => {
       count(this.counters, event)
       instrumentation.noticed(event)
+      this.#reporter.noticed(event)
       observer?.(event)
     }
     const publisher = new Publisher(
@@ -206,6 +207,10 @@ export class Instance {
       takesCalls: () => this.#queueSubscriptions.length > 0 && !this.#isDraining,
       changed: () => this.#checkIdle(),
     }
+    this.#reporter = new InstanceReporter(this.#context, () => {
+      const { prepared, open, waiting } = this.#branches.counts
+      return { prepared, open: open + waiting, calls: this.#outbox.backlog }
+    })
     this.#inDoubt = new InDoubtBranches(this.#context, (doubt) => this.#branches.missed(doubt))
     this.#cleanup = new JournalCleanup(this.#context, floors)
     const admission = new AdmissionQueue<Admittable>(this.#context)
@@ -219,10 +224,6 @@ export class Instance {
     this.#outbox = outbox
     storeCheck?.onGroup((group) => outbox.onGroupSeen(group))
     this.#branches = new Branches(this.#context, table, this.#inDoubt, this.#cleanup, admission)
-    this.#reporter = new InstanceReporter(this.#context, () => ({
-      prepared: this.#branches.counts.prepared,
-      calls: this.#outbox.backlog,
-    }))
     this.#journalSearch = new JournalSearch(this.#context)
     this.#phaseTwo = new PhaseTwo(this.#context, this.#branches, table, this.#inDoubt, this.#cleanup)
     const fairQueue = new FairQueue(world, (subject, why) => this.#reject(subject, why))

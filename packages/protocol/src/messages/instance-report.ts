@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { type RecentFailures, recentFailures } from '../health/failure-window.ts'
 import { note } from '../model/decision-record.ts'
 import { type GroupId, group, type InstanceId, instance, type ParticipantName, participant } from '../model/names.ts'
 import { index, label, listOf, type MessageSchema, objectOf } from '../model/schema.ts'
@@ -49,6 +50,65 @@ export interface InstanceFacts {
   readonly condition?: StoreCondition
   /** Absent if the store has no outbox. */
   readonly calls?: UnmadeCalls
+  /**
+   * The host and id of the instance's process.
+   * @since 0.4
+   */
+  readonly process?: string
+  /**
+   * Branches that are open, or wait for a free slot.
+   * @since 0.4
+   */
+  readonly open?: number
+  /**
+   * How many of the latest branches have failed because of this service.
+   * @since 0.4
+   */
+  readonly branches?: RecentFailures
+  /**
+   * The latest failures of branches and jobs, one for each code and operation. The newest comes first.
+   * @since 0.4
+   */
+  readonly errors?: readonly RecentError[]
+  /**
+   * The store did not answer in time or could not be examined, so its condition is unknown.
+   * @since 0.4
+   */
+  readonly isUnexamined?: true
+  /**
+   * A human-readable description of the NATS permission that the instance lacks.
+   * @since 0.4
+   */
+  readonly lacking?: string
+  /**
+   * The instance is shutting down, and accepts no new branches.
+   * @since 0.4
+   */
+  readonly isStopping?: true
+}
+
+/** Recent errors in the report of one instance. */
+export const maxRecentErrors = 5
+
+/** Failures with the same code and operation in the last 15 minutes. */
+export interface RecentError {
+  readonly code: string
+  readonly operation?: string
+  /** The message of the latest failure. */
+  readonly message: string
+  readonly count: number
+  /** The time since the latest failure. */
+  readonly ageMs: number
+}
+
+/** A deferred call that keeps failing, and waits for its next attempt. */
+export interface FailingCall {
+  readonly key: string
+  readonly operation: string
+  /** The number of attempts that have failed. */
+  readonly tries: number
+  /** The code of the last failure. Its message may contain data of callers, so only `verdict call show` prints it. */
+  readonly code: string
 }
 
 /** Calls after a commit that the instance has found in its store, and that are not made. */
@@ -57,6 +117,16 @@ export interface UnmadeCalls {
   readonly failed: number
   /** How long the oldest due call has been waiting for an instance to run it, or 0 if there is none. */
   readonly dueForMs: number
+  /**
+   * The number of deferred calls that are due. Counting may stop at the limit of a poll.
+   * @since 0.4
+   */
+  readonly due?: number
+  /**
+   * The waiting call with the most failed attempts that this instance knows.
+   * @since 0.4
+   */
+  readonly failing?: FailingCall
 }
 
 /** An instance's description of itself and its store, sent when an announcement requests it. The report is informational and affects no decision. */
@@ -90,7 +160,33 @@ const facts = {
   prepared: index,
   store: z.exactOptional(note),
   condition: z.exactOptional(condition),
-  calls: z.exactOptional(objectOf<UnmadeCalls>()({ failed: index, dueForMs: index })),
+  calls: z.exactOptional(
+    objectOf<UnmadeCalls>()({
+      failed: index,
+      dueForMs: index,
+      due: z.exactOptional(index),
+      failing: z.exactOptional(objectOf<FailingCall>()({ key: note, operation: note, tries: index, code: label() })),
+    }),
+  ),
+  process: z.exactOptional(note),
+  open: z.exactOptional(index),
+  branches: z.exactOptional(recentFailures),
+  errors: z.exactOptional(
+    listOf(
+      objectOf<RecentError>()({
+        code: label(),
+        operation: z.exactOptional(label()),
+        message: note,
+        count: index,
+        ageMs: index,
+      }),
+      0,
+      maxRecentErrors,
+    ),
+  ),
+  isUnexamined: z.exactOptional(z.literal(true)),
+  lacking: z.exactOptional(note),
+  isStopping: z.exactOptional(z.literal(true)),
 }
 
 export const instanceReport: MessageSchema<InstanceReport> = objectOf<InstanceReport>()({

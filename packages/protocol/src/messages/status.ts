@@ -5,7 +5,9 @@ import { maxBranches, maxIdsPerMessage, maxMembers, maxReplicas } from '../model
 import { type GroupId, group, type ParticipantName, participant, replica } from '../model/names.ts'
 import { type Outcome, outcome } from '../model/outcome.ts'
 import { durationMs, index, label, listOf, type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
+import { type ActivityReport, type ActivitySummary, activityReport, activitySummary } from './activity.ts'
 import { type RunningInstance, runningInstance } from './instance-report.ts'
+import { type ServiceSurvey, serviceSurvey } from './service-survey.ts'
 
 /** Why a transaction is stuck. */
 export type TroubleKind =
@@ -160,6 +162,16 @@ export interface StatusReport {
    * request also makes the leader request new reports, so the first reply may be empty.
    */
   readonly instances?: readonly RunningInstance[]
+  /**
+   * The services that the group knows, and whether their instances have answered. Present together with `instances`.
+   * @since 0.4
+   */
+  readonly survey?: ServiceSurvey
+  /**
+   * The results of transactions that clients have reported. Present together with `instances`, if the replica collects them.
+   * @since 0.4
+   */
+  readonly activity?: ActivitySummary
   /** In a restored group, the prepared branches whose outcome the group does not know, up to a limit. */
   readonly unaccounted?: readonly Unaccounted[]
 }
@@ -302,6 +314,8 @@ export const statusReport: MessageSchema<StatusReport> = objectOf<StatusReport>(
     listOf(objectOf<RefusedStore>()({ participant, known: note, found: note, ageMs: index }), 0, maxIdsPerMessage),
   ),
   instances: z.exactOptional(listOf(runningInstance, 0, maxIdsPerMessage)),
+  survey: z.exactOptional(serviceSurvey),
+  activity: z.exactOptional(activitySummary),
   unaccounted: z.exactOptional(
     listOf(
       objectOf<Unaccounted>()({
@@ -323,11 +337,17 @@ export interface Hello {
   readonly type: 'hello'
   /** Allows followers to reply while the group has no leader. Tools set it. Clients do not, because they need the leader. */
   readonly leaderless?: true
+  /**
+   * The results of the client's latest transactions, for operators. The client ignores the reply.
+   * @since 0.4
+   */
+  readonly activity?: ActivityReport
 }
 
 export const hello: MessageSchema<Hello> = objectOf<Hello>()({
   type: z.literal('hello'),
   leaderless: z.exactOptional(z.literal(true)),
+  activity: z.exactOptional(activityReport),
 })
 
 /** The reply to `hello`. */

@@ -2,7 +2,14 @@ import type { KnownStore, ParticipantName, RememberedStore, Resolution, Token } 
 import type { StateSpace } from '@verdict/raft'
 import { type ReadableSpace, StoredValue } from './stored-value.ts'
 
-const stores = new StoredValue<RememberedStore, [ParticipantName]>((participant) => `store/${participant}`)
+const prefix = 'store/'
+
+const stores = new StoredValue<RememberedStore, [ParticipantName]>((participant) => `${prefix}${participant}`)
+
+/** The participants for which a group remembers a store. */
+export function participantsWithStores(space: ReadableSpace, limit: number): readonly ParticipantName[] {
+  return space.list(prefix, limit).map(([key]) => key.slice(prefix.length) as ParticipantName)
+}
 
 /** The store that a group remembers for a participant (rule R9). */
 export function storeOf(space: ReadableSpace, participant: ParticipantName): RememberedStore | undefined {

@@ -1,7 +1,9 @@
-import { cutText, type GroupId, maxStoreFindings, type StoreCondition } from '@verdict/protocol'
+import { cutText, type GroupId, type InstanceFacts, maxStoreFindings, type StoreCondition } from '@verdict/protocol'
 import type { CallBacklog } from '../core/job-types.ts'
+import type { ParticipantEvent } from '../core/observer-event.ts'
+import type { InstanceContext } from '../instance/instance-context.ts'
 import { version } from '../telemetry/version.ts'
-import type { InstanceContext } from './instance-context.ts'
+import { RecentBranches } from './recent-branches.ts'
 
 /** How long a report waits for the store, so that a store that hangs does not delay an operator's command. */
 const examineMs = 1_000
@@ -10,6 +12,7 @@ const examineMs = 1_000
 export interface InstanceState {
   /** How many branches are prepared here. */
   readonly prepared: number
+  readonly open: number
   readonly calls: CallBacklog | undefined
 }
 
@@ -17,34 +20,49 @@ export interface InstanceState {
 export class InstanceReporter {
   readonly #context: InstanceContext
   readonly #readState: () => InstanceState
+  readonly #recent = new RecentBranches()
   /** Several groups may request a report at the same time. */
-  #examining: Promise<StoreCondition> | undefined
+  #examining: Promise<Examined> | undefined
 
   constructor(context: InstanceContext, readState: () => InstanceState) {
     this.#context = context
     this.#readState = readState
   }
 
+  /** Counts an event of the instance. */
+  noticed(event: ParticipantEvent): void {
+    const { clock } = this.#context.world
+    if (event.kind === 'refused') this.#recent.refused(clock.nowMs(), event.reason)
+    else if (event.kind === 'read-only' || event.kind === 'finished') this.#recent.succeeded(clock.nowMs())
+  }
+
   /** Sends a report to a group. Never rejects. */
   async report(group: GroupId): Promise<void> {
-    const { facts, publisher, resource, isDraining } = this.#context
-    const condition = resource.examine && (await this.#examine(resource.examine.bind(resource)))
-    if (isDraining()) return
-    const { prepared, calls } = this.#readState()
+    const { facts, publisher, world, isDraining } = this.#context
+    const examined = isDraining() ? undefined : await this.#examine()
+    const { prepared, open, calls } = this.#readState()
+    const lacking = world.bus.trouble?.(Infinity)
     publisher.describe(group, {
       version,
       prepared,
+      open,
+      ...this.#recent.read(world.clock.nowMs()),
+      ...(isDraining() ? { isStopping: true } : examined),
+      ...(world.process !== undefined && { process: cutText(world.process) }),
       ...(facts.store && { store: cutText(facts.store.text) }),
-      ...(condition && { condition }),
+      ...(lacking !== undefined && { lacking: cutText(lacking) }),
       ...(calls && { calls: { failed: calls.failed, dueForMs: Math.round(calls.dueForMs) } }),
     })
   }
 
   /** Returns the condition of the store, or a finding that the store could not be examined. */
-  async #examine(examine: () => Promise<StoreCondition>): Promise<StoreCondition> {
-    const { world, emit } = this.#context
+  async #examine(): Promise<Examined> {
+    const { world, resource, emit } = this.#context
+    // A store that cannot examine itself shows at least that it answers.
+    const examine = async (): Promise<StoreCondition> =>
+      resource.examine ? await resource.examine() : await resource.floors().then(() => ({ findings: [] }))
     this.#examining ??= examine()
-      .then(fitting)
+      .then((condition) => ({ condition: fitting(condition) }))
       .catch((error: unknown) => {
         emit({ kind: 'failed', what: 'examining the store', error })
         return unexamined('The store could not be examined.', 'See the log of the service for the cause.')
@@ -52,7 +70,7 @@ export class InstanceReporter {
       .finally(() => {
         this.#examining = undefined
       })
-    const { promise: late, resolve } = Promise.withResolvers<StoreCondition>()
+    const { promise: late, resolve } = Promise.withResolvers<Examined>()
     const timer = world.clock.after(examineMs, () => {
       resolve(
         unexamined(
@@ -61,14 +79,16 @@ export class InstanceReporter {
         ),
       )
     })
-    const condition = await Promise.race([this.#examining, late])
+    const examined = await Promise.race([this.#examining, late])
     timer.cancel()
-    return condition
+    return examined
   }
 }
 
-function unexamined(what: string, cure: string): StoreCondition {
-  return { findings: [{ severity: 'warning', what, cure }] }
+type Examined = Pick<InstanceFacts, 'condition' | 'isUnexamined'>
+
+function unexamined(what: string, cure: string): Examined {
+  return { condition: { findings: [{ severity: 'warning', what, cure }] }, isUnexamined: true }
 }
 
 /** The condition with as many findings, and as much text, as a message takes. */

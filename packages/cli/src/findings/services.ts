@@ -1,0 +1,388 @@
+import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
+import type { KnownService, RecentFailures } from '@verdict/protocol/internal'
+import { count, type Finding, manualFinishWarning } from './finding.ts'
+import { leaderReport, type Observation } from './observation.ts'
+
+/** A service that was heard within this time may be restarting. */
+const restartMs = 10_000
+
+/** Fewer failures than this may be chance. */
+const minFailures = 3
+
+/** From the first share of failures on there is a finding, and from the second on it needs an operator. */
+const [noticedShare, urgentShare] = [0.05, 0.25]
+
+/** A temporary cause, such as a lost connection, counts as over after this time without a failure. Clients report every 5 s. */
+const overMs = 20_000
+
+/** A deferred call that has failed this often is reported. From the second number on it needs an operator. */
+const [noticedTries, urgentTries] = [3, 8]
+
+/** Codes that clients usually retry, so that the transaction commits after all. */
+const contention: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.deadlock, reasonCodes.notSerializable]
+
+/** Everything that is known of one service. */
+export interface ObservedService extends KnownService {
+  readonly instances: readonly RunningInstance[]
+  /** The latest transactions with this service, as their clients have reported them. */
+  readonly transactions?: RecentFailures
+  /** The number of outcomes and votes that the group awaits from it. */
+  readonly awaited: number
+}
+
+/** The services that the group knows, and those that clients have failed to reach. Undefined if the leader has not listed them. */
+export function servicesOf(observed: Observation): readonly ObservedService[] | undefined {
+  const { survey, instances = [], activity } = observed
+  if (survey === undefined) return undefined
+  const called = activity?.participants ?? []
+  const { awaited = [], collecting = [] } = leaderReport(observed) ?? {}
+  const names = [...called.filter(isFailing), ...awaited].map(({ participant }) => participant)
+  const unseen = [...new Set(survey.known > survey.services.length ? [] : names)]
+    .filter((name) => survey.services.every(({ participant }) => participant !== name))
+    .map((participant) => ({ participant, reporting: 0, silent: 0, isConnected: false, isRetired: false }))
+  return [...survey.services, ...unseen].map((service) => {
+    const isSame = ({ participant }: { readonly participant: string }): boolean => participant === service.participant
+    const transactions = called.find(isSame)
+    const votes = collecting.filter(({ waitingFor }) => waitingFor.includes(service.participant))
+    return {
+      ...service,
+      instances: instances.filter(isSame),
+      awaited: (awaited.find(isSame)?.count ?? 0) + votes.length,
+      ...(transactions && { transactions }),
+    }
+  })
+}
+
+/** Findings about all services. Whatever could not be checked is a finding too. */
+export function serviceFindings(observed: Observation): readonly Finding[] {
+  const services = servicesOf(observed)
+  if (services === undefined)
+    return [
+      unknown('services', 'The state of the services is unknown, because the leader has not listed them.', {
+        action: 'Try again. If the leader runs a release before 0.4, upgrade the replicas.',
+      }),
+    ]
+  // A service that is refused for its store has a more exact finding.
+  const refused = leaderReport(observed)?.refusedStores?.map(({ participant }) => participant) ?? []
+  const found = services
+    .filter(({ participant, reporting }) => reporting > 0 || !refused.includes(participant))
+    .flatMap(findingsOfService)
+  const unlisted = (observed.survey?.known ?? 0) - (observed.survey?.services.length ?? 0)
+  const summary = `${count(unlisted, 'service')} could not be checked, because a report is limited to ${observed.survey?.services.length}.`
+  return unlisted > 0 ? [...found, unknown('services', summary, { action: 'Monitor them with the metrics.' })] : found
+}
+
+/** The findings about one service. There is none if it is healthy, or retired and stopped. */
+export function findingsOfService(service: ObservedService): readonly Finding[] {
+  const working = service.instances.filter(({ isStopping }) => !isStopping)
+  const isListed = service.instances.length >= service.reporting
+  if (working.length === 0 && isListed) {
+    if (service.isConnected || service.silent > 0) return [silent(service)]
+    return service.isRetired && service.awaited === 0 && !isFailing(service.transactions) ? [] : [stopped(service)]
+  }
+  const causes = [
+    ...lacking(service),
+    ...databaseErrors(service),
+    ...(service.silent > 0 ? [silent(service)] : []),
+    ...unexamined(service),
+  ]
+  return [
+    ...(causes.length > 0 ? causes : failing(service)),
+    ...failingCall(service),
+    ...unchecked(service),
+    ...(service.isRetired ? [stillRunning(service)] : []),
+  ]
+}
+
+/** Whether so many of the latest samples have failed that it is worth a finding. */
+export function isFailing(recent: RecentFailures | undefined): boolean {
+  if (recent === undefined) return false
+  const { total, failed, cause, quietMs = 0 } = recent
+  return failed >= minFailures && failed >= noticedShare * total && !(cause?.retryable && quietMs > overMs)
+}
+
+/** The latest branches of all instances of a service. Undefined if no instance reports them. */
+export function branchesOf({ instances }: ObservedService): RecentFailures | undefined {
+  const all = instances.flatMap(({ branches }) => branches ?? [])
+  const [worst] = all.toSorted(
+    (one, other) => Number(isFailing(other)) - Number(isFailing(one)) || other.failed - one.failed,
+  )
+  const sum = (field: 'total' | 'failed'): number => all.reduce((total, each) => total + each[field], 0)
+  return worst && { ...worst, total: sum('total'), failed: sum('failed') }
+}
+
+/** The failures of a service, preferably as its clients see them after their retries. Undefined if there are too few. */
+function failuresOf(
+  service: ObservedService,
+): (RecentFailures & { readonly of: 'transactions' | 'branches' }) | undefined {
+  const [{ transactions }, branches] = [service, branchesOf(service)]
+  if (transactions && isFailing(transactions)) return { ...transactions, of: 'transactions' }
+  return branches && isFailing(branches) ? { ...branches, of: 'branches' } : undefined
+}
+
+function describeImpact(service: ObservedService, otherwise: string): string {
+  const { participant, awaited } = service
+  const failures = failuresOf(service)
+  const failed = failures && `${describeShare(failures)} ${failures.of} with ${participant} have failed.`
+  const locked = `${count(awaited, 'transaction')} ${awaited === 1 ? 'waits' : 'wait'} for it, and prepared branches keep their rows locked.`
+  return `${failed ?? otherwise}${awaited > 0 ? ` ${locked}` : ''}`
+}
+
+function describeShare({ failed, total }: RecentFailures): string {
+  return `${failed.toLocaleString('en')} of the last ${total.toLocaleString('en')}`
+}
+
+const safe = 'Safe. A transaction that fails is rolled back in every service.'
+
+function stopped(service: ObservedService): Finding {
+  const { participant, heardMs, awaited, isRetired } = service
+  const mayRestart = heardMs !== undefined && heardMs < restartMs && failuresOf(service) === undefined
+  const isNeeded = awaited > 0 || failuresOf(service) !== undefined
+  return {
+    key: `stopped ${participant}`,
+    level: mayRestart ? 'wait' : 'act',
+    summary: `The ${participant} service is ${isRetired ? 'retired, but transactions still need it' : 'not running'}.`,
+    ...(heardMs !== undefined && { sinceMs: heardMs }),
+    data: safe,
+    blocked: describeImpact(service, `Every transaction that calls ${participant} fails.`),
+    recovery: `Once an instance of ${participant} starts, it finishes its prepared branches and accepts calls.`,
+    action:
+      `Start ${participant}. If it is running, check its log: it may not reach NATS or its database, or lack a NATS permission.` +
+      (isNeeded ? '' : ' If you have removed the service permanently, retire it:'),
+    ...(!isNeeded && {
+      command: {
+        text: `verdict service retire ${participant} --by NAME --because TEXT`,
+        effect: 'Ends this finding. It changes no data, and does not prevent the service from starting.',
+        about: { kind: 'service', name: participant },
+      },
+    }),
+    ...(awaited > 0 && { warning: manualFinishWarning }),
+    manual: 'docs/operate/runbooks/service-down.md',
+  }
+}
+
+function silent(service: ObservedService): Finding {
+  const { participant, reporting, silent: number } = service
+  const isUrgent = failuresOf(service) !== undefined
+  const subject =
+    reporting === 0
+      ? `The ${participant} service is connected to NATS but does not answer.`
+      : `${count(number, 'instance')} of ${participant} ${number === 1 ? 'is connected to NATS but does' : 'are connected to NATS but do'} not answer.`
+  return {
+    key: `unresponsive ${participant}`,
+    ...(isUrgent ? { level: 'act' } : { level: 'wait', isUnknown: true }),
+    summary: subject,
+    data: safe,
+    blocked: describeImpact(service, 'Unknown. Calls that reach such an instance may time out.'),
+    recovery: 'None, unless the process continues by itself.',
+    action:
+      `Check the log of ${participant}. If it reports a missing NATS permission, grant it. If the process hangs or is paused, restart it.` +
+      (isUrgent ? '' : ' Releases before 0.3 never answer this check, so upgrade them.'),
+    manual: 'docs/operate/runbooks/service-down.md',
+  }
+}
+
+function lacking(service: ObservedService): readonly Finding[] {
+  const { participant, instances } = service
+  const text = instances.find((instance) => instance.lacking !== undefined)?.lacking
+  if (text === undefined) return []
+  return [
+    {
+      key: `service permissions ${participant}`,
+      level: 'act',
+      summary: `The ${participant} service lacks a NATS permission.`,
+      quote: { by: participant, text },
+      data: safe,
+      blocked: describeImpact(service, 'Transactions that need this permission fail.'),
+      recovery: 'The service recovers once it has the permission.',
+      action: `Grant this NATS permission to the login of ${participant}, and reload the NATS servers:`,
+      command: {
+        text: 'verdict group permissions --participants NAMES --clients NAMES --operators NAMES',
+        effect: 'Changes nothing. Prints all users for the NATS configuration.',
+      },
+      manual: 'docs/operate/runbooks/service-down.md',
+    },
+  ]
+}
+
+function databaseErrors(service: ObservedService): readonly Finding[] {
+  const { participant, instances } = service
+  const errors = instances
+    .flatMap(({ condition }) => condition?.findings ?? [])
+    .filter(({ severity }) => severity === 'error')
+  // Instances of one service find the same error, with other numbers.
+  return [...new Map(errors.map((error) => [error.cure, error])).values()].map(({ what, cure }) => ({
+    key: `database ${participant} ${cure}`,
+    checkKey: `database ${participant} ${cure}`,
+    level: 'act',
+    summary: `The database of ${participant} cannot be used.`,
+    quote: { by: participant, text: what },
+    data: 'A transaction that fails is rolled back in every service. Prepared branches stay in the database.',
+    blocked: describeImpact(service, `Transactions that write in ${participant} fail.`),
+    recovery: 'The service recovers once the database works again. It needs no restart.',
+    action: cure,
+    manual: 'docs/operate/runbooks/database-unusable.md',
+  }))
+}
+
+function unexamined(service: ObservedService): readonly Finding[] {
+  const { participant, instances } = service
+  const instance = instances.find(({ isUnexamined }) => isUnexamined)
+  if (instance === undefined) return []
+  const [{ what, cure } = { what: 'No reply.', cure: 'Check that it is running.' }] = instance.condition?.findings ?? []
+  return [
+    {
+      key: `unexamined ${participant}`,
+      checkKey: `database ${participant} ${cure}`,
+      ...(failuresOf(service) === undefined ? { level: 'wait', isUnknown: true } : { level: 'act' }),
+      summary: `The database of ${participant} does not answer the health check.`,
+      quote: { by: participant, text: what },
+      data: safe,
+      blocked: describeImpact(service, 'Unknown.'),
+      recovery: 'The check is repeated every 5 s.',
+      action: cure,
+      manual: 'docs/operate/runbooks/database-unusable.md',
+    },
+  ]
+}
+
+/** What an operator does about each kind of failure. */
+const remedies: Readonly<Partial<Record<string, (participant: string) => string>>> = {
+  [reasonCodes.lockTimeout]: (name) =>
+    `Find the session or transaction that holds the lock in the database of ${name}, and end it if it hangs. The message names the holder if it is known.`,
+  [reasonCodes.deadlock]: () => "Make transactions lock rows in the same order, and set retry: 'contention'.",
+  [reasonCodes.notSerializable]: () => "Keep transactions short, and set retry: 'contention'.",
+  [reasonCodes.overloaded]: (name) =>
+    `Check whether a lock or a slow statement holds up the branches of ${name}. Otherwise run more instances.`,
+  [reasonCodes.budgetSpent]: (name) => `Check why ${name} or its database is slow.`,
+  [reasonCodes.unreachable]: (name) =>
+    `Check that ${name} stays connected, and that NATS allows its clients to call it. The message names a missing NATS permission.`,
+  [reasonCodes.unknownOperation]: (name) => `Deploy the release of ${name} that has the operation.`,
+}
+
+function failing(service: ObservedService): readonly Finding[] {
+  const { participant } = service
+  const failures = failuresOf(service)
+  if (failures?.cause === undefined) return []
+  const { failed, total, cause, of } = failures
+  const mayBeRetried = of === 'branches' && contention.includes(cause.code)
+  if (mayBeRetried && failed < urgentShare * total) return []
+  // Clients of this release would have reported that their retries fail.
+  const isHandled = mayBeRetried && service.transactions !== undefined
+  return [
+    {
+      key: `errors ${participant}`,
+      level: failed >= urgentShare * total && !isHandled ? 'act' : 'wait',
+      summary: `${describeShare(failures)} ${of} have failed in ${participant} (${cause.code}).`,
+      quote: { by: participant, text: cause.message },
+      data: safe,
+      blocked: isHandled ? 'Clients retry these transactions, which makes them slower.' : 'Their callers get errors.',
+      recovery: cause.retryable ? 'Transactions succeed again once the cause has ended.' : 'None.',
+      action:
+        remedies[cause.code]?.(participant) ??
+        `Fix this error. The log of ${participant} has the details. If it is an expected result, such as "sold out", throw a Refusal instead.`,
+      manual: 'docs/operate/runbooks/transactions-failing.md',
+    },
+  ]
+}
+
+function failingCall({ participant, instances }: ObservedService): readonly Finding[] {
+  const [worst] = instances
+    .flatMap(({ calls }) => calls?.failing ?? [])
+    .toSorted((one, other) => other.tries - one.tries)
+  if (worst === undefined || worst.tries < noticedTries) return []
+  return [
+    {
+      key: `retried call ${participant}`,
+      level: worst.tries >= urgentTries ? 'act' : 'wait',
+      summary: `A deferred call of ${participant} has failed ${worst.tries} times: ${worst.operation} (${worst.code}).`,
+      data: 'Safe. The call waits in the database. An attempt may have taken effect in an external system.',
+      blocked: 'The work of this call is not done.',
+      recovery: 'The call is retried with growing pauses, until it succeeds or has no attempts left.',
+      action: `Fix the cause, which the log of ${participant} and this command show. Then \`verdict call retry\` runs the call at once:`,
+      command: {
+        text: `verdict call show ${participant} ${worst.key}`,
+        effect: 'Changes nothing. Shows the call and its last error.',
+        about: { kind: 'calls', name: participant },
+      },
+      manual: 'docs/operate/runbooks/call-retried.md',
+    },
+  ]
+}
+
+function unchecked({ participant, instances, reporting }: ObservedService): readonly Finding[] {
+  const key = `unchecked ${participant}`
+  if (instances.length < reporting) {
+    const summary = `Only ${instances.length} of the ${reporting} instances of ${participant} were checked, because the size of a report is limited.`
+    return [unknown(key, summary, { action: 'Monitor the others with the metrics.' })]
+  }
+  const old = instances.find(({ branches }) => branches === undefined)
+  if (old === undefined) return []
+  const summary = `It is unknown whether the branches of ${participant} succeed, because release ${old.version} does not report that.`
+  return [unknown(key, summary, { action: `Upgrade ${participant} to release 0.4 or later.` })]
+}
+
+function stillRunning({ participant }: ObservedService): Finding {
+  return {
+    key: `retired ${participant}`,
+    level: 'wait',
+    summary: `The ${participant} service is running, although it is marked as retired.`,
+    blocked: 'None. But if the service stops, that is not reported until transactions fail.',
+    action: `Stop ${participant}. If you need it again, remove the mark:`,
+    command: {
+      text: `verdict service restore ${participant}`,
+      effect: 'Makes the service count as required again.',
+      about: { kind: 'service', name: participant },
+    },
+    manual: 'docs/operate/runbooks/service-down.md',
+  }
+}
+
+function unknown(key: string, summary: string, advice: Pick<Finding, 'action'>): Finding {
+  return { key, level: 'wait', isUnknown: true, summary, ...advice, manual: 'docs/operate/monitoring.md' }
+}
+
+/** Failures that name no service, such as transactions in doubt. */
+export function failingTransactions({ activity }: Observation): readonly Finding[] {
+  if (activity?.recent.cause === undefined || !isFailing(activity.recent)) return []
+  const { failed, total, cause } = activity.recent
+  return [
+    {
+      key: 'errors',
+      level: failed >= urgentShare * total ? 'act' : 'wait',
+      summary: `${describeShare(activity.recent)} transactions have failed (${cause.code}).`,
+      quote: { by: 'client', text: cause.message },
+      data: 'Safe. Every transaction has one outcome in all services, even if its client has not learned it.',
+      blocked: 'Their callers get errors.',
+      recovery: 'Transactions succeed again once the cause has ended.',
+      action: 'Fix the other findings first. If there are none, check the logs of the clients for this error.',
+      manual: 'docs/operate/runbooks/transactions-failing.md',
+    },
+  ]
+}
+
+/** Locks that processes have given up waiting for. */
+export function lockTimeouts({ activity, locks = [] }: Observation): readonly Finding[] {
+  return (activity?.locks ?? []).flatMap(({ key, failed, cause, quietMs = 0 }) => {
+    const { name } = parseKey(key)
+    const holder = locks.find(({ place }) => place === key)?.occupants.find(({ waits }) => !waits)
+    const isStillHeld = holder !== undefined && (holder.ageMs ?? 0) > quietMs
+    if (failed < minFailures || cause === undefined || (quietMs > overMs && !isStillHeld)) return []
+    return {
+      key: `lock timeouts ${name}`,
+      level: isStillHeld ? 'act' : 'wait',
+      summary: `${count(failed, 'attempt')} to acquire the lock ${name} timed out${isStillHeld ? `, while ${holder.owner} holds it` : ''}.`,
+      ...(isStillHeld && { sinceMs: holder.ageMs ?? 0 }),
+      quote: { by: 'client', text: cause.message },
+      data: 'Safe.',
+      blocked: 'The work that needs this lock is not done.',
+      recovery: 'The lock is released when its holder finishes, or when the process of the holder ends.',
+      action: `Check what ${holder?.process ?? 'the holder'} is doing. If it is only slow, raise waitMs. If it hangs, take the lock away:`,
+      command: {
+        text: `verdict lock end ${name} --by NAME --because TEXT`,
+        effect: 'The uncommitted work of the holder cannot commit any more. Without `--yes` it only shows the holder.',
+      },
+      manual: 'docs/operate/runbooks/lock-timeouts.md',
+    }
+  })
+}

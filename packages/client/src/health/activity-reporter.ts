@@ -1,0 +1,127 @@
+import { cutText, type Key, type ParticipantName, type Reason, type TransactionId } from '@verdict/protocol'
+import {
+  type AbortCount,
+  type ActivityReport,
+  failureCauseOf,
+  type LabelledTransaction,
+  latencyClasses,
+  latencyClassOf,
+  maxActivityEntries,
+  maxLabelledPerReport,
+  otherAborts,
+} from '@verdict/protocol/internal'
+import { type Clock, PayloadTooLargeError, type Timer } from '@verdict/runtime'
+import { isCommittedWithHazards, isInDoubt, isTransactionAborted } from '../core/errors.ts'
+import type { Receipt } from '../core/receipt.ts'
+
+/** The time between two reports of a busy client. An idle client sends none. */
+const reportMs = 5_000
+
+/** Participants whose commits one report counts. */
+const maxParticipants = 256
+
+const counterOf = { logged: 'logged', lone: 'onePhase', 'read-only': 'readOnly' } as const
+
+class Tally {
+  readonly counts = { logged: 0, onePhase: 0, readOnly: 0, inDoubt: 0 }
+  readonly latencies = Array.from({ length: latencyClasses }, () => 0)
+  readonly aborts = new Map<string, AbortCount>()
+  readonly commits = new Map<ParticipantName, number>()
+  readonly lockTimeouts = new Map<Key, ActivityReport['lockTimeouts'][number]>()
+  readonly labelled: LabelledTransaction[] = []
+}
+
+/**
+ * Counts the results of a client's transactions, and reports them to the group for `verdict status` and the console. Only clients see every result:
+ * neither a one-phase commit nor a call to a service that is down reaches the log. A report may be lost, and is not repeated.
+ */
+export class ActivityReporter {
+  readonly #clock: Clock
+  readonly #send: (report: ActivityReport) => void
+  #tally: Tally | undefined
+  #timer: Timer | undefined
+
+  constructor(clock: Clock, send: (report: ActivityReport) => void) {
+    this.#clock = clock
+    this.#send = send
+  }
+
+  committed({ id, path, participants }: Receipt, durationMs: number, about: string | undefined): void {
+    const { counts, latencies, commits } = this.#current()
+    counts[counterOf[path]] += 1
+    const latency = latencyClassOf(durationMs)
+    latencies[latency] = (latencies[latency] ?? 0) + 1
+    for (const participant of participants)
+      if (commits.size < maxParticipants || commits.has(participant))
+        commits.set(participant, (commits.get(participant) ?? 0) + 1)
+    if (path !== 'logged') this.#label(id, about, 'committed')
+  }
+
+  /** Counts a transaction that has thrown. An error that means that nothing was begun is not counted. */
+  threw(error: unknown, about: string | undefined): void {
+    if (isCommittedWithHazards(error)) this.#current().counts.logged += 1
+    else if (isInDoubt(error)) {
+      this.#current().counts.inDoubt += 1
+      this.#label(error.id, about, 'in-doubt')
+    } else if (isTransactionAborted(error)) {
+      this.#aborted(error.reason)
+      this.#label(error.id, about, 'aborted')
+    }
+  }
+
+  lockTimedOut(key: Key, message: string): void {
+    const { lockTimeouts } = this.#current()
+    const count = (lockTimeouts.get(key)?.count ?? 0) + 1
+    if (count > 1 || lockTimeouts.size < maxActivityEntries)
+      lockTimeouts.set(key, { key, count, message: cutText(message) })
+  }
+
+  /** Sends what has been counted. */
+  flush(): void {
+    this.#timer?.cancel()
+    if (this.#tally === undefined) return
+    const { counts, latencies, aborts, commits, lockTimeouts, labelled } = this.#tally
+    this.#tally = undefined
+    try {
+      this.#send({
+        ...counts,
+        latencies: latencies.slice(0, latencies.findLastIndex((count) => count > 0) + 1),
+        aborts: [...aborts.values()],
+        commits: [...commits].map(([participant, count]) => ({ participant, count })),
+        lockTimeouts: [...lockTimeouts.values()],
+        labelled,
+      })
+    } catch (error) {
+      // `verdict doctor` reports a NATS server whose limit is so low.
+      if (!(error instanceof PayloadTooLargeError)) throw error
+    }
+  }
+
+  #aborted(reason: Reason): void {
+    const { aborts } = this.#current()
+    const cause = failureCauseOf(reason)
+    const key = `${reason.participant} ${reason.code} ${cause === undefined}`
+    // Applications choose the codes of refusals, so half of the list is reserved for failures.
+    const fits = aborts.has(key) || aborts.size < (cause === undefined ? 1 : 2) * maxActivityEntries
+    if (!fits) {
+      aborts.set(otherAborts, { code: otherAborts, count: (aborts.get(otherAborts)?.count ?? 0) + 1 })
+      return
+    }
+    const participant = reason.participant as ParticipantName | undefined
+    const count = (aborts.get(key)?.count ?? 0) + 1
+    aborts.set(key, { code: reason.code, count, ...(participant && { participant }), ...(cause && { cause }) })
+  }
+
+  #label(id: TransactionId, about: string | undefined, outcome: LabelledTransaction['outcome']): void {
+    const { labelled } = this.#current()
+    if (about !== undefined && labelled.length < maxLabelledPerReport) labelled.push({ id, about, outcome })
+  }
+
+  #current(): Tally {
+    if (this.#tally === undefined) {
+      this.#tally = new Tally()
+      this.#timer = this.#clock.after(reportMs, () => this.flush())
+    }
+    return this.#tally
+  }
+}

@@ -1,0 +1,140 @@
+import type { Key, ParticipantName } from '@verdict/protocol'
+import {
+  type ActivityPeriod,
+  type ActivityReport,
+  type ActivitySummary,
+  type FailureCause,
+  FailureWindow,
+  historyMs,
+  type LabelledTransaction,
+  latencyClasses,
+  maxActivityEntries,
+  otherAborts,
+  percentileMs,
+  type RecentFailures,
+} from '@verdict/protocol/internal'
+
+/** The resolution of the charts. A busy client sends three reports in this time. */
+const periodMs = 15_000
+
+/** Participants, and locks, whose failures are counted. Beyond it, the one that was reported longest ago is dropped. */
+const maxSubjects = 256
+
+/** The latest labelled transactions that can be searched, in about 10 MB of memory. */
+export const maxLabelled = 50_000
+
+const inDoubtCause: FailureCause = {
+  code: 'in-doubt',
+  message: 'The client did not learn the outcome within the time limit of the transaction.',
+  retryable: true,
+}
+
+/** The sums of one period. */
+class Period {
+  readonly counts = { logged: 0, onePhase: 0, readOnly: 0, inDoubt: 0 }
+  readonly latencies = Array.from({ length: latencyClasses }, () => 0)
+  readonly aborts = new Map<string, ActivityPeriod['aborts'][number]>()
+
+  add(
+    counts: Period['counts'],
+    latencies: readonly number[],
+    aborts: Iterable<ActivityPeriod['aborts'][number]>,
+  ): void {
+    for (const name of ['logged', 'onePhase', 'readOnly', 'inDoubt'] as const) this.counts[name] += counts[name]
+    for (const [at, count] of latencies.entries()) this.latencies[at] = (this.latencies[at] ?? 0) + count
+    for (const abort of aborts) {
+      const fits = this.aborts.has(abort.code) || this.aborts.size < (abort.isFailure ? 2 : 1) * maxActivityEntries
+      const { code, isFailure } = fits ? abort : { code: otherAborts, isFailure: false }
+      this.aborts.set(code, { code, isFailure, count: abort.count + (this.aborts.get(code)?.count ?? 0) })
+    }
+  }
+
+  summary(): ActivityPeriod {
+    const [p50Ms, p99Ms] = [percentileMs(this.latencies, 0.5), percentileMs(this.latencies, 0.99)]
+    const aborts = [...this.aborts.values()].toSorted((one, other) => other.count - one.count)
+    return { ...this.counts, aborts, ...(p50Ms !== undefined && p99Ms !== undefined && { p50Ms, p99Ms }) }
+  }
+}
+
+/** The reports of all clients in the last 15 minutes. It is kept in memory, and does no I/O. */
+export class ActivityHistory {
+  readonly #startMs: number
+  /** By their number since the start. */
+  readonly #periods = new Map<number, Period>()
+  readonly #recent = new FailureWindow()
+  readonly #participants = new Map<ParticipantName, FailureWindow>()
+  readonly #locks = new Map<Key, FailureWindow>()
+  /** A ring buffer. */
+  readonly #labelled: (LabelledTransaction & { readonly atMs: number })[] = []
+  #labels = 0
+
+  constructor(nowMs: number) {
+    this.#startMs = nowMs
+  }
+
+  add(nowMs: number, report: ActivityReport): void {
+    const { logged, onePhase, readOnly, inDoubt, latencies, aborts, commits, lockTimeouts, labelled } = report
+    const reasons = aborts.map(({ code, count, cause }) => ({ code, count, isFailure: cause !== undefined }))
+    this.#periodAt(nowMs).add(report, latencies, reasons)
+    this.#recent.add(nowMs, logged + onePhase + readOnly)
+    if (inDoubt > 0) this.#recent.add(nowMs, inDoubt, inDoubtCause)
+    for (const { participant, count } of commits) windowOf(this.#participants, participant).add(nowMs, count)
+    for (const { participant, count, cause } of aborts) {
+      this.#recent.add(nowMs, count, participant === undefined ? cause : undefined)
+      if (participant !== undefined) windowOf(this.#participants, participant).add(nowMs, count, cause)
+    }
+    for (const { key, count, message } of lockTimeouts)
+      windowOf(this.#locks, key).add(nowMs, count, { code: 'lease-unavailable', message, retryable: true })
+    for (const transaction of labelled) {
+      this.#labelled[this.#labels % maxLabelled] = { ...transaction, atMs: nowMs }
+      this.#labels += 1
+    }
+  }
+
+  summary(nowMs: number): ActivitySummary {
+    const last = this.#numberAt(nowMs)
+    const length = Math.min(last + 1, historyMs / periodMs)
+    const periods = Array.from({ length }, (_, at) => this.#periods.get(last - length + 1 + at) ?? new Period())
+    const total = new Period()
+    for (const { counts, latencies, aborts } of periods) total.add(counts, latencies, aborts.values())
+    return {
+      periodMs,
+      periods: periods.map((period) => period.summary()),
+      total: total.summary(),
+      recent: this.#recent.read(nowMs),
+      participants: readAll(this.#participants, nowMs).map(([participant, recent]) => ({ participant, ...recent })),
+      locks: readAll(this.#locks, nowMs).map(([key, recent]) => ({ key, ...recent })),
+    }
+  }
+
+  /** The labelled transactions that clients have reported, in no particular order. `atMs` is the time of the report. */
+  get labelled(): readonly (LabelledTransaction & { readonly atMs: number })[] {
+    return this.#labelled
+  }
+
+  #numberAt(nowMs: number): number {
+    return Math.floor((nowMs - this.#startMs) / periodMs)
+  }
+
+  #periodAt(nowMs: number): Period {
+    const number = this.#numberAt(nowMs)
+    const found = this.#periods.get(number)
+    if (found !== undefined) return found
+    for (const old of this.#periods.keys()) if (old <= number - historyMs / periodMs) this.#periods.delete(old)
+    const period = new Period()
+    this.#periods.set(number, period)
+    return period
+  }
+}
+
+function windowOf<K>(windows: Map<K, FailureWindow>, key: K): FailureWindow {
+  const window = windows.get(key) ?? new FailureWindow()
+  windows.delete(key)
+  const [oldest] = windows.set(key, window).keys()
+  if (oldest !== undefined && windows.size > maxSubjects) windows.delete(oldest)
+  return window
+}
+
+function readAll<K>(windows: ReadonlyMap<K, FailureWindow>, nowMs: number): readonly (readonly [K, RecentFailures])[] {
+  return [...windows].map(([key, window]) => [key, window.read(nowMs)] as const).filter(([, { total }]) => total > 0)
+}

@@ -1,0 +1,160 @@
+import {
+  type InstanceFacts,
+  type InstanceId,
+  type InstanceReport,
+  maxIdsPerMessage,
+  type ParticipantName,
+  type RunningInstance,
+} from '@verdict/protocol'
+import { type KnownService, retiredKey, type ServiceSurvey } from '@verdict/protocol/internal'
+import { settingAt } from '../core/machine/coordination/settings.ts'
+import { participantsWithStores } from '../core/machine/participant-stores.ts'
+import type { LeaderContext } from '../leader/leader-context.ts'
+
+/** Shortest pause between two requests to all instances, however many tools look. Each instance examines its store for a report. */
+const pauseMs = 5_000
+
+/** An instance counts as silent if it has not reported within this time. It waits for its store for at most a second. */
+const replyMs = 2_500
+
+/** How long a report is shown. Two requests or reports may be lost. */
+const shownMs = 3 * pauseMs
+
+/** A silent instance is forgotten after this time, in case NATS cannot report that it has disconnected. */
+const forgottenMs = 10 * 60_000
+
+/** Services that are remembered, and instances of each. */
+const [maxServices, maxInstances] = [1_000, 256]
+
+interface Instance {
+  report?: { readonly facts: InstanceFacts; readonly atMs: number }
+  /** When the first request was sent that it has not answered. */
+  askedAtMs?: number | undefined
+}
+
+interface Service {
+  readonly instances: Map<InstanceId, Instance>
+  heardAtMs?: number
+  /** When NATS last reported that no instance is connected. */
+  absentAtMs?: number | undefined
+}
+
+type Context = Pick<LeaderContext, 'clock' | 'announce' | 'announcement' | 'space'> & {
+  readonly publisher: Pick<LeaderContext['publisher'], 'probe'>
+}
+
+/**
+ * Knows the services of a group, and what their instances report of themselves. Reports are requested only while an operator looks at them. NATS is asked
+ * whether each instance is still connected, which distinguishes a process that has ended from one that hangs.
+ */
+export class InstanceReports {
+  readonly #context: Context
+  readonly #services = new Map<ParticipantName, Service>()
+  #requestedMs = -Infinity
+
+  constructor(context: Context) {
+    this.#context = context
+  }
+
+  /** Called for every message of a participant. */
+  noteContact(participant: ParticipantName, instance: InstanceId | undefined): void {
+    const service = this.#serviceOf(participant)
+    service.heardAtMs = this.#context.clock.nowMs()
+    if (instance === undefined || service.instances.has(instance)) return
+    service.absentAtMs = undefined
+    setBounded(service.instances, instance, {}, maxInstances)
+  }
+
+  /** Keeps a report, if one was requested recently. */
+  reported(participant: ParticipantName, { type: _, ...facts }: InstanceReport): void {
+    const atMs = this.#context.clock.nowMs()
+    if (atMs - this.#requestedMs >= shownMs) return
+    setBounded(this.#serviceOf(participant).instances, facts.instance, { report: { facts, atMs } }, maxInstances)
+  }
+
+  /** Returns what is known now, and requests new reports if the last request is old. */
+  look(): { readonly instances: readonly RunningInstance[]; readonly survey: ServiceSurvey } {
+    const nowMs = this.#context.clock.nowMs()
+    if (nowMs - this.#requestedMs >= pauseMs) this.#request(nowMs)
+    const ageMs = Math.round(nowMs - this.#requestedMs)
+    const all = [...this.#services].toSorted(([one], [other]) => one.localeCompare(other))
+    const reports = all.map(([participant, service]) => reportsOf(participant, service, nowMs))
+    const services = all.map(([participant, service], at) =>
+      this.#describe(participant, service, reports[at]?.length ?? 0, nowMs),
+    )
+    // If the list has to be cut, each service keeps its first instances.
+    const instances = reports
+      .flatMap((ofService) => ofService.map((instance, rank) => ({ instance, rank })))
+      .toSorted((one, other) => one.rank - other.rank)
+      .map(({ instance }) => instance)
+    const isAnswered = ageMs >= replyMs || all.every(([, service]) => this.#hasAnswered(service))
+    return {
+      instances: instances.slice(0, maxIdsPerMessage),
+      survey: { ageMs, isAnswered, known: services.length, services: services.slice(0, maxIdsPerMessage) },
+    }
+  }
+
+  #request(nowMs: number): void {
+    const { clock, announce, announcement, space, publisher } = this.#context
+    const isResumed = nowMs - this.#requestedMs >= shownMs
+    this.#requestedMs = nowMs
+    announce({ report: true })
+    for (const participant of participantsWithStores(space, maxServices)) this.#serviceOf(participant)
+    for (const [participant, service] of this.#services) {
+      publisher.probe(participant, undefined, announcement(), () => {
+        service.absentAtMs = clock.nowMs()
+      })
+      for (const [id, instance] of service.instances) {
+        if (isResumed) instance.askedAtMs = nowMs
+        else instance.askedAtMs ??= nowMs
+        if (nowMs - instance.askedAtMs >= forgottenMs) service.instances.delete(id)
+        else publisher.probe(participant, id, announcement(), () => service.instances.delete(id))
+      }
+    }
+  }
+
+  #hasAnswered({ instances, absentAtMs = -Infinity }: Service): boolean {
+    if (instances.size === 0) return absentAtMs >= this.#requestedMs
+    return [...instances.values()].every(({ askedAtMs, report }) => askedAtMs === undefined && report !== undefined)
+  }
+
+  #describe(participant: ParticipantName, service: Service, reporting: number, nowMs: number): KnownService {
+    const { instances, heardAtMs, absentAtMs = -Infinity } = service
+    const retired = settingAt(this.#context.space, retiredKey(participant))
+    return {
+      participant,
+      reporting,
+      silent: [...instances.values()].filter((instance) => isSilent(instance, nowMs)).length,
+      isConnected: nowMs - absentAtMs >= pauseMs + replyMs,
+      isRetired: retired !== undefined,
+      ...(heardAtMs !== undefined && { heardMs: Math.round(nowMs - heardAtMs) }),
+    }
+  }
+
+  #serviceOf(participant: ParticipantName): Service {
+    const known = this.#services.get(participant)
+    if (known !== undefined) return known
+    const service = { instances: new Map() }
+    setBounded(this.#services, participant, service, maxServices)
+    return service
+  }
+}
+
+function isSilent({ askedAtMs = Infinity }: Instance, nowMs: number): boolean {
+  return nowMs - askedAtMs >= replyMs
+}
+
+function reportsOf(participant: ParticipantName, { instances }: Service, nowMs: number): readonly RunningInstance[] {
+  return [...instances.values()].flatMap((instance) => {
+    const { report } = instance
+    if (report === undefined || nowMs - report.atMs >= shownMs || isSilent(instance, nowMs)) return []
+    return [{ participant, ...report.facts, ageMs: Math.round(nowMs - report.atMs) }]
+  })
+}
+
+/** Sets an entry, and drops the one that was set longest ago if there are too many. */
+function setBounded<K, V>(map: Map<K, V>, key: K, value: V, limit: number): void {
+  map.delete(key)
+  const [oldest] = map.set(key, value).keys()
+  if (oldest !== undefined && map.size > limit) map.delete(oldest)
+}

@@ -1,0 +1,56 @@
+import { type Reason, reasonCodes } from '@verdict/protocol'
+import {
+  FailureWindow,
+  failureCauseOf,
+  historyMs,
+  maxRecentErrors,
+  type RecentError,
+  type RecentFailures,
+} from '@verdict/protocol/internal'
+
+/** Reasons that arise in this service. A branch that ends because its client or another service is gone is no failure here. */
+const ownCodes: readonly string[] = [
+  reasonCodes.operationFailed,
+  reasonCodes.unknownOperation,
+  reasonCodes.resourceRefused,
+  reasonCodes.lockTimeout,
+  reasonCodes.deadlock,
+  reasonCodes.notSerializable,
+  reasonCodes.overloaded,
+]
+
+/** Counts how the branches of an instance end, and keeps the latest errors. It does no I/O. */
+export class RecentBranches {
+  readonly #window = new FailureWindow()
+  /** The newest comes last. */
+  readonly #errors = new Map<string, Omit<RecentError, 'ageMs'> & { readonly atMs: number }>()
+
+  succeeded(nowMs: number): void {
+    this.#window.add(nowMs, 1)
+  }
+
+  refused(nowMs: number, reason: Reason): void {
+    const { code, operation } = reason
+    const isOwn = ownCodes.includes(code) || (code === reasonCodes.budgetSpent && operation !== undefined)
+    const cause = isOwn ? failureCauseOf(reason) : undefined
+    this.#window.add(nowMs, 1, cause)
+    if (cause !== undefined) this.noteError(nowMs, { code, message: cause.message, ...(operation && { operation }) })
+  }
+
+  noteError(nowMs: number, error: Omit<RecentError, 'ageMs' | 'count'>): void {
+    const key = `${error.code} ${error.operation}`
+    const before = this.#errors.get(key)
+    const count = before !== undefined && nowMs - before.atMs < historyMs ? before.count + 1 : 1
+    this.#errors.delete(key)
+    const [oldest] = this.#errors.set(key, { ...error, count, atMs: nowMs }).keys()
+    if (oldest !== undefined && this.#errors.size > maxRecentErrors) this.#errors.delete(oldest)
+  }
+
+  read(nowMs: number): { readonly branches: RecentFailures; readonly errors: readonly RecentError[] } {
+    const errors = [...this.#errors.values()].map(({ atMs, ...error }) => ({
+      ...error,
+      ageMs: Math.round(nowMs - atMs),
+    }))
+    return { branches: this.#window.read(nowMs), errors: errors.filter(({ ageMs }) => ageMs < historyMs).toReversed() }
+  }
+}

@@ -1,0 +1,23 @@
+import { protocolErrors } from '../model/protocol-error.ts'
+import { cutText, type Reason, reasonCodes } from '../model/reason.ts'
+import type { FailureCause } from './failure-window.ts'
+
+/** Verdict's own reasons that are a normal result: the application, an operator or a deployment has ended the transaction. */
+const intended: readonly string[] = [
+  reasonCodes.clientAborted,
+  reasonCodes.operatorAborted,
+  reasonCodes.invalidInput,
+  reasonCodes.draining,
+  reasonCodes.conflict,
+  reasonCodes.leaseLost,
+  reasonCodes.settingChanged,
+]
+
+const failureCodes: ReadonlySet<string> = new Set(
+  [...Object.values(reasonCodes), ...Object.keys(protocolErrors)].filter((code) => !intended.includes(code)),
+)
+
+/** Returns the cause if a reason is a failure that operators should see. Returns undefined for a business refusal, such as "sold out". */
+export function failureCauseOf({ code, message, retryable, status }: Reason): FailureCause | undefined {
+  return failureCodes.has(code) && status === undefined ? { code, message: cutText(message), retryable } : undefined
+}

@@ -1,0 +1,127 @@
+import { z } from 'zod'
+import {
+  type FailureCause,
+  failureCause,
+  type RecentFailures,
+  recentFailures,
+  recentFailuresFields,
+} from '../health/failure-window.ts'
+import { latencyClasses } from '../health/latency.ts'
+import { note } from '../model/decision-record.ts'
+import { id, type TransactionId } from '../model/id.ts'
+import { type Key, keySchema } from '../model/key.ts'
+import { maxIdsPerMessage } from '../model/limits.ts'
+import { type ParticipantName, participant } from '../model/names.ts'
+import { durationMs, index, label, listOf, objectOf } from '../model/schema.ts'
+
+/** Entries in each list of aborts or locks. Further abort reasons are counted as `otherAborts`. */
+export const maxActivityEntries = 32
+
+/** The code of the aborts that do not fit into a list. */
+export const otherAborts = '(other)'
+
+/** Labelled transactions in one report of a client, which covers 5 seconds. */
+export const maxLabelledPerReport = 500
+
+/** Transactions by their result. A transaction that was retried counts once. */
+export interface TransactionCounts {
+  /** Commits that the group's log decided. */
+  readonly logged: number
+  readonly onePhase: number
+  readonly readOnly: number
+  /** Transactions whose client did not learn the outcome. */
+  readonly inDoubt: number
+}
+
+/** Aborted transactions with the same reason code. */
+export interface AbortCount {
+  readonly code: string
+  readonly count: number
+  /** The participant that the reason names. Absent in a summary. */
+  readonly participant?: ParticipantName
+  /** Absent for a business refusal. */
+  readonly cause?: FailureCause
+}
+
+/** A transaction that has the option `about`, and no record in the log. */
+export interface LabelledTransaction {
+  readonly id: TransactionId
+  readonly about: string
+  readonly outcome: 'committed' | 'aborted' | 'in-doubt'
+}
+
+/** What the transactions of one client have done since its last report. The report is informational and affects no decision. */
+export interface ActivityReport extends TransactionCounts {
+  readonly aborts: readonly AbortCount[]
+  /** A histogram of the durations of commits: `health/latency.ts`. */
+  readonly latencies: readonly number[]
+  /** The commits that each participant took part in. */
+  readonly commits: readonly { readonly participant: ParticipantName; readonly count: number }[]
+  /** How often the client gave up waiting for each lock, with the message of the last error. */
+  readonly lockTimeouts: readonly { readonly key: Key; readonly count: number; readonly message: string }[]
+  readonly labelled: readonly LabelledTransaction[]
+}
+
+/** The transactions of all clients in a period. */
+export interface ActivityPeriod extends TransactionCounts {
+  /** The most frequent reason comes first. */
+  readonly aborts: readonly { readonly code: string; readonly count: number; readonly isFailure: boolean }[]
+  /** The median duration of commits, as clients measured it. Absent without commits. */
+  readonly p50Ms?: number
+  readonly p99Ms?: number
+}
+
+/** What clients have reported to a replica in the last 15 minutes. */
+export interface ActivitySummary {
+  readonly periodMs: number
+  /** The oldest comes first, and the last one has not ended yet. There are fewer if the replica has started recently. */
+  readonly periods: readonly ActivityPeriod[]
+  /** The sum of all periods. */
+  readonly total: ActivityPeriod
+  /** The latest transactions. It counts only those failures that name no participant. */
+  readonly recent: RecentFailures
+  /** The latest transactions that each participant committed or aborted. */
+  readonly participants: readonly (RecentFailures & { readonly participant: ParticipantName })[]
+  /** The latest timeouts of each lock. */
+  readonly locks: readonly (RecentFailures & { readonly key: Key })[]
+}
+
+const counts = { logged: index, onePhase: index, readOnly: index, inDoubt: index }
+
+export const activityReport: z.ZodType<ActivityReport> = objectOf<ActivityReport>()({
+  ...counts,
+  aborts: listOf(
+    objectOf<AbortCount>()({
+      code: label(),
+      count: index,
+      participant: z.exactOptional(participant),
+      cause: z.exactOptional(failureCause),
+    }),
+    0,
+    maxIdsPerMessage,
+  ),
+  latencies: listOf(index, 0, latencyClasses),
+  commits: listOf(z.object({ participant, count: index }), 0, maxIdsPerMessage),
+  lockTimeouts: listOf(z.object({ key: keySchema, count: index, message: note }), 0, maxActivityEntries),
+  labelled: listOf(
+    objectOf<LabelledTransaction>()({ id, about: label(), outcome: z.enum(['committed', 'aborted', 'in-doubt']) }),
+    0,
+    maxLabelledPerReport,
+  ),
+})
+
+const period: z.ZodType<ActivityPeriod> = objectOf<ActivityPeriod>()({
+  ...counts,
+  aborts: listOf(z.object({ code: label(), count: index, isFailure: z.boolean() }), 0, maxIdsPerMessage),
+  p50Ms: z.exactOptional(durationMs),
+  p99Ms: z.exactOptional(durationMs),
+})
+
+export const activitySummary: z.ZodType<ActivitySummary> = objectOf<ActivitySummary>()({
+  periodMs: index,
+  periods: listOf(period, 0, maxIdsPerMessage),
+  total: period,
+  recent: recentFailures,
+  participants: listOf(z.object({ ...recentFailuresFields, participant }), 0, maxIdsPerMessage),
+  locks: listOf(z.object({ ...recentFailuresFields, key: keySchema }), 0, maxIdsPerMessage),
+})
