@@ -27,21 +27,23 @@ test('a report is shown until the instance has been silent for long, and only it
   const harness = LeaderHarness.leading()
   const { instanceReports } = harness.leader
   harness.sendAs(p, report)
-  expect(instanceReports.look()).toEqual([]) // no report was requested
+  expect(instanceReports.look().instances).toEqual([]) // no report was requested
   harness.sendAs(p, { ...report, prepared: 1 })
   harness.sendAs(p, report)
   harness.sendAs(q, report)
   const { type: _, ...facts } = report
-  expect(instanceReports.look()).toEqual([p, q].map((participant) => ({ participant, ageMs: 0, ...facts })))
+  expect(instanceReports.look().instances).toEqual([p, q].map((participant) => ({ participant, ageMs: 0, ...facts })))
   await harness.clock.pass(15_000)
-  expect(instanceReports.look()).toEqual([])
+  expect(instanceReports.look().instances).toEqual([])
 })
 
 test('the leader keeps as many reports as a message takes', () => {
   const harness = LeaderHarness.leading()
   const { instanceReports } = harness.leader
   instanceReports.look()
-  const names = Array.from({ length: maxIdsPerMessage + 1 }, (_, position) => `p${position}` as ParticipantName)
+  const names = Array.from({ length: maxIdsPerMessage + 1 }, (_, position) => `p${1_000 + position}` as ParticipantName)
   for (const name of names) harness.sendAs(name, report)
-  expect(instanceReports.look().map(({ participant }: RunningInstance) => participant)).toEqual(names.slice(1))
+  expect(instanceReports.look().instances.map(({ participant }: RunningInstance) => participant)).toEqual(
+    names.slice(0, -1),
+  )
 })
