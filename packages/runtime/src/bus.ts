@@ -68,6 +68,8 @@ export interface Bus extends AsyncDisposable {
   certificateEndsMs?(): number | undefined
   /** Why messages have been lost since a time of the world's clock, as a human-readable message; undefined when nothing is known. */
   trouble?(sinceMs: number): string | undefined
+  /** The missing permissions without which a role cannot work, as an error message. Undefined if none is known to be missing now. */
+  lacking?(): string | undefined
   /**
    * Resolves, once the server has processed all earlier publishes and subscriptions, with the reason why it refuses one of these subjects.
    * The caller has to report that; the bus does not.

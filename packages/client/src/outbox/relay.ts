@@ -46,7 +46,8 @@ const nothing = encodePayload(undefined, 'Nothing')
  */
 export async function connectCallPassing({ participant, group, ...others }: PassingOptions): Promise<CallPassing> {
   const owner = relayOwnerOf(participant)
-  const connected = await connectClient({ ...others, owner, ...(group !== undefined && { group }) })
+  // Jobs that wait for a service that is down are no failed transactions, so this client reports no activity.
+  const connected = await connectClient({ ...others, owner, ...(group !== undefined && { group }) }, false)
   const { context, client } = connected
   const probe = (to: ParticipantName) => findInstance(context, connected.group, to)
   return {

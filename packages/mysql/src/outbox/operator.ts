@@ -41,12 +41,12 @@ function shownOperation(participant: ParticipantName, { called, operation }: Lis
   return called === participant ? operation : `${called}.${operation}`
 }
 
-function messageIn(reason: string | null): string | null {
-  return reason === null ? null : (JSON.parse(reason) as Reason).message
+function fieldOf(reason: string | null, field: 'code' | 'message'): string | null {
+  return reason === null ? null : (JSON.parse(reason) as Reason)[field]
 }
 
 function listedCall(participant: ParticipantName, row: ListedRow): MatchingCall {
-  const reason = messageIn(row.reason)?.slice(0, maxReportedReason)
+  const reason = fieldOf(row.reason, 'message')?.slice(0, maxReportedReason)
   return {
     ...{ key: row.key, operation: shownOperation(participant, row), state: row.state, group: row.group },
     ...{ tries: row.tries - row.forgiven, due: new Date(row.dueMs) },
@@ -83,7 +83,7 @@ export const findCall: StoreRequest<Connection, 'find'> = async (connection, par
   const { called: _, dueMs, ...call } = row
   return foundCall({
     ...{ ...call, operation: shownOperation(participant, row), due: new Date(dueMs), begun: row.begun === 1 },
-    ...{ reason: messageIn(row.reason), trace: readTrace(row.trace) },
+    ...{ reason: fieldOf(row.reason, 'message'), code: fieldOf(row.reason, 'code'), trace: readTrace(row.trace) },
   })
 }
 

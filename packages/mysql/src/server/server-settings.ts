@@ -21,7 +21,7 @@ export type Variables = ReadonlyMap<string, string>
 
 const names: readonly string[] = [
   ...['binlog_format', 'innodb_doublewrite', 'innodb_flush_log_at_trx_commit', 'log_bin', 'max_connections'],
-  ...['read_only', 'sync_binlog', 'wsrep_on', 'xa_detach_on_prepare'],
+  ...['read_only', 'super_read_only', 'sync_binlog', 'wsrep_on', 'xa_detach_on_prepare'],
 ]
 
 /** Why a server cannot be used at all. */
@@ -31,10 +31,12 @@ export function obstacleIn(kind: ServerKind, variables: Variables): Fault | unde
       what: 'It is a node of a Galera cluster, which does not support XA transactions.',
       cure: 'Use a single primary server, with replicas if you need them.',
     }
+  // This applies to users who can bypass read_only too, because their writes would make a replica differ from its primary.
   if (!['OFF', '0'].includes(variables.get('read_only') ?? 'OFF'))
     return {
-      what: 'It is a replica (read_only is ON), expected the primary.',
-      cure: 'Connect to the primary, or promote this server.',
+      what: `It is a replica or was made read-only (${variables.get('super_read_only') === 'ON' ? 'super_read_only is ON' : 'read_only is ON, which only privileged users can bypass'}), expected a writable primary.`,
+      // This also turns super_read_only off.
+      cure: 'Connect to the primary, or promote this server. If it is the primary, run SET GLOBAL read_only = OFF.',
     }
   if (variables.get('xa_detach_on_prepare') === 'OFF')
     return {

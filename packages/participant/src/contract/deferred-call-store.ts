@@ -74,6 +74,11 @@ export interface FoundCall extends Omit<ListedCall, 'state'> {
    * first.
    */
   readonly last: CallTry
+  /**
+   * The code of the reason that `settle` has stored last.
+   * @since 0.4
+   */
+  readonly code?: string
   readonly trace?: TraceContext
   readonly undo?: Payload
 }

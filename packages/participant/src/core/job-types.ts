@@ -58,6 +58,19 @@ export interface CallBacklog {
 export interface OutboxBacklog extends CallBacklog {
   /** How long the oldest job has been due that the instance cannot run, because it lacks the operation or has received no message from the group, in ms. */
   readonly strandedForMs: number
+  /** The number of jobs that were due at the last poll, up to its limit. */
+  readonly due: number
+  /** The first jobs of the queues that the instance runs, at the last poll. */
+  readonly heads: readonly CallKey[]
+}
+
+/** An attempt of a job that has failed. It has no message, because that may contain data of callers. */
+export interface FailedAttempt {
+  readonly key: CallKey
+  readonly operation: string
+  readonly code: string
+  /** The number of the attempt, from 1. */
+  readonly attempt: number
 }
 
 /** A participant to which stored deferred calls must be forwarded, with the group whose transactions deferred them. */

@@ -1,8 +1,16 @@
-import { cutText, type GroupId, type InstanceFacts, maxStoreFindings, type StoreCondition } from '@verdict/protocol'
-import type { CallBacklog } from '../core/job-types.ts'
+import {
+  cutText,
+  type GroupId,
+  type InstanceFacts,
+  maxLabelLength,
+  maxStoreFindings,
+  type StoreCondition,
+} from '@verdict/protocol'
+import type { FailedAttempt, OutboxBacklog } from '../core/job-types.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { InstanceContext } from '../instance/instance-context.ts'
 import { version } from '../telemetry/version.ts'
+import { FailingJobs } from './failing-jobs.ts'
 import { RecentBranches } from './recent-branches.ts'
 
 /** How long a report waits for the store, so that a store that hangs does not delay an operator's command. */
@@ -13,7 +21,7 @@ export interface InstanceState {
   /** How many branches are prepared here. */
   readonly prepared: number
   readonly open: number
-  readonly calls: CallBacklog | undefined
+  readonly calls: OutboxBacklog | undefined
 }
 
 /** Describes an instance and its store to the leaders that request it, so that operators can see them. */
@@ -21,6 +29,8 @@ export class InstanceReporter {
   readonly #context: InstanceContext
   readonly #readState: () => InstanceState
   readonly #recent = new RecentBranches()
+  readonly #failingJobs = new FailingJobs()
+  #isStopped = false
   /** Several groups may request a report at the same time. */
   #examining: Promise<Examined> | undefined
 
@@ -36,12 +46,27 @@ export class InstanceReporter {
     else if (event.kind === 'read-only' || event.kind === 'finished') this.#recent.succeeded(clock.nowMs())
   }
 
+  /** Notes a failed attempt of a job. */
+  attemptFailed({ key, operation, code, attempt }: FailedAttempt): void {
+    const { participant, world } = this.#context
+    const message = `A deferred call has failed. Run \`verdict call show ${participant} ${key}\` to see the reason.`
+    this.#recent.noteError(world.clock.nowMs(), { code, operation: operation.slice(0, maxLabelLength), message })
+    this.#failingJobs.note(key, attempt)
+  }
+
+  /** Drops the reports that are still waiting for the store. */
+  stop(): void {
+    this.#isStopped = true
+  }
+
   /** Sends a report to a group. Never rejects. */
   async report(group: GroupId): Promise<void> {
     const { facts, publisher, world, isDraining } = this.#context
     const examined = isDraining() ? undefined : await this.#examine()
+    if (this.#isStopped) return
     const { prepared, open, calls } = this.#readState()
-    const lacking = world.bus.trouble?.(Infinity)
+    const lacking = world.bus.lacking?.()
+    const failing = isDraining() ? undefined : this.#failingJobs.worst
     publisher.describe(group, {
       version,
       prepared,
@@ -51,7 +76,14 @@ export class InstanceReporter {
       ...(world.process !== undefined && { process: cutText(world.process) }),
       ...(facts.store && { store: cutText(facts.store.text) }),
       ...(lacking !== undefined && { lacking: cutText(lacking) }),
-      ...(calls && { calls: { failed: calls.failed, dueForMs: Math.round(calls.dueForMs) } }),
+      ...(calls && {
+        calls: {
+          failed: calls.failed,
+          dueForMs: Math.round(calls.dueForMs),
+          due: calls.due,
+          ...(failing && { failing }),
+        },
+      }),
     })
   }
 
@@ -61,8 +93,8 @@ export class InstanceReporter {
     // A store that cannot examine itself shows at least that it answers.
     const examine = async (): Promise<StoreCondition> =>
       resource.examine ? await resource.examine() : await resource.floors().then(() => ({ findings: [] }))
-    this.#examining ??= examine()
-      .then((condition) => ({ condition: fitting(condition) }))
+    this.#examining ??= Promise.all([examine(), this.#checkJobs()])
+      .then(([condition]) => ({ condition: fitting(condition) }))
       .catch((error: unknown) => {
         emit({ kind: 'failed', what: 'examining the store', error })
         return unexamined('The store could not be examined.', 'See the log of the service for the cause.')
@@ -82,6 +114,12 @@ export class InstanceReporter {
     const examined = await Promise.race([this.#examining, late])
     timer.cancel()
     return examined
+  }
+
+  /** Never rejects. If the store fails, the last result stays, and the examination reports the cause. */
+  async #checkJobs(): Promise<void> {
+    const [store, backlog] = [this.#context.facts.calls, this.#readState().calls]
+    if (store && backlog) await this.#failingJobs.check(store, backlog.heads).catch(() => undefined)
   }
 }
 

@@ -214,7 +214,7 @@ export class Instance {
     this.#inDoubt = new InDoubtBranches(this.#context, (doubt) => this.#branches.missed(doubt))
     this.#cleanup = new JournalCleanup(this.#context, floors)
     const admission = new AdmissionQueue<Admittable>(this.#context)
-    const outbox: Outbox = new Outbox(outboxHost(this.#context, admission), {
+    const outbox: Outbox = new Outbox(outboxHost(this.#context, admission, this.#reporter), {
       schedules: options.schedules,
       jobOptions: options.jobOptions,
       localParticipant: { name: participant, accept: (work) => accept(this.id, work) },
@@ -304,6 +304,7 @@ export class Instance {
     await this.#idle(this.#options.settings.drainMs)
     await this.#outbox.close()
     await this.#branches.stop()
+    this.#reporter.stop()
     this.#phaseTwo.stop()
     this.#inDoubt.stop()
     this.#context.stuckBranches.stop()
@@ -441,10 +442,15 @@ function noSchedules(participant: ParticipantName): string {
 }
 
 /** Gives the outbox what it needs of an instance. */
-function outboxHost(context: InstanceContext, admission: AdmissionQueue<Admittable>): OutboxHost {
+function outboxHost(
+  context: InstanceContext,
+  admission: AdmissionQueue<Admittable>,
+  reporter: InstanceReporter,
+): OutboxHost {
   const { participant, operations, facts, world, settings, instrumentation, emit, threw, changed } = context
   return {
     ...{ participant, operations, facts, world, settings, instrumentation, emit, threw, changed },
+    onAttemptFailed: (failed) => reporter.attemptFailed(failed),
     async admit(budgetMs) {
       const slot: Admittable = { owner: participant as string as OwnerName }
       const isAdmitted = admission.refusal(slot.owner) === undefined && (await admission.admit(slot, budgetMs))

@@ -80,7 +80,7 @@ export class Attempt {
    * @returns the pause until the next attempt, if one was scheduled
    */
   async run(): Promise<number | undefined> {
-    const { claim, attempts, wasInterrupted } = this.#job
+    const { claim, operation, attempts, wasInterrupted } = this.#job
     if (wasInterrupted) this.#report('interrupted', withoutStack(interrupted.message), { attempt: this.#number - 1 })
     const isSpent = wasInterrupted && this.#number > attempts
     const attempted: AttemptResult | undefined = isSpent ? { kind: 'refused', reason: interrupted } : await this.#open()
@@ -90,6 +90,8 @@ export class Attempt {
     // A job with few attempts must not fail permanently just because Verdict could not begin its transaction.
     const nextState = stateAfter(result, this.#number, this.#hasOpened ? attempts : Math.max(attempts, defaultAttempts))
     const retryInMs = nextState.state === 'waiting' ? nextState.pauseMs : undefined
+    const { code } = result.reason
+    if (!this.#isAbandoned) this.#context.onAttemptFailed({ key: claim.key, operation, code, attempt: this.#number })
     if (result.kind === 'failed') {
       const error = this.#thrown === undefined ? this.#errorFor(result.reason) : this.#thrown.error
       this.#report(result.reason.code, error, { ...(retryInMs !== undefined && { retryInMs }) })

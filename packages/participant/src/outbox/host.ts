@@ -4,6 +4,7 @@ import type { NewCall } from '../contract/deferred-call-store.ts'
 import type { AnyOperation } from '../contract/operation.ts'
 import type { ResourceFacts } from '../contract/resource.ts'
 import type { OperationResult, Run } from '../contract/run.ts'
+import type { FailedAttempt } from '../core/job-types.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { CompleteSettings } from '../core/settings.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
@@ -20,6 +21,8 @@ export interface OutboxHost {
   readonly emit: (event: ParticipantEvent) => void
   /** Reports an unexpected error of user code or of the resource. */
   readonly threw: (id: TransactionId, what: string, error: unknown) => void
+  /** Notes a failure for the instance's health report. */
+  readonly onAttemptFailed: (failed: FailedAttempt) => void
   /** Called when work has ended, because a stopping instance waits until it is idle. */
   readonly changed: () => void
   /**

@@ -4,7 +4,7 @@ import type { CallTry, DeferredCallStore, NewCall } from '../contract/deferred-c
 import type { DueCalls, OutboxBacklog } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'
 import { Attempt, type ClaimedJob } from './attempt.ts'
-import { type Runnable, readPoll } from './core/poll.ts'
+import { headsOf, type Runnable, readPoll } from './core/poll.ts'
 import {
   advanceWorker,
   freshWaitMs,
@@ -54,7 +54,7 @@ export class Worker {
   readonly #whenQuiet = new Set<() => void>()
   readonly #stranded: StrandedJobs
   readonly #timer: WakeTimer
-  #lastPoll: { readonly failed: number; readonly dueForMs: number } | undefined
+  #lastPoll: Omit<OutboxBacklog, 'strandedForMs'> | undefined
   #hasStarted = false
 
   constructor(context: OutboxContext, options: JobOptions) {
@@ -69,9 +69,9 @@ export class Worker {
   /** The jobs that need an operator's attention. Undefined before the first poll. */
   get backlog(): OutboxBacklog | undefined {
     if (this.#lastPoll === undefined) return undefined
-    const { failed, dueForMs } = this.#lastPoll
+    const { dueForMs } = this.#lastPoll
     const waitMs = freshWaitMs(this.#state, this.#context.world.clock.nowMs())
-    return { failed, dueForMs: Math.max(dueForMs, waitMs), strandedForMs: this.#stranded.dueForMs }
+    return { ...this.#lastPoll, dueForMs: Math.max(dueForMs, waitMs), strandedForMs: this.#stranded.dueForMs }
   }
 
   /** Whether no job is running. */
@@ -203,7 +203,12 @@ export class Worker {
     const running = [...this.#attempts.values()]
     try {
       const found = await store.look(runnable, maxFound)
-      this.#lastPoll = { failed: found.failed, dueForMs: found.dueForMs }
+      this.#lastPoll = {
+        failed: found.failed,
+        dueForMs: found.dueForMs,
+        due: found.count,
+        heads: headsOf(found, runnable),
+      }
       await this.#stranded.checkPoll(found, runnable, store)
       const narrowed = await this.#narrow(store, found, runnable)
       return readPoll(found, narrowed, new Set([...running, ...this.#attempts.values()]))

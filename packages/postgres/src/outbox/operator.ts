@@ -63,7 +63,8 @@ export const listCalls: StoreRequest<Connection, 'list'> = async (connection, pa
 
 export const findCall: StoreRequest<Connection, 'find'> = async (connection, participant, key) => {
   const { rows } = await connection.query<CallRow>({
-    text: `select key, ${shownOperation} as operation, state, tries, forgiven, begun, due, group_id as group, reason ->> 'message' as reason, trace, otherwise as undo
+    text: `select key, ${shownOperation} as operation, state, tries, forgiven, begun, due, group_id as group, reason ->> 'message' as reason,
+        reason ->> 'code' as code, trace, otherwise as undo
       from verdict.call where participant = $1 and key = $2`,
     values: [participant, key],
   })

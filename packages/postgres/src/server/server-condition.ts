@@ -19,6 +19,8 @@ import { type Query, readSettings } from './server-settings.ts'
 /** What a server shows of its present state, beside its settings. */
 export interface ServerState {
   readonly isStandby: boolean
+  /** Undefined unless new sessions are read-only by default. */
+  readonly readOnly?: ReadOnlyDefault | undefined
   /** Prepared transactions of the whole server, which share its limit. */
   readonly prepared: number
   /** Version of Verdict's tables; 0 if there are none. */
@@ -30,6 +32,14 @@ export interface ServerState {
   readonly old: readonly { readonly gid: string; readonly ageMs: number }[]
 }
 
+/** Where `default_transaction_read_only` was turned on. The names are quoted for SQL. */
+interface ReadOnlyDefault {
+  /** The column `source` of `pg_settings`. */
+  readonly source: string
+  readonly role: string
+  readonly database: string
+}
+
 interface Blocker {
   readonly pid: number
   readonly application: string
@@ -39,6 +49,10 @@ interface Blocker {
 
 const selectState = `
   select pg_is_in_recovery() as "isStandby", (select count(*)::int from pg_prepared_xacts) as prepared`
+
+const selectReadOnly = `
+  select source, quote_ident(session_user) as role, quote_ident(current_database()) as database
+  from pg_settings where name = 'default_transaction_read_only' and setting = 'on'`
 
 // A transaction of Verdict rarely holds a lock for longer.
 const selectBlockers = `
@@ -69,11 +83,12 @@ export async function examineServer(
   const [state] = await query<Pick<ServerState, 'isStandby' | 'prepared'>>(selectState)
   if (state === undefined) throw new Error('broken invariant: the state is one row')
   const settings = { ...(await readSettings(query, participant)), mayPrepare }
+  const [readOnly] = await query<ReadOnlyDefault>(selectReadOnly)
   const limits = await query<ConnectionLimit>(selectLimits)
   const blockers = await query<Blocker>(selectBlockers)
   const old = await query<ServerState['old'][number]>(selectOld)
   const { version, dropped } = await readFound(query)
-  const condition = conditionOf(settings, { ...state, tables: version, limits, blockers, old }, durability)
+  const condition = conditionOf(settings, { ...state, readOnly, tables: version, limits, blockers, old }, durability)
   const ofIndex = await examineQueueIndex(query)
   return { ...condition, findings: [...findingsOfLoss(dropped), ...condition.findings, ...ofIndex] }
 }
@@ -81,7 +96,7 @@ export async function examineServer(
 /** Returns what is wrong with a server, and how much room it has. */
 export function conditionOf(
   settings: ServerSettings,
-  { isStandby, prepared, tables, limits, blockers, old }: ServerState,
+  { isStandby, readOnly, prepared, tables, limits, blockers, old }: ServerState,
   durability: AllowedDurability,
 ): StoreCondition {
   const { maxPreparedTransactions } = settings
@@ -97,6 +112,7 @@ export function conditionOf(
   return {
     findings: [
       ...(isStandby ? [standby] : []),
+      ...(readOnly && !isStandby ? [findingOfReadOnly(readOnly)] : []),
       ...findingsOfSettings(blocked, weaknesses(settings, durability), durability),
       ...findingOfTables(tables),
       ...(maxPreparedTransactions > 0 && preparedLeft < maxPreparedTransactions / 4
@@ -115,6 +131,24 @@ const standby: StoreFinding = {
   severity: 'error',
   what: 'The server is a standby, on which nothing can be written.',
   cure: 'Connect the service to the primary, for example with target_session_attrs=read-write.',
+}
+
+function findingOfReadOnly({ source, role, database }: ReadOnlyDefault): StoreFinding {
+  const reset = 'RESET default_transaction_read_only'
+  const reconnect = "and reopen the connections of the service's own pool."
+  const cures: Readonly<Record<string, string>> = {
+    database: `run ALTER DATABASE ${database} ${reset}, ${reconnect}`,
+    user: `run ALTER ROLE ${role} ${reset}, ${reconnect}`,
+    'database user': `run ALTER ROLE ${role} IN DATABASE ${database} ${reset}, ${reconnect}`,
+    global: `run ALTER ROLE ALL ${reset}, ${reconnect}`,
+    'configuration file': 'run ALTER SYSTEM SET default_transaction_read_only = off and SELECT pg_reload_conf().',
+  }
+  const cure = cures[source] ?? 'remove the setting from the options of the connection or of the server.'
+  return {
+    severity: 'error',
+    what: "The database is read-only (default_transaction_read_only is on), so the service's own connections cannot write. Verdict's transactions override this setting, and still write.",
+    cure: `Find out why the database was made read-only: some providers do that when the disk is full. To allow writes again, ${cure}`,
+  }
 }
 
 function findingOfTables(version: number): readonly StoreFinding[] {

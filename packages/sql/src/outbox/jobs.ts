@@ -84,22 +84,24 @@ export function storableReason(reason: Reason): string {
 }
 
 /** The row of a call, as an operator's request reads it. */
-export interface CallRow extends Omit<FoundCall, 'reason' | 'trace' | 'undo' | 'last'> {
+export interface CallRow extends Omit<FoundCall, 'reason' | 'code' | 'trace' | 'undo' | 'last'> {
   readonly forgiven: number
   readonly begun: boolean
   /** The message alone. */
   readonly reason: string | null
+  readonly code: string | null
   readonly trace: TraceContext | null
   readonly undo: Buffer | null
 }
 
-export function foundCall({ forgiven, begun, reason, trace, undo, ...call }: CallRow): FoundCall {
+export function foundCall({ forgiven, begun, reason, code, trace, undo, ...call }: CallRow): FoundCall {
   const tried = { key: call.key, tries: begun ? call.tries : call.tries + 1, forgiven, isCounted: begun }
   return {
     ...call,
     tries: call.tries - forgiven,
     last: { ...tried, hasFailed: call.state === 'failed' },
     ...(reason !== null && { reason }),
+    ...(code !== null && { code }),
     ...(trace !== null && { trace }),
     ...(undo !== null && { undo: payloadOf(undo) }),
   }

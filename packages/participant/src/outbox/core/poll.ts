@@ -12,6 +12,13 @@ export function isRunnable({ operation, group }: CallQueue, { operations, groups
   return groups.includes(group) && operations.includes(operation)
 }
 
+/** The first waiting job and the first interrupted job of each queue that an instance may run. */
+export function headsOf({ queues = [] }: DueCalls, runnable: Runnable): readonly CallKey[] {
+  return queues
+    .filter((queue) => isRunnable(queue, runnable))
+    .flatMap(({ first, interrupted }) => [first, interrupted].flatMap((job) => job?.key ?? []))
+}
+
 /**
  * Converts what a store has found into the due jobs of each operation.
  * @param running the jobs that this instance is running. One that has outlasted its lease looks interrupted to the store.
