@@ -19,7 +19,9 @@ export const fastStart: readonly string[] = [roomForNewObjects, ...snapshotOptio
  * contains the compiled modules. It is built once for each build of Node, and left out if that fails.
  */
 function snapshotOption(): readonly string[] {
-  if (process.features.cached_builtins) return []
+  // A process that was started from the snapshot reports compiled modules too, but its children still need the option.
+  if (process.features.cached_builtins)
+    return process.execArgv.filter((option) => option.startsWith('--snapshot-blob='))
   const build = createHash('sha256')
     .update(JSON.stringify([process.versions, process.config, snapshotProgram]))
     .digest('hex')
