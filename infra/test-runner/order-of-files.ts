@@ -7,6 +7,9 @@ const computing =
 const waiting = ['conformance', 'released']
 /** One computing file is started for each so many files of those parts. */
 const between = 4
+/** The parts that start first and last. The last one has short files that never wait, so that every processor is busy until the end. */
+const ranks: Readonly<Record<string, number>> = { unit: -1, simulation: 1 }
+const rankOf = ({ project }: TestSpecification): number => ranks[project.name] ?? 0
 
 /**
  * The order in which the files of `npm test` are started. Vitest's own runs one part after the other. Here the longest of the files that only compute
@@ -14,7 +17,7 @@ const between = 4
  */
 export class OrderOfFiles extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files)
+    const sorted = (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b))
     const long = sorted.filter(({ moduleId }) => computing.test(moduleId))
     const others = sorted.filter((file) => !long.includes(file))
     const slots = others.filter(({ project }) => waiting.includes(project.name)).filter((_, nth) => nth % between === 0)
