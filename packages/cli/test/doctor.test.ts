@@ -277,14 +277,18 @@ describe('verdict doctor', () => {
     ])
   })
 
-  test('waits for fresh reports from all services, and ignores services that have stopped', async () => {
+  test('with a leader of release 0.3, waits for fresh reports from all services, and ignores services that have stopped', async () => {
     const sick = { condition: broken(1) }
     const instances = (round: number): readonly RunningInstance[] => [
-      instance('orders', '0.3.0', round < 3 ? { ageMs: 4_000, ...sick } : { condition: { findings: [] } }),
-      instance('payments', '0.3.0', { ageMs: 4_000 + 1_200 * round, ...sick }),
+      instance('orders', '0.3.0', round < 30 ? { ageMs: 4_000, ...sick } : { condition: { findings: [] } }),
+      instance('payments', '0.3.0', { ageMs: 4_000 + 110 * round, ...sick }),
     ]
-    const { code, out } = await new FakeGroup({ leader: 'n1', reports: all(), instances }).run('doctor')
-    expect({ code, out }).toEqual({ code: 0, out: expect.stringMatching(/^✓ .*databases, orphans, waiting\n/) })
+    const services = (round: number) => ({ instances: instances(round) })
+    const { code, out } = await new FakeGroup({ leader: 'n1', reports: all(), services }).run('doctor')
+    expect({ code, out }).toEqual({
+      code: 0,
+      out: expect.stringMatching(/^! .*unknown.*\n.*\n✓ .*databases, orphans, waiting\n/),
+    })
   })
 
   test('reads a database URL only from a variable, and never prints it', async () => {

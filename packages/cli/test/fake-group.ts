@@ -26,6 +26,7 @@ import {
   subjects,
   type TransactionNotes,
 } from '@verdict/protocol'
+import type { ActivitySummary, ServiceSurvey } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 import { SeededRandom, Simulation } from '@verdict/runtime/simulated'
 import type { CommandContext } from '../src/command-context.ts'
@@ -39,6 +40,18 @@ const names = ['n1', 'n2', 'n3'] as const
 export const manifest: Manifest = makeManifest('main', names, new SeededRandom(1))
 export const group: GroupId = groupIdOf(manifest)
 const sees = subjects(namespace())
+
+/** A leader of release 0.3 reports only the instances, and an earlier one nothing. */
+export interface ReportedServices {
+  readonly instances?: readonly RunningInstance[]
+  readonly survey?: ServiceSurvey
+  readonly activity?: ActivitySummary
+}
+
+export const noServices: Required<Omit<ReportedServices, 'activity'>> = {
+  instances: [],
+  survey: { ageMs: 50, isAnswered: true, known: 0, services: [] },
+}
 
 export interface FakeGroupOptions {
   /** The replica that replies as the leader; none if absent. */
@@ -56,8 +69,8 @@ export interface FakeGroupOptions {
   readonly welcomed?: readonly string[]
   /** Status of single replicas, if it differs. */
   readonly reports?: Readonly<Record<string, Partial<StatusReport>>>
-  /** Returns the running instances for the nth request to the leader. */
-  readonly instances?: (round: number) => readonly RunningInstance[]
+  /** Returns the leader's report of the services for the nth request. By default it knows none. */
+  readonly services?: (round: number) => ReportedServices
   readonly found?: Found
   /** The leader's notes of any transaction. */
   readonly notes?: TransactionNotes
@@ -196,8 +209,7 @@ export class FakeGroup {
     listen(sees.status(group, replica, '*'), (message) => {
       const isMatch = message.type === 'status' && message.instances && replica === this.options.leader
       if (isMatch) round += 1
-      const instances = isMatch && this.options.instances?.(round)
-      return { ...this.report(replica), ...(instances && { instances }) }
+      return { ...this.report(replica), ...(isMatch && (this.options.services?.(round) ?? noServices)) }
     })
     const { leader, removed, isEarly } = this.options
     if ((leader === undefined && !isEarly) || removed === replica) {

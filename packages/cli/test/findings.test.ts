@@ -20,7 +20,7 @@ const warning =
 
 const words: Readonly<Record<keyof typeof situations, string>> = {
   well: `well: All is well.
-Safe.
+Safe. No service is connected.
 Nothing has been blocked for longer than 30 s. 4 transactions in progress.
 n1 leads. Any 1 of the 3 replicas may fail.
 None.`,

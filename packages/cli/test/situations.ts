@@ -1,6 +1,6 @@
 import { type Epoch, type InDoubt, participantName, type StatusReport } from '@verdict/protocol'
 import type { Observation, ObservedCalls } from '../src/findings/observation.ts'
-import { group, nowMs } from './fake-group.ts'
+import { group, noServices, nowMs } from './fake-group.ts'
 import { id } from './samples.ts'
 
 const minute = 60_000
@@ -32,6 +32,7 @@ const leader: StatusReport = {
 
 const observed = (...reports: readonly (Partial<StatusReport> | number | undefined)[]): Observation => ({
   atMs: nowMs,
+  ...noServices,
   replicas: reports.map((overrides, index) => {
     const replica = `n${index + 1}`
     const base = { replica, isLearner: false }

@@ -87,6 +87,7 @@ function shortened(report: StatusReport, limit: number): StatusReport {
     awaited = [],
     refusedStores = [],
     instances,
+    survey,
     activity,
     ...counts
   } = report
@@ -101,6 +102,7 @@ function shortened(report: StatusReport, limit: number): StatusReport {
     ...(limit === 0 || awaited.length === 0 ? {} : { awaited: awaited.slice(0, limit) }),
     ...(limit === 0 || refusedStores.length === 0 ? {} : { refusedStores: refusedStores.slice(0, limit) }),
     ...(instances && { instances: instances.slice(0, limit) }),
+    ...(survey && { survey: limit > 1 ? survey : { ...survey, services: survey.services.slice(0, limit) } }),
     ...(activity && limit > 1 && { activity }),
   }
 }

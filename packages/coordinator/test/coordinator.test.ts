@@ -18,7 +18,7 @@ import type { CoordinatorEvent } from '../src/core/observer-event.ts'
 import { type Manifest, ManifestError, parseManifest } from '../src/manifest.ts'
 import { CoordinatorMetrics } from '../src/telemetry/metrics.ts'
 import { ManualClock, on, replicaId, ScriptedReplica, settled, TestBus } from './leader-harness.ts'
-import { decision, group, id, inboxToken, owner, p } from './samples.ts'
+import { activity, decision, group, id, inboxToken, instance, owner, p, participant } from './samples.ts'
 
 /** A fake Raft whose events and status the test sets. */
 class ScriptedRaft extends ScriptedReplica implements Replica<Applied> {
@@ -85,7 +85,7 @@ class Scene {
       manifest: of,
       replica,
       store: this.store as unknown as LogStore,
-      world: { bus, clock, random: { bytes: (length) => new Uint8Array(length), fraction: () => 0 } },
+      world: { bus, clock, random: { bytes: (length) => new Uint8Array(length), fraction: () => 0 }, process: 'host' },
       version: '0.1.0',
       onEvent: (event) => this.events.push(event),
     })
@@ -156,6 +156,43 @@ describe('R15: a replica serves only while it leads', () => {
     scene.bus.sent.splice(0)
     await scene.clock.pass(500)
     expect(scene.bus.sent.filter(({ message }) => message.type === 'outcome')).toHaveLength(2)
+  })
+})
+
+describe('the health of services', () => {
+  const report = (logged: number): number => {
+    const payload = encodePacket({ request: 0, message: { type: 'hello', activity: activity({ logged }) } })
+    return scene.bus.bring({
+      subject: on.hello(manifest.name, owner),
+      payload,
+      replyTo: on.inbox(owner, inboxToken(1)),
+    })
+  }
+  const status = (): Message | undefined => scene.request({ type: 'status', instances: true }).at(-1)
+
+  test('a new leader has the reports that clients sent while it was a follower', async () => {
+    const coordinator = await scene.start()
+    report(2)
+    expect(scene.bus.sent).toEqual([])
+    expect(status()).not.toHaveProperty('activity')
+    scene.raft(became(3))
+    report(3)
+    scene.raft(lost(3))
+    scene.raft(became(4))
+    expect(status()).toMatchObject({ activity: { total: { logged: 5 } } })
+    await coordinator.stop()
+    expect(report(1)).toBe(0)
+  })
+
+  test('a status that is too large for the bus lists fewer services, and keeps their number', async () => {
+    await scene.start([became(3)])
+    for (let number = 0; number < 100; number += 1) {
+      const message = { type: 'instanceReport', instance: instance(p), version: '0.4.0', prepared: 0 } as const
+      const subject = on.vote(group, participant(`service-${number}`))
+      scene.bus.bring({ subject, payload: encodePacket({ request: 0, message }), replyTo: undefined })
+    }
+    scene.bus.maxPayloadBytes = 2_000
+    expect(status()).toMatchObject({ type: 'statusReport', survey: { known: 100, services: [{}] } })
   })
 })
 

@@ -1,7 +1,17 @@
-import { maxIdsPerMessage, type ParticipantName, type RunningInstance } from '@verdict/protocol'
-import { expect, test } from 'vitest'
+import {
+  encodePayload,
+  type InstanceId,
+  maxIdsPerMessage,
+  type ParticipantName,
+  type Revision,
+  type RunningInstance,
+} from '@verdict/protocol'
+import { type KnownService, retiredKey, type ServiceSurvey } from '@verdict/protocol/internal'
+import { describe, expect, test } from 'vitest'
+import { changeSettings } from '../src/core/machine/coordination/settings.ts'
+import { rememberStore } from '../src/core/machine/participant-stores.ts'
 import { LeaderHarness, on } from './leader-harness.ts'
-import { group, instance, p, q } from './samples.ts'
+import { group, instance, p, q, token } from './samples.ts'
 
 const report = { type: 'instanceReport', instance: instance(p), version: '0.3.0', prepared: 2 } as const
 
@@ -46,4 +56,140 @@ test('the leader keeps as many reports as a message takes', () => {
   expect(instanceReports.look().instances.map(({ participant }: RunningInstance) => participant)).toEqual(
     names.slice(0, -1),
   )
+})
+
+test('a list that is cut has an instance of every service', () => {
+  const harness = LeaderHarness.leading()
+  harness.leader.instanceReports.look()
+  for (let number = 0; number < 2 * maxIdsPerMessage; number += 1)
+    harness.sendAs(p, { ...report, instance: instance(p, number) })
+  harness.sendAs(q, report)
+  const { instances, survey } = harness.leader.instanceReports.look()
+  expect(instances.slice(0, 2).map(({ participant }) => participant)).toEqual([p, q])
+  expect(instances).toHaveLength(maxIdsPerMessage)
+  expect(survey.services.map(({ reporting }) => reporting)).toEqual([256, 1])
+})
+
+/** A leader that has recorded the store of one service. The test starts, stops and freezes the instances. */
+class Service {
+  readonly harness = LeaderHarness.leading({}, ({ replica }) =>
+    rememberStore(replica.space, p, { mark: token(p), text: 'a database' }),
+  )
+  readonly #connected = new Map<InstanceId, 'running' | 'frozen'>()
+
+  start(number: number): void {
+    this.#connected.set(instance(p, number), 'running')
+    this.harness.leader.instanceReports.noteContact(p, instance(p, number))
+  }
+
+  freeze(number: number): void {
+    this.#connected.set(instance(p, number), 'frozen')
+  }
+
+  stop(number: number): void {
+    this.#connected.delete(instance(p, number))
+  }
+
+  /** Looks until the survey is answered, as the command line does. */
+  async check(afterMs = 0): Promise<Partial<KnownService> & { readonly waitedMs: number }> {
+    await this.harness.clock.pass(afterMs)
+    for (let waitedMs = 0; ; waitedMs += 500) {
+      this.#look()
+      this.#answer()
+      const { isAnswered, services } = this.#look()
+      if (isAnswered) return { ...services[0], waitedMs }
+      await this.harness.clock.pass(500)
+    }
+  }
+
+  #look(): ServiceSurvey {
+    return this.harness.leader.instanceReports.look().survey
+  }
+
+  /** Answers as NATS and the instances would. */
+  #answer(): void {
+    const subjects = [...this.#connected.keys()].flatMap((id) => [
+      on.control(group, p),
+      on.controlInstance(group, p, id),
+    ])
+    for (const { subject, message, options } of this.harness.take('announce')) {
+      if (!subjects.includes(subject)) options?.onNoResponders?.()
+      for (const [id, state] of message.report ? this.#connected : [])
+        if (state === 'running') this.harness.sendAs(p, { ...report, instance: id })
+    }
+  }
+}
+
+describe('the survey of services', () => {
+  const running = { participant: p, reporting: 1, silent: 0, isConnected: true, isRetired: false }
+  const stopped = { reporting: 0, silent: 0, isConnected: false }
+
+  test('lists a service with a recorded store that the leader has never heard', async () => {
+    expect(await new Service().check()).toEqual({ ...running, ...stopped, waitedMs: 0 })
+  })
+
+  test('shows a stopped service without waiting for it, with the time since its last message', async () => {
+    const service = new Service()
+    service.start(1)
+    expect(await service.check()).toMatchObject({ ...running, waitedMs: 0 })
+    service.stop(1)
+    expect(await service.check(5_000)).toMatchObject({ ...stopped, heardMs: 5_000, waitedMs: 0 })
+    expect(await service.check(4_999)).toMatchObject(stopped)
+  })
+
+  test('does not count the previous instance of a restarted service', async () => {
+    const service = new Service()
+    service.start(1)
+    await service.check()
+    service.stop(1)
+    service.start(2)
+    expect(await service.check(5_000)).toMatchObject({ ...running, waitedMs: 0 })
+  })
+
+  test.each([0, 3_000])('asks an instance that starts %d ms after the last request', async (afterMs) => {
+    const service = new Service()
+    await service.check()
+    await service.harness.clock.pass(afterMs)
+    service.start(1)
+    expect(await service.check()).toMatchObject({ ...running, waitedMs: Math.max(0, 1_000 - afterMs) })
+  })
+
+  test('shows a frozen instance as silent, until it answers again', async () => {
+    const service = new Service()
+    service.start(1)
+    await service.check()
+    service.freeze(1)
+    expect(await service.check(5_000)).toMatchObject({ reporting: 0, silent: 1, isConnected: true, waitedMs: 2_500 })
+    service.start(1)
+    expect(await service.check(5_000)).toMatchObject(running)
+  })
+
+  test('shows one frozen instance among several, and forgets it after 10 minutes', async () => {
+    const service = new Service()
+    for (const number of [1, 2]) service.start(number)
+    service.freeze(2)
+    const silent: unknown[] = []
+    for (let round = 0; round < 62; round += 1) silent.push((await service.check(7_500)).silent)
+    expect(silent.indexOf(0)).toBe(60)
+    expect(await service.check()).toMatchObject(running)
+  })
+
+  test('does not count the time in which nobody looked against an instance', async () => {
+    const service = new Service()
+    service.start(1)
+    service.freeze(1)
+    await service.check()
+    expect(await service.check(3_600_000)).toMatchObject({ silent: 1, waitedMs: 2_500 })
+    await service.harness.clock.pass(3_600_000)
+    const { survey } = service.harness.leader.instanceReports.look()
+    expect(survey).toMatchObject({ isAnswered: false, services: [{ silent: 0 }] })
+  })
+
+  test('shows whether a service is retired', async () => {
+    const service = new Service()
+    for (const value of [encodePayload(true, 'The mark'), undefined]) {
+      changeSettings(service.harness.replica.space, [{ key: retiredKey(p), value }], 1 as Revision)
+      expect(await service.check()).toMatchObject({ isRetired: value !== undefined })
+    }
+  })
 })

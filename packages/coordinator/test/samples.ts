@@ -27,6 +27,7 @@ import {
   type TransactionId,
   type Vote,
 } from '@verdict/protocol'
+import type { ActivityReport } from '@verdict/protocol/internal'
 import type { SealedList } from '../src/core/commit.ts'
 
 /** Twelve bytes that differ for each number. */
@@ -145,4 +146,10 @@ export function abortWithoutVotes(of: TransactionId): Decision {
 
 export function otherDigest(of: TransactionId): Digest {
   return digestOf(of, calledList(p, q, s))
+}
+
+/** A client's report that has nothing but these fields. */
+export function activity(fields: Partial<ActivityReport>): ActivityReport {
+  const lists = { aborts: [], latencies: [], commits: [], lockTimeouts: [], labelled: [] }
+  return { logged: 0, onePhase: 0, readOnly: 0, inDoubt: 0, ...lists, ...fields }
 }

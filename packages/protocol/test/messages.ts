@@ -12,6 +12,7 @@ import {
   type Vote,
 } from '@verdict/protocol'
 import fc from 'fast-check'
+import { maxReportedCount } from '../src/messages/activity.ts'
 import { hazardKinds } from '../src/model/decision-record.ts'
 import {
   calledBranches,
@@ -79,8 +80,79 @@ const troubleFields = {
   note: fc.string(),
   ageMs: counts,
 }
+const isTrue = fc.constant(true as const)
+const few = <T>(items: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(items, { maxLength: 2 })
+const causes = fc.record({ code: labels, message: fc.string(), retryable: fc.boolean() })
+const recentFailures = (more: object = {}): fc.Arbitrary<object> =>
+  some({ total: counts, failed: counts, cause: causes, quietMs: counts, ...more }, 'cause', 'quietMs')
+const reported = fc.nat(maxReportedCount)
+const activityReports = fc.record({
+  ...{ logged: reported, onePhase: reported, readOnly: reported, inDoubt: reported },
+  aborts: few(
+    some({ code: labels, count: reported, participant: participants, cause: causes }, 'participant', 'cause'),
+  ),
+  latencies: few(reported),
+  commits: few(fc.record({ participant: participants, count: reported })),
+  lockTimeouts: few(fc.record({ key: keys, count: reported, message: fc.string() })),
+  labelled: few(fc.record({ id: ids, about: labels, outcome: fc.constantFrom('committed', 'aborted', 'in-doubt') })),
+})
+const periods = some(
+  {
+    ...{ logged: counts, onePhase: counts, readOnly: counts, inDoubt: counts },
+    aborts: few(fc.record({ code: labels, count: counts, isFailure: fc.boolean() })),
+    p50Ms: milliseconds,
+    p99Ms: milliseconds,
+  },
+  'p50Ms',
+  'p99Ms',
+)
+const activitySummaries = fc.record({
+  periodMs: counts,
+  periods: few(periods),
+  total: periods,
+  recent: recentFailures(),
+  participants: few(recentFailures({ participant: participants })),
+  locks: few(recentFailures({ key: keys })),
+})
+const knownServices = some(
+  {
+    ...{ participant: participants, reporting: counts, silent: counts, heardMs: counts },
+    ...{ isConnected: fc.boolean(), isRetired: fc.boolean() },
+  },
+  'heardMs',
+)
+const optionalFacts = [
+  'store',
+  'condition',
+  'calls',
+  'process',
+  'open',
+  'branches',
+  'errors',
+  'isUnexamined',
+  'lacking',
+  'isStopping',
+] as const
 const instanceFacts = {
-  calls: fc.record({ failed: counts, dueForMs: counts }),
+  calls: some(
+    {
+      failed: counts,
+      dueForMs: counts,
+      due: counts,
+      failing: fc.record({ key: fc.string(), operation: fc.string(), tries: counts, code: labels }),
+    },
+    'due',
+    'failing',
+  ),
+  process: fc.string(),
+  open: counts,
+  branches: recentFailures(),
+  errors: few(
+    some({ code: labels, operation: labels, message: fc.string(), count: counts, ageMs: counts }, 'operation'),
+  ),
+  isUnexamined: isTrue,
+  lacking: fc.string(),
+  isStopping: isTrue,
   instance: instances,
   version: of('0.3.0'),
   prepared: counts,
@@ -143,7 +215,6 @@ function of<T extends string>(type: T): fc.Arbitrary<T> {
   return fc.constant(type)
 }
 
-const isTrue = fc.constant(true as const)
 const ageMs = leftMs
 const isolation = of('serializable')
 
@@ -281,7 +352,7 @@ const callFields = {
 
 /** Every message by its type; the compiler sees that none is missing. */
 export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> } = {
-  hello: some({ type: of('hello'), leaderless: isTrue }, 'leaderless'),
+  hello: some({ type: of('hello'), leaderless: isTrue, activity: activityReports }, 'leaderless', 'activity'),
   welcome: some(
     {
       type: of('welcome'),
@@ -490,12 +561,11 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
         fc.record({ participant: participants, known: fc.string(), found: fc.string(), ageMs: counts }),
         { maxLength: 2 },
       ),
-      instances: fc.array(
-        some({ participant: participants, ageMs: counts, ...instanceFacts }, 'store', 'condition', 'calls'),
-        {
-          maxLength: 2,
-        },
-      ),
+      instances: fc.array(some({ participant: participants, ageMs: counts, ...instanceFacts }, ...optionalFacts), {
+        maxLength: 2,
+      }),
+      survey: fc.record({ ageMs: counts, isAnswered: fc.boolean(), known: counts, services: few(knownServices) }),
+      activity: activitySummaries,
       format: formats,
       newestFormat: formats,
       sessions: counts,
@@ -562,6 +632,8 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     'startedBy',
     'refusedStores',
     'instances',
+    'survey',
+    'activity',
     'catchingUpTo',
   ),
   operate: fc.record({
@@ -826,7 +898,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   ),
   hazardNoted: fc.record({ type: of('hazardNoted'), id: ids, kind: reportedHazards, horizon: epochs }),
   commitFound: fc.record({ type: of('commitFound'), id: ids, digest: digests, instance: instances }),
-  instanceReport: some({ type: of('instanceReport'), ...instanceFacts }, 'store', 'condition', 'calls'),
+  instanceReport: some({ type: of('instanceReport'), ...instanceFacts }, ...optionalFacts),
   trouble: fc.record({
     type: of('trouble'),
     branches: fc.array(some({ ...troubleFields, code: troubleCodes }, 'code'), { minLength: 1, maxLength: 2 }),

@@ -5,7 +5,7 @@ import { type CommandContext, print } from '../command-context.ts'
 import { type CheckFinding, type Examination, toCheckFindings } from '../findings/check.ts'
 import { checks } from '../findings/checks.ts'
 import { diagnose } from '../findings/diagnose.ts'
-import { count } from '../findings/finding.ts'
+import { count, type Finding } from '../findings/finding.ts'
 import { leaderReport, observe } from '../findings/observation.ts'
 import { examineDatabase } from '../requests/database.ts'
 import { findReplicas } from '../requests/group.ts'
@@ -54,8 +54,7 @@ export function addDoctorCommand(commands: Command, context: CommandContext): vo
       const isUnreachable = group instanceof CommandError
       const observed = isUnreachable ? { atMs: context.wallMs(), replicas: [] } : group
       const examination: Examination = { ...observed, databases }
-      const diagnosed = isUnreachable ? unreachableFindings(group) : currentFindings(examination)
-      const report = examine(examination, diagnosed)
+      const report = examine(examination, isUnreachable ? [unreachableFinding(group)] : diagnose(examination))
       print(context, options.json, report, (data) => describe(data, context.terminal.paint))
       if (examination.replicas.every((replica) => replica.report === undefined))
         throw new CommandError('unavailable', 'The state of the group is unknown.')
@@ -86,16 +85,8 @@ async function examineGroup(context: CommandContext, options: DoctorOptions): Pr
   }
 }
 
-/** The diagnosis, without the findings that a check reports too. These keep the keys that they have had since 0.3.0. */
-function currentFindings(examination: Examination): readonly CheckFinding[] {
-  const checked = examine(examination).findings
-  return diagnose(examination)
-    .filter(({ checkKey, level }) => !checked.some((found) => found.key === checkKey && found.level === level))
-    .flatMap(toCheckFindings)
-}
-
-function unreachableFindings({ message }: CommandError): readonly CheckFinding[] {
-  return [{ key: 'unseen', level: 'act', finding: 'The group is unreachable from this machine.', cure: message }]
+function unreachableFinding({ message }: CommandError): Finding {
+  return { key: 'unseen', level: 'act', summary: 'The group is unreachable from this machine.', action: message }
 }
 
 /** Reads names of variables. An address may have a password, which the list of processes would show. */
@@ -123,10 +114,19 @@ function describe({ findings, passed, skipped }: DoctorReport, paint: Paint): st
   return `${lines.join('')}${good}${open}`
 }
 
-/** Runs the checks for problems that may not block anything yet. The current problems in `diagnosed` come first in each level. */
-export function examine(examination: Examination, diagnosed: readonly CheckFinding[] = []): DoctorReport {
+/**
+ * Runs the checks for problems that may not block anything yet. The current problems in `diagnosed` come first in each level. A problem that a check
+ * finds too is listed once, under the check's key and with the higher level.
+ */
+export function examine(examination: Examination, diagnosed: readonly Finding[] = []): DoctorReport {
   const results = checks.map(({ name, run }) => ({ name, found: run(examination) }))
-  const findings = [...diagnosed, ...results.flatMap(({ found = [] }) => found)]
+  const isUrgent = (key: string): boolean =>
+    diagnosed.some(({ checkKey, level }) => checkKey === key && level === 'act')
+  const checked = results
+    .flatMap(({ found = [] }) => found)
+    .map((found): CheckFinding => (isUrgent(found.key) ? { ...found, level: 'act' } : found))
+  const others = diagnosed.filter(({ checkKey }) => checked.every(({ key }) => key !== checkKey))
+  const findings = [...others.flatMap(toCheckFindings), ...checked]
   return {
     findings: [...findings.filter(({ level }) => level === 'act'), ...findings.filter(({ level }) => level === 'wait')],
     passed: results.filter(({ found }) => found?.length === 0).map(({ name }) => name),

@@ -1,4 +1,6 @@
+import type { Finding } from '../findings/finding.ts'
 import { branchesOf, findingsOfService, type ObservedService } from '../findings/services.ts'
+import { lateCalls } from '../findings/store-checks.ts'
 import { type Cell, table } from '../terminal/table.ts'
 import type { Paint } from '../terminal/terminal.ts'
 
@@ -43,9 +45,11 @@ export function serviceStatus(service: ObservedService): ServiceStatus {
 }
 
 function healthOf(service: ObservedService): ServiceStatus['health'] {
-  const findings = findingsOfService(service)
-  const hasFailedCalls = service.instances.some(({ calls }) => (calls?.failed ?? 0) > 0)
-  if (hasFailedCalls || findings.some(({ level }) => level === 'act')) return 'unhealthy'
+  const findings: readonly Pick<Finding, 'level' | 'isUnknown'>[] = [
+    ...findingsOfService(service),
+    ...lateCalls(service.instances),
+  ]
+  if (findings.some(({ level }) => level === 'act')) return 'unhealthy'
   if (findings.length > 0) return findings.every(({ isUnknown }) => isUnknown) ? 'unknown' : 'degraded'
   return service.isRetired ? 'retired' : 'healthy'
 }

@@ -78,7 +78,8 @@ function longLock(lock: Parameters<typeof showClaims>[0]): readonly CheckFinding
   ]
 }
 
-function lateCalls(instances: readonly RunningInstance[]): readonly CheckFinding[] {
+/** Deferred calls that have failed permanently or are overdue. */
+export function lateCalls(instances: readonly RunningInstance[]): readonly CheckFinding[] {
   const found = new Map<string, CheckFinding>()
   // Instances poll at different times. The finding of a service comes from the one that reports the longest wait, which is last.
   const byWait = instances.toSorted((one, other) => (one.calls?.dueForMs ?? 0) - (other.calls?.dueForMs ?? 0))

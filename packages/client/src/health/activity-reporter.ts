@@ -2,6 +2,7 @@ import { cutText, type Key, type ParticipantName, type Reason, type TransactionI
 import {
   type AbortCount,
   type ActivityReport,
+  abortCount,
   failureCauseOf,
   type LabelledTransaction,
   latencyClasses,
@@ -101,15 +102,14 @@ export class ActivityReporter {
     const { aborts } = this.#current()
     const cause = failureCauseOf(reason)
     const key = `${reason.participant} ${reason.code} ${cause === undefined}`
-    // Applications choose the codes of refusals, so half of the list is reserved for failures.
-    const fits = aborts.has(key) || aborts.size < (cause === undefined ? 1 : 2) * maxActivityEntries
-    if (!fits) {
-      aborts.set(otherAborts, { code: otherAborts, count: (aborts.get(otherAborts)?.count ?? 0) + 1 })
-      return
-    }
     const participant = reason.participant as ParticipantName | undefined
     const count = (aborts.get(key)?.count ?? 0) + 1
-    aborts.set(key, { code: reason.code, count, ...(participant && { participant }), ...(cause && { cause }) })
+    const abort = { code: reason.code, count, ...(participant && { participant }), ...(cause && { cause }) }
+    // Applications choose the codes of refusals, so half of the list is reserved for failures.
+    const fits = aborts.has(key) || aborts.size < (cause === undefined ? 1 : 2) * maxActivityEntries
+    // One invalid reason would make a replica reject the whole report.
+    if (fits && abortCount.safeParse(abort).success) aborts.set(key, abort)
+    else aborts.set(otherAborts, { code: otherAborts, count: (aborts.get(otherAborts)?.count ?? 0) + 1 })
   }
 
   #label(id: TransactionId, about: string | undefined, outcome: LabelledTransaction['outcome']): void {

@@ -29,6 +29,11 @@ const inDoubtCause: FailureCause = {
   retryable: true,
 }
 
+/** A business refusal may have the same code as a failure. */
+function keyOf({ code, isFailure }: { readonly code: string; readonly isFailure: boolean }): string {
+  return `${isFailure} ${code}`
+}
+
 /** The sums of one period. */
 class Period {
   readonly counts = { logged: 0, onePhase: 0, readOnly: 0, inDoubt: 0 }
@@ -43,9 +48,10 @@ class Period {
     for (const name of ['logged', 'onePhase', 'readOnly', 'inDoubt'] as const) this.counts[name] += counts[name]
     for (const [at, count] of latencies.entries()) this.latencies[at] = (this.latencies[at] ?? 0) + count
     for (const abort of aborts) {
-      const fits = this.aborts.has(abort.code) || this.aborts.size < (abort.isFailure ? 2 : 1) * maxActivityEntries
-      const { code, isFailure } = fits ? abort : { code: otherAborts, isFailure: false }
-      this.aborts.set(code, { code, isFailure, count: abort.count + (this.aborts.get(code)?.count ?? 0) })
+      const fits = this.aborts.has(keyOf(abort)) || this.aborts.size < (abort.isFailure ? 2 : 1) * maxActivityEntries
+      const reason = fits ? abort : { code: otherAborts, isFailure: false }
+      const key = keyOf(reason)
+      this.aborts.set(key, { ...reason, count: abort.count + (this.aborts.get(key)?.count ?? 0) })
     }
   }
 

@@ -14,6 +14,9 @@ import type { LeaderContext } from '../leader/leader-context.ts'
 /** Shortest pause between two requests to all instances, however many tools look. Each instance examines its store for a report. */
 const pauseMs = 5_000
 
+/** The pause if an instance has started since the last request. Its service would otherwise seem not to answer. */
+const newcomerPauseMs = 1_000
+
 /** An instance counts as silent if it has not reported within this time. It waits for its store for at most a second. */
 const replyMs = 2_500
 
@@ -75,7 +78,7 @@ export class InstanceReports {
   /** Returns what is known now, and requests new reports if the last request is old. */
   look(): { readonly instances: readonly RunningInstance[]; readonly survey: ServiceSurvey } {
     const nowMs = this.#context.clock.nowMs()
-    if (nowMs - this.#requestedMs >= pauseMs) this.#request(nowMs)
+    if (nowMs - this.#requestedMs >= (this.#hasNewcomer() ? newcomerPauseMs : pauseMs)) this.#request(nowMs)
     const ageMs = Math.round(nowMs - this.#requestedMs)
     const all = [...this.#services].toSorted(([one], [other]) => one.localeCompare(other))
     const reports = all.map(([participant, service]) => reportsOf(participant, service, nowMs))
@@ -111,6 +114,11 @@ export class InstanceReports {
         else publisher.probe(participant, id, announcement(), () => service.instances.delete(id))
       }
     }
+  }
+
+  #hasNewcomer(): boolean {
+    const instances = [...this.#services.values()].flatMap((service) => [...service.instances.values()])
+    return instances.some(({ askedAtMs, report }) => askedAtMs === undefined && report === undefined)
   }
 
   #hasAnswered({ instances, absentAtMs = -Infinity }: Service): boolean {

@@ -2,13 +2,17 @@ import { protocolErrors } from '../model/protocol-error.ts'
 import { cutText, type Reason, reasonCodes } from '../model/reason.ts'
 import type { FailureCause } from './failure-window.ts'
 
-/** Verdict's own reasons that are a normal result: the application, an operator or a deployment has ended the transaction. */
+/**
+ * Verdict's own reasons that are a normal result: the application, an operator or a deployment has ended the transaction. Applications use `conflict`
+ * and `expired` for their own refusals too.
+ */
 const intended: readonly string[] = [
   reasonCodes.clientAborted,
   reasonCodes.operatorAborted,
   reasonCodes.invalidInput,
   reasonCodes.draining,
   reasonCodes.conflict,
+  reasonCodes.expired,
   reasonCodes.leaseLost,
   reasonCodes.settingChanged,
 ]

@@ -12,7 +12,7 @@ import { id, type TransactionId } from '../model/id.ts'
 import { type Key, keySchema } from '../model/key.ts'
 import { maxIdsPerMessage } from '../model/limits.ts'
 import { type ParticipantName, participant } from '../model/names.ts'
-import { durationMs, index, label, listOf, objectOf } from '../model/schema.ts'
+import { durationMs, index, label, listOf, objectOf, wholeNumber } from '../model/schema.ts'
 
 /** Entries in each list of aborts or locks. Further abort reasons are counted as `otherAborts`. */
 export const maxActivityEntries = 32
@@ -22,6 +22,9 @@ export const otherAborts = '(other)'
 
 /** Labelled transactions in one report of a client, which covers 5 seconds. */
 export const maxLabelledPerReport = 500
+
+/** The highest count in a report. It is far beyond any client, and keeps the sums of a faulty client's reports within the safe integers. */
+export const maxReportedCount = 100_000_000
 
 /** Transactions by their result. A transaction that was retried counts once. */
 export interface TransactionCounts {
@@ -86,23 +89,24 @@ export interface ActivitySummary {
   readonly locks: readonly (RecentFailures & { readonly key: Key })[]
 }
 
-const counts = { logged: index, onePhase: index, readOnly: index, inDoubt: index }
+const reported = wholeNumber(0, maxReportedCount)
+
+export const abortCount: z.ZodType<AbortCount> = objectOf<AbortCount>()({
+  code: label(),
+  count: reported,
+  participant: z.exactOptional(participant),
+  cause: z.exactOptional(failureCause),
+})
 
 export const activityReport: z.ZodType<ActivityReport> = objectOf<ActivityReport>()({
-  ...counts,
-  aborts: listOf(
-    objectOf<AbortCount>()({
-      code: label(),
-      count: index,
-      participant: z.exactOptional(participant),
-      cause: z.exactOptional(failureCause),
-    }),
-    0,
-    maxIdsPerMessage,
-  ),
-  latencies: listOf(index, 0, latencyClasses),
-  commits: listOf(z.object({ participant, count: index }), 0, maxIdsPerMessage),
-  lockTimeouts: listOf(z.object({ key: keySchema, count: index, message: note }), 0, maxActivityEntries),
+  logged: reported,
+  onePhase: reported,
+  readOnly: reported,
+  inDoubt: reported,
+  aborts: listOf(abortCount, 0, maxIdsPerMessage),
+  latencies: listOf(reported, 0, latencyClasses),
+  commits: listOf(z.object({ participant, count: reported }), 0, maxIdsPerMessage),
+  lockTimeouts: listOf(z.object({ key: keySchema, count: reported, message: note }), 0, maxActivityEntries),
   labelled: listOf(
     objectOf<LabelledTransaction>()({ id, about: label(), outcome: z.enum(['committed', 'aborted', 'in-doubt']) }),
     0,
@@ -111,7 +115,10 @@ export const activityReport: z.ZodType<ActivityReport> = objectOf<ActivityReport
 })
 
 const period: z.ZodType<ActivityPeriod> = objectOf<ActivityPeriod>()({
-  ...counts,
+  logged: index,
+  onePhase: index,
+  readOnly: index,
+  inDoubt: index,
   aborts: listOf(z.object({ code: label(), count: index, isFailure: z.boolean() }), 0, maxIdsPerMessage),
   p50Ms: z.exactOptional(durationMs),
   p99Ms: z.exactOptional(durationMs),

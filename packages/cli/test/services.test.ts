@@ -1,0 +1,233 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import {
+  encodePayload,
+  type InstanceId,
+  makeKey,
+  makeToken,
+  ownerName,
+  participantName,
+  type Revision,
+  type RunningInstance,
+  type StoreCondition,
+  type Viewed,
+} from '@verdict/protocol'
+import { type ActivitySummary, type KnownService, type RecentFailures, retiredKey } from '@verdict/protocol/internal'
+import { describe, expect, test } from 'vitest'
+import type { DoctorReport } from '../src/commands/doctor.ts'
+import type { ServiceStatus } from '../src/commands/service-status.ts'
+import type { GroupStatus } from '../src/commands/status.ts'
+import { diagnose } from '../src/findings/diagnose.ts'
+import { FakeGroup, type FakeGroupOptions, noServices, type ReportedServices } from './fake-group.ts'
+import { situations } from './situations.ts'
+
+const participant = participantName('payments')
+
+const instance = (more: Partial<RunningInstance> = {}): RunningInstance => ({
+  ...{ participant, instance: makeToken<InstanceId>(new Uint8Array(12)), version: '0.1.0', ageMs: 0 },
+  ...{ prepared: 1, open: 2, condition: { findings: [] }, branches: { total: 100, failed: 0 } },
+  ...more,
+})
+
+/** What the leader reports of a service with these instances. */
+function service(instances: readonly RunningInstance[], more: Partial<KnownService> = {}): ReportedServices {
+  const known = { participant, reporting: instances.length, silent: 0, isRetired: false }
+  const services = [{ ...known, isConnected: instances.length > 0, ...more }]
+  return { instances, survey: { ...noServices.survey, known: 1, services } }
+}
+
+const running = (more: Partial<RunningInstance> = {}): ReportedServices => service([instance(more)])
+
+function failures(failed: number, code = 'operation-failed', quietMs = 0): RecentFailures {
+  const retryable = code !== 'operation-failed'
+  return { total: 100, failed, quietMs, cause: { code, message: 'The column is missing.', retryable } }
+}
+
+function activity(more: Partial<ActivitySummary>): ReportedServices {
+  const total = { logged: 0, onePhase: 0, readOnly: 0, inDoubt: 0, aborts: [] }
+  const lists = { periods: [], participants: [], locks: [] }
+  return { activity: { periodMs: 15_000, total, recent: { total: 0, failed: 0 }, ...lists, ...more } }
+}
+
+const clientsSee = (recent: RecentFailures): ReportedServices =>
+  activity({ participants: [{ participant, ...recent }] })
+
+const condition = (severity: 'error' | 'warning'): StoreCondition => ({
+  findings: [{ severity, what: 'It is read-only.', cure: 'Fix it.' }],
+})
+
+const unexamined = { isUnexamined: true, condition: condition('warning') } as const
+const unreachable = clientsSee(failures(50, 'unreachable'))
+const { branches: _, ...earlier } = instance()
+
+const retried = (tries: number): ReportedServices =>
+  running({ calls: { failed: 0, dueForMs: 0, failing: { key: 'k.1', operation: 'send', tries, code: 'timeout' } } })
+
+/** What the leader reports, the health of the service, and the level and key of each finding. */
+const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['health'] | undefined, ...string[]]>> = {
+  'a healthy service': [running(), 'healthy'],
+  'a stopped service': [service([]), 'unhealthy', 'act stopped payments'],
+  'a service that may be restarting': [service([], { heardMs: 2_000 }), 'degraded', 'wait stopped payments'],
+  'a restart that fails transactions': [
+    { ...service([], { heardMs: 2_000 }), ...unreachable },
+    ...(['unhealthy', 'act stopped payments'] as const),
+  ],
+  'a service that only clients know': [{ ...noServices, ...unreachable }, 'unhealthy', 'act stopped payments'],
+  'a retired service': [service([], { isRetired: true }), 'retired'],
+  'a retired service that is called': [
+    { ...service([], { isRetired: true }), ...unreachable },
+    ...(['unhealthy', 'act stopped payments'] as const),
+  ],
+  'a retired service that runs': [service([instance()], { isRetired: true }), 'degraded', 'wait retired payments'],
+  'a frozen instance': [service([instance()], { silent: 1 }), 'unknown', 'wait unresponsive payments'],
+  'a frozen service that fails transactions': [
+    { ...service([], { silent: 1, isConnected: true }), ...clientsSee(failures(50, 'budget-spent')) },
+    ...(['unhealthy', 'act unresponsive payments'] as const),
+  ],
+  'a missing permission': [
+    running({ lacking: 'It may not subscribe.' }),
+    'unhealthy',
+    'act service permissions payments',
+  ],
+  'a database error in two instances, and the failures that it causes': [
+    service([1, 2].map(() => instance({ condition: condition('error'), branches: failures(100) }))),
+    ...(['unhealthy', 'act database payments Fix it.'] as const),
+  ],
+  'advice about a database': [running({ condition: condition('warning') }), 'healthy'],
+  'a silent database': [running(unexamined), 'unknown', 'wait unexamined payments'],
+  'a silent database that fails branches': [
+    running({ ...unexamined, branches: failures(50) }),
+    ...(['unhealthy', 'act unexamined payments'] as const),
+  ],
+  'a few failures': [running({ branches: failures(4) }), 'healthy'],
+  'some failures': [running({ branches: failures(5) }), 'degraded', 'wait errors payments'],
+  'many failures': [running({ branches: failures(25) }), 'unhealthy', 'act errors payments'],
+  'a temporary failure that is over': [running({ branches: failures(50, 'overloaded', 60_000) }), 'healthy'],
+  'contention that clients retry': [
+    { ...running({ branches: failures(50, 'deadlock') }), ...clientsSee({ total: 50, failed: 0 }) },
+    ...(['degraded', 'wait errors payments'] as const),
+  ],
+  'transactions in doubt': [
+    { ...running(), ...activity({ recent: failures(50, 'in-doubt') }) },
+    'healthy',
+    'act errors',
+  ],
+  'a call that has failed twice': [retried(2), 'healthy'],
+  'a call that is retried': [retried(3), 'degraded', 'wait retried call payments'],
+  'a call that keeps failing': [retried(8), 'unhealthy', 'act retried call payments'],
+  'a failed call': [running({ calls: { failed: 1, dueForMs: 0 } }), 'unhealthy', 'act calls payments'],
+  'an overdue call': [running({ calls: { failed: 0, dueForMs: 3_600_000 } }), 'unhealthy', 'act late calls payments'],
+  'an instance of release 0.3': [service([earlier]), 'unknown', 'wait unchecked payments'],
+  'instances that were not listed': [service([instance()], { reporting: 2 }), 'unknown', 'wait unchecked payments'],
+  'services that were not listed': [
+    { ...noServices, survey: { ...noServices.survey, known: 1 } },
+    undefined,
+    'wait services',
+  ],
+  'a leader of release 0.3': [{ instances: [earlier] }, undefined, 'wait services'],
+  'a leader of release 0.2': [{}, undefined, 'wait services'],
+}
+
+const groupWith = (reported: ReportedServices, more: FakeGroupOptions = {}): FakeGroup =>
+  new FakeGroup({ leader: 'n1', services: () => reported, ...more })
+
+describe.each(Object.entries(cases))('%s', (__, [reported, health, ...expected]) => {
+  test('is shown by verdict status, which exits with 0 while a replica leads', async () => {
+    const { code, out } = await groupWith(reported).run('status', '--json')
+    const { findings, services } = JSON.parse(out) as GroupStatus
+    expect(findings.map(({ level, key }) => `${level} ${key}`)).toEqual(expected)
+    expect({ code, health: services?.[0]?.health }).toEqual({ code: 0, health })
+  })
+
+  test('makes verdict doctor fail exactly if action is needed, and is listed once', async () => {
+    const { code, out } = await groupWith(reported).run('doctor', '--json')
+    const urgent = (JSON.parse(out) as DoctorReport).findings.filter(({ level }) => level === 'act')
+    const count = expected.filter((finding) => finding.startsWith('act')).length
+    expect({ code, count: urgent.length }).toEqual({ code: Math.min(count, 1), count })
+  })
+})
+
+test('each finding about a service links to a page of the manual that exists', () => {
+  const all = Object.values(cases).flatMap(([reported]) => diagnose({ ...situations.well, ...reported }))
+  const pages = all.flatMap(({ manual }) => manual ?? [])
+  expect(pages.filter((path) => !existsSync(join(import.meta.dirname, '../../..', path)))).toEqual([])
+})
+
+test.each([
+  [running({ condition: condition('error') }), 'database payments Fix it.'],
+  [running({ ...unexamined, branches: failures(50) }), 'database payments Fix it.'],
+  [running({ calls: { failed: 1, dueForMs: 0 } }), 'failed calls payments'],
+  [running({ calls: { failed: 0, dueForMs: 3_600_000 } }), 'late calls payments'],
+])('verdict doctor lists a problem that a check finds only under its key of 0.3.0 (%#)', async (reported, key) => {
+  const { out } = await groupWith(reported).run('doctor', '--json')
+  expect((JSON.parse(out) as DoctorReport).findings).toMatchObject([{ key, level: 'act' }])
+})
+
+test('lock timeouts need action while the holder still has the lock, and end after it has released the lock', () => {
+  const key = makeKey('lock', 'stock')
+  const holder = { mark: 1 as Revision, ageMs: 600_000, owner: ownerName('billing') }
+  const held: Viewed = { type: 'viewed', place: key, version: 1 as Revision, occupants: [holder] }
+  const findingAfter = (quietMs: number, ...locks: Viewed[]): string => {
+    const reported = activity({ locks: [{ key, ...failures(3, 'lease-unavailable', quietMs) }] })
+    const [finding] = diagnose({ ...situations.well, ...reported, locks })
+    return `${finding.level} ${finding.key}`
+  }
+  expect([findingAfter(60_000, held), findingAfter(0), findingAfter(60_000)]).toEqual([
+    'act lock timeouts stock',
+    'wait lock timeouts stock',
+    'well well',
+  ])
+})
+
+describe('verdict status', () => {
+  test('prints the finding with its action, and a row for each service', async () => {
+    const { out } = await groupWith(service([instance(), instance({ branches: failures(60) })])).run('status')
+    expect(out).toMatch(/^60 of the last 200 .*payments.*\npayments: The column is missing\.\n {2}\S/)
+    expect(out).toMatch(/^payments +unhealthy +2 +ok +4 +2 +60 of 200 +0\.1\.0$/m)
+  })
+
+  test('waits until the instances have answered', async () => {
+    const waiting = { instances: [], survey: { ...noServices.survey, isAnswered: false, known: 1 } }
+    const group = new FakeGroup({ leader: 'n1', services: (round) => (round < 5 ? waiting : running()) })
+    expect((await group.run('status')).out).toMatch(/^All is well\.\n/)
+  })
+})
+
+test('verdict doctor waits for a survey that began after it', async () => {
+  const old = { ...service([]), survey: { ...noServices.survey, ageMs: 4_000, known: 1 } }
+  const group = new FakeGroup({ leader: 'n1', services: (round) => (round < 5 ? old : running()) })
+  expect((await group.run('doctor', '--strict')).code).toBe(0)
+})
+
+describe('verdict service retire and restore', () => {
+  const key = retiredKey(participant)
+  const retire = ['service', 'retire', 'payments', '--by', 'alice', '--because', 'merged']
+  const keys = { [key]: [{ mark: 7 as Revision, value: encodePayload(true, 'The mark') }] }
+
+  test('retire sets the mark only with --yes, and records who set it', async () => {
+    const group = groupWith(service([]))
+    expect(await group.run(...retire)).toMatchObject({ code: 5, err: expect.stringContaining('add --yes') })
+    expect(group.sessionOperations).toEqual([])
+    expect(await group.run(...retire, '--yes')).toEqual({ code: 0, out: 'payments is retired.\n', err: '' })
+    expect(group.sessionOperations).toMatchObject([{ place: key, order: { by: 'alice', because: 'merged' } }])
+  })
+
+  test.each([
+    ['a service that the group does not know', noServices, 3],
+    ['a leader of release 0.3', { instances: [] }, 4],
+  ])('retire changes nothing for %s', async (__, reported, code) => {
+    const group = groupWith(reported)
+    expect(await group.run(...retire, '--yes')).toMatchObject({ code, out: '' })
+    expect(group.sessionOperations).toEqual([])
+  })
+
+  test.each([
+    [keys, [{ kind: 'set', place: key, expect: 7 }]],
+    [{}, []],
+  ])('restore deletes the mark if there is one (%#)', async (marks, operations) => {
+    const group = groupWith(service([]), { keys: marks })
+    const { code, out } = await group.run('service', 'restore', 'payments', '--json')
+    expect({ code, ...JSON.parse(out) }).toMatchObject({ code: 0, participant, retired: false })
+    expect(group.sessionOperations).toEqual(operations)
+  })
+})

@@ -1,0 +1,182 @@
+import { connect, type Verdict } from '@verdict/client'
+import {
+  decodePacket,
+  encodePacket,
+  makeKey,
+  maxLabelLength,
+  maxTextLength,
+  participantName,
+  type Reason,
+  type TransactionId,
+} from '@verdict/protocol'
+import { type ActivityReport, maxActivityEntries, maxLabelledPerReport, otherAborts } from '@verdict/protocol/internal'
+import { type Clock, PayloadTooLargeError } from '@verdict/runtime'
+import { describe, expect, test } from 'vitest'
+import { ClientError, CommittedWithHazards, InDoubt, TransactionAborted } from '../src/core/errors.ts'
+import type { Receipt } from '../src/core/receipt.ts'
+import { ActivityReporter } from '../src/health/activity-reporter.ts'
+import { type Payments, ScriptedPeers } from './scripted-peers.ts'
+
+const id = await new ScriptedPeers().run(async (verdict): Promise<TransactionId> => await verdict.newId())
+const payments = participantName('payments')
+const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 0, after: () => ({ cancel: () => undefined }) }
+
+const receipt = (path: Receipt['path'], participants = [payments]): Receipt => ({
+  ...{ id, path, participants },
+  ...{ digest: undefined, applied: true, cost: undefined },
+})
+
+const aborted = (code: string, more: Partial<Reason> = {}): TransactionAborted =>
+  new TransactionAborted(id, { code, message: 'Why.', retryable: false, ...more }, false)
+
+/** Returns the report of what `act` has counted, as a replica reads it. */
+function reportOf(act: (reporter: ActivityReporter) => void): ActivityReport | undefined {
+  let received: ActivityReport | undefined
+  const reporter = new ActivityReporter(stoppedClock, (activity) => {
+    const { message } = decodePacket(encodePacket({ request: 0, message: { type: 'hello', activity } }))
+    if (message.type === 'hello') received = message.activity
+  })
+  act(reporter)
+  reporter.flush()
+  return received
+}
+
+function repeat(times: number, act: (number: number) => void): void {
+  for (let number = 0; number < times; number += 1) act(number)
+}
+
+describe('ActivityReporter', () => {
+  test('counts each kind of result, and labels the transactions that the log may not have', () => {
+    const report = reportOf((reporter) => {
+      for (const path of ['logged', 'lone', 'read-only'] as const) reporter.committed(receipt(path), 2, path)
+      reporter.threw(new CommittedWithHazards(id, []), undefined)
+      reporter.threw(new InDoubt(id, 'no reply'), 'lost')
+      reporter.threw(aborted('sold-out', { participant: payments }), 'refused')
+      repeat(2, () => reporter.threw(aborted('unreachable', { participant: payments }), undefined))
+    })
+    const cause = { code: 'unreachable', message: 'Why.', retryable: false }
+    expect(report).toEqual({
+      ...{ logged: 2, onePhase: 1, readOnly: 1, inDoubt: 1, latencies: [0, 0, 0, 0, 3], lockTimeouts: [] },
+      commits: [{ participant: payments, count: 3 }],
+      aborts: [
+        { code: 'sold-out', participant: payments, count: 1 },
+        { code: 'unreachable', participant: payments, count: 2, cause },
+      ],
+      labelled: [
+        { id, about: 'lone', outcome: 'committed' },
+        { id, about: 'read-only', outcome: 'committed' },
+        { id, about: 'lost', outcome: 'in-doubt' },
+        { id, about: 'refused', outcome: 'aborted' },
+      ],
+    })
+  })
+
+  test('does not count an error that means that nothing was begun', () => {
+    for (const error of [new ClientError('closed', 'Closed.'), new Error('other'), null])
+      expect(reportOf((reporter) => reporter.threw(error, 'order 1'))).toBeUndefined()
+  })
+
+  test('keeps room for failures among many kinds of refusals, and loses no count', () => {
+    const { aborts = [] } =
+      reportOf((reporter) => {
+        repeat(1_000, (number) => reporter.threw(aborted(`refusal-${number}`), undefined))
+        reporter.threw(aborted('operation-failed'), undefined)
+      }) ?? {}
+    expect(aborts.slice(maxActivityEntries)).toMatchObject([
+      { code: otherAborts, count: 1_000 - maxActivityEntries },
+      { code: 'operation-failed', count: 1 },
+    ])
+  })
+
+  test('sends a valid report when every list is full and every text is too long', () => {
+    const message = 'x'.repeat(2 * maxTextLength)
+    const report = reportOf((reporter) =>
+      repeat(maxLabelledPerReport + 1, (number) => {
+        const participant = participantName(`service-${number}`)
+        reporter.committed(receipt('lone', [participant]), 10 ** number, 'x'.repeat(maxLabelLength))
+        reporter.threw(aborted('operation-failed', { participant, message }), undefined)
+        reporter.lockTimedOut(makeKey('lock', `lock-${number}`), message)
+      }),
+    )
+    expect(report?.onePhase).toBe(maxLabelledPerReport + 1)
+    expect(report?.labelled).toHaveLength(maxLabelledPerReport)
+    expect(report?.lockTimeouts).toHaveLength(maxActivityEntries)
+  })
+
+  test('sends a valid report for a reason that no message could carry', () => {
+    const report = reportOf((reporter) => {
+      reporter.threw(aborted(''), undefined)
+      reporter.threw(aborted('x'.repeat(2 * maxLabelLength)), undefined)
+      reporter.threw(aborted('unreachable', { participant: 'Not a name' }), undefined)
+    })
+    expect(report?.aborts).toEqual([{ code: otherAborts, count: 3 }])
+  })
+
+  test('drops a report that is too large for NATS', () => {
+    const reporter = new ActivityReporter(stoppedClock, () => {
+      throw new PayloadTooLargeError('hello', 2, 1)
+    })
+    reporter.committed(receipt('lone'), 1, undefined)
+    expect(() => reporter.flush()).not.toThrow()
+  })
+})
+
+describe('a client', () => {
+  type Act = (verdict: Verdict, pass: (ms: number) => Promise<void>) => Promise<void>
+
+  /** Runs `act` with a client, and returns the reports that the group has received a minute later. */
+  async function reportsOf(peers: ScriptedPeers, act: Act, process: string | null = 'host, pid 1') {
+    await peers.run(async (_, { bus, clock, random }) => {
+      const pass = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve))
+      await act(await connect({ world: { bus, clock, random, ...(process && { process }) }, owner: 'shop' }), pass)
+      await pass(60_000)
+    })
+    return peers.requests.flatMap((request) => (request.type === 'hello' && request.activity) || [])
+  }
+
+  const audit = (verdict: Verdict, options = {}): Promise<unknown> =>
+    verdict.transaction((tx) => tx.on<Payments>('payments').audit(), options)
+
+  test('reports every 5 s while it is busy, and not while it is idle', async () => {
+    const peers = new ScriptedPeers()
+    peers.participant('payments')
+    const reports = await reportsOf(peers, async (verdict, pass) => {
+      for (const pauseMs of [60_000, 3_000, 3_000]) await pass(pauseMs).then(() => audit(verdict))
+    })
+    expect(reports.map(({ commits }) => commits[0]?.count)).toEqual([2, 1])
+  })
+
+  test('counts a retried transaction once, with its final result', async () => {
+    const peers = new ScriptedPeers()
+    const reason = { code: 'deadlock', message: 'Deadlock.', retryable: true }
+    peers.participant('payments', (_, nth) => (nth < 2 ? { kind: 'refused', reason } : { value: 1 }))
+    const reports = await reportsOf(peers, async (verdict) => void (await audit(verdict, { retry: 'contention' })))
+    expect(peers.calls).toHaveLength(3)
+    expect(reports).toMatchObject([{ aborts: [], commits: [{ count: 1 }] }])
+  })
+
+  test('reports a call to a service that is not running', async () => {
+    const reports = await reportsOf(new ScriptedPeers(), async (verdict) => {
+      await expect(audit(verdict, { about: 'order 1' })).rejects.toThrow(TransactionAborted)
+    })
+    expect(reports).toMatchObject([
+      { aborts: [{ participant: payments, cause: { code: 'unreachable' } }], labelled: [{ about: 'order 1' }] },
+    ])
+  })
+
+  test('sends its last report when it is closed', async () => {
+    const peers = new ScriptedPeers()
+    const reports = await reportsOf(peers, async (verdict, pass) => {
+      await verdict.transaction(() => undefined)
+      await verdict.close()
+      await pass(100)
+      expect(peers.requests.at(-1)).toMatchObject({ activity: { readOnly: 1 } })
+    })
+    expect(reports).toHaveLength(1)
+  })
+
+  test('reports nothing if its world names no process, as in the command line', async () => {
+    const act: Act = async (verdict) => void (await verdict.transaction(() => undefined))
+    expect(await reportsOf(new ScriptedPeers(), act, null)).toEqual([])
+  })
+})
