@@ -7,7 +7,7 @@ import { type Finding, urgentBranchMs, urgentCallMs } from '../src/findings/find
 import type { Observation } from '../src/findings/observation.ts'
 import { FakeGroup } from './fake-group.ts'
 import { collecting, id } from './samples.ts'
-import { situations } from './situations.ts'
+import { runningServices, situations } from './situations.ts'
 
 /** A finding as an operator reads it. */
 function textOf({ level, summary, data, blocked, recovery, action, command, warning }: Finding): string {
@@ -97,7 +97,8 @@ $ verdict txn resolve ${id(1)} --participant orders --by NAME --because TEXT`,
 test.each(Object.entries(situations))(
   '%s: the finding describes the problem, the automatic recovery and the safe action',
   (name, observation) => {
-    expect(textOf(diagnose(observation)[0])).toBe(words[name as keyof typeof situations])
+    const [first] = diagnose(observation).filter(({ key }) => key !== 'stopped payments') // see services.test.ts
+    expect(first && textOf(first)).toBe(words[name as keyof typeof situations])
   },
 )
 
@@ -187,13 +188,13 @@ test('the finding suggests listing failed calls first if only their number is kn
   expect(finding).toMatchObject({ key: 'calls orders', command: { text: 'verdict call list orders' } })
 })
 
-/** The same group, whose replicas also report this. */
+/** The same group, whose replicas also report this. Services that it awaits are running. */
 function reporting(observation: Observation, more: Partial<StatusReport>): Observation {
   const replicas = observation.replicas.map(({ report, ...each }) => ({
     ...each,
     ...(report && { report: { ...report, ...more } }),
   }))
-  return { ...observation, replicas }
+  return { ...observation, replicas, ...(more.awaited && runningServices) }
 }
 
 test('the command for a stopped replica uses the supervisor of the other replicas', () => {
@@ -264,6 +265,8 @@ test('`verdict status` prints the most severe finding first', async () => {
   const { code, out } = await new FakeGroup({ leader: 'n2', silent: ['n3'] }).run('status')
   expect({ code, out }).toEqual({
     code: 0,
-    out: expect.stringMatching(/^n3 does not answer\. The group works without it\.\n\ngroup main_\w+, led by n2\n/),
+    out: expect.stringMatching(
+      /^n3 does not answer\. The group works without it\.\n {2}Start n3\. .*\n\ngroup main_\w+, led by n2\n/,
+    ),
   })
 })

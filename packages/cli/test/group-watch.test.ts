@@ -29,7 +29,7 @@ test('all windows share one request per second to each replica, and no requests 
   const windows = Array.from({ length: 100 }, () => watch.follow(() => {}))
   await pass(10_000)
   expect(requests()).toBeGreaterThan(3 * 5)
-  expect(requests()).toBeLessThanOrEqual(3 * 10)
+  expect(requests()).toBeLessThanOrEqual(3 * 10 + 5) // the leader is also asked for the services every 2 s
   for (const close of windows) close()
   await pass(1_000)
   const before = requests()

@@ -1,4 +1,11 @@
-import { type Epoch, type InDoubt, participantName, type StatusReport } from '@verdict/protocol'
+import {
+  type Epoch,
+  type InDoubt,
+  type InstanceId,
+  makeToken,
+  participantName,
+  type StatusReport,
+} from '@verdict/protocol'
 import type { Observation, ObservedCalls } from '../src/findings/observation.ts'
 import { group, noServices, nowMs } from './fake-group.ts'
 import { id } from './samples.ts'
@@ -42,6 +49,22 @@ const observed = (...reports: readonly (Partial<StatusReport> | number | undefin
     return { ...base, report: { ...leader, replica, role, underway: index === 0 ? 4 : 0, ...overrides } }
   }),
 })
+
+const instance = makeToken<InstanceId>(new Uint8Array(12))
+
+/** Both services answer the health check, and report no problem. */
+export const runningServices: Pick<Observation, 'instances' | 'survey'> = {
+  instances: [orders, payments].map((participant) => {
+    return { participant, instance, version: '0.3.0', prepared: 0, ageMs: 0, branches: { total: 0, failed: 0 } }
+  }),
+  survey: {
+    ...noServices.survey,
+    known: 2,
+    services: [orders, payments].map((participant) => {
+      return { participant, reporting: 1, silent: 0, isConnected: true, isRetired: false }
+    }),
+  },
+}
 
 const waiting = (number: number, ageMs: number): InDoubt => ({
   id: id(number),

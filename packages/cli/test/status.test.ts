@@ -9,7 +9,7 @@ import { FakeGroup, manifest } from './fake-group.ts'
 describe('verdict status', () => {
   test('shows all replicas in one table, and marks those that do not answer', async () => {
     const { code, out, err } = await new FakeGroup({ leader: 'n2', silent: ['n3'] }).run('status')
-    const [, , title, , head, ...rows] = out.split('\n')
+    const [, , , title, , head, ...rows] = out.split('\n')
     expect(title).toMatch(/^group main_[a-z2-7]{13}, led by n2$/)
     expect(head?.split(/ {2,}/).slice(0, 3)).toEqual(['REPLICA', 'ROLE', 'TERM'])
     expect(rows[0]).toMatch(/^n1 +follower +3 +n2 +12 +11 +10 +4 +0 +0 +- +0 +0 +1 +0\.1\.0$/)

@@ -40,7 +40,7 @@ export interface TransactionCounts {
 export interface AbortCount {
   readonly code: string
   readonly count: number
-  /** The participant that the reason names. Absent in a summary. */
+  /** The participant that the reason names. */
   readonly participant?: ParticipantName
   /** Absent for a business refusal. */
   readonly cause?: FailureCause
