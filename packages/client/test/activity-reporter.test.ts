@@ -7,7 +7,6 @@ import {
   maxTextLength,
   participantName,
   type Reason,
-  type TransactionId,
 } from '@verdict/protocol'
 import { type ActivityReport, maxActivityEntries, maxLabelledPerReport, otherAborts } from '@verdict/protocol/internal'
 import { type Clock, PayloadTooLargeError } from '@verdict/runtime'
@@ -17,7 +16,7 @@ import type { Receipt } from '../src/core/receipt.ts'
 import { ActivityReporter } from '../src/health/activity-reporter.ts'
 import { type Payments, ScriptedPeers } from './scripted-peers.ts'
 
-const id = await new ScriptedPeers().run(async (verdict): Promise<TransactionId> => await verdict.newId())
+const id = await new ScriptedPeers().run((verdict) => verdict.newId())
 const payments = participantName('payments')
 const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 0, after: () => ({ cancel: () => undefined }) }
 

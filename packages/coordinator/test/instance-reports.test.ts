@@ -174,7 +174,7 @@ describe('the survey of services', () => {
     expect(await service.check()).toMatchObject(running)
   })
 
-  test('does not count the time in which nobody looked against an instance', async () => {
+  test('does not count the time without requests against an instance', async () => {
     const service = new Service()
     service.start(1)
     service.freeze(1)

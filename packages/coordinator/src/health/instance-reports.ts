@@ -69,7 +69,8 @@ export class InstanceReports {
   }
 
   /** Keeps a report, if one was requested recently. */
-  reported(participant: ParticipantName, { type: _, ...facts }: InstanceReport): void {
+  reported(participant: ParticipantName, report: InstanceReport): void {
+    const { type: _, ...facts } = report
     const atMs = this.#context.clock.nowMs()
     if (atMs - this.#requestedMs >= shownMs) return
     setBounded(this.#serviceOf(participant).instances, facts.instance, { report: { facts, atMs } }, maxInstances)
