@@ -355,6 +355,30 @@ describe.each([
     await own.resource.start(payments)
   })
 
+  test.each(['read_only', ...(kind === 'MySQL' ? ['super_read_only'] : [])])(
+    'a server with %s = ON is an error, even for a privileged user, and the same instance works after the cure',
+    async (name) => {
+      await using own = await Started.on()
+      const admin = await createConnection({ uri: server.url })
+      onTestFinished(() => admin.query('set global read_only = OFF').then(() => admin.end()))
+      await own.pool.query(`set global ${name} = ON`)
+      const findings = (await own.resource.examine?.())?.findings ?? []
+      expect(findings).toMatchObject([{ severity: 'error', what: expect.stringContaining(`(${name} is ON`) }])
+      const prepare = async () => {
+        const note = makeNote()
+        const branch = await own.resource.open({ lockTimeoutMs })
+        await branch.session.sql.query(insert).catch(() => undefined)
+        const { kind } = await branch.prepare(note)
+        if (kind === 'prepared') await own.resource.finish(note, 'aborted')
+        return kind
+      }
+      expect((await prepare()) === 'prepared').toBe(name === 'read_only')
+      await own.pool.query(/run (SET GLOBAL .*)\.$/.exec(findings[0]?.cure ?? '')?.[1] ?? 'select none')
+      expect((await own.resource.examine?.())?.findings).toEqual([])
+      expect(await prepare()).toBe('prepared')
+    },
+  )
+
   test('another instance ends a branch whose session lives, and the first one has room again', async () => {
     await using own = await Started.on({}, { capacity: 1 })
     const other = mysql({ pool: own.pool })

@@ -65,6 +65,7 @@ export function describeCalls(kind: 'MySQL' | 'MariaDB', start: () => Promise<Te
       await keep(own, note, [1, 3, 5, 8])
       const reason = { code: 'down', message: 'no answer', retryable: true }
       expect(await calls.settle(firstTry(second), { state: 'waiting', pauseMs: 0, reason })).toBe(true)
+      expect(await calls.find(firstTry(second).key)).toMatchObject({ code: 'down' })
       const other = await own.resource.open(options)
       expect(await calls.take(other.session, taking(group))).toHaveLength(20)
       await other.rollback()

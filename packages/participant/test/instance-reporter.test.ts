@@ -1,8 +1,10 @@
 import { type Epoch, maxStoreFindings, maxTextLength, type StoreFinding } from '@verdict/protocol'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { localName } from '../src/context/local-code.ts'
+import { RecentBranches } from '../src/health/recent-branches.ts'
 import { version } from '../src/telemetry/version.ts'
-import { calledList, group } from './names.ts'
-import { of, TestEnvironment } from './test-environment.ts'
+import { calledList, group, id, idOf, loneList, loneOneShotList, payloadOf, tokenOf } from './names.ts'
+import { declared, of, TestEnvironment, writing } from './test-environment.ts'
 
 function announce(env: TestEnvironment, more: { readonly report?: true } = {}): void {
   env.send(of.news(group), { type: 'announce', term: 1, epoch: 1 as Epoch, horizon: 0 as Epoch, ...more })
@@ -45,4 +47,96 @@ test('a store that hangs or fails delays no report for long, and is examined onc
   await env.advance()
   expect(env.sent('instanceReport')[2]?.condition?.findings).toMatchObject([{ cure: expect.stringMatching(/log/) }])
   expect(env.events).toContainEqual(expect.objectContaining({ kind: 'failed', what: 'examining the store' }))
+})
+
+async function reportOf(env: TestEnvironment) {
+  announce(env, { report: true })
+  await env.advance()
+  return env.sent('instanceReport').at(-1)
+}
+
+describe('a report counts each branch once', () => {
+  test.each(['committed', 'aborted'] as const)(
+    'that is prepared, and receives the outcome %s twice',
+    async (outcome) => {
+      const env = await TestEnvironment.set()
+      const token = await env.opened()
+      const list = calledList(env.instance(), token, 1)
+      expect(await reportOf(env)).toMatchObject({ open: 1, branches: { total: 0 } })
+      for (const send of [() => env.prepare(list), () => env.outcome(outcome, list, token)].flatMap((one) => [
+        one,
+        one,
+      ])) {
+        send()
+        await env.advance()
+      }
+      expect((await reportOf(env))?.branches).toEqual({ total: 1, failed: 0 })
+    },
+  )
+
+  test('that commits in one phase, or has only read', async () => {
+    const env = await TestEnvironment.set()
+    const list = loneList(env.instance(), await env.opened(), 1)
+    for (const _ of ['first', 'repeated']) {
+      env.commitOnePhase(list, { to: env.instance() })
+      env.commitOnePhase(loneOneShotList([writing('b')]), { id: idOf(2), operations: [writing('b')] })
+      await env.advance()
+    }
+    env.commitOnePhase(loneOneShotList([declared]), { id: idOf(3), operations: [declared] })
+    await env.advance()
+    const token = await env.opened('', { id: idOf(4), operation: 'read', args: payloadOf({}) })
+    env.prepare(calledList(env.instance(), token, 1), { id: idOf(4) })
+    await env.advance()
+    expect((await reportOf(env))?.branches).toEqual({ total: 4, failed: 0 })
+  })
+
+  test('that fails, although its abort writes a row too', async () => {
+    const env = await TestEnvironment.set()
+    const operations = [{ name: 'fail', args: payloadOf({ message: 'a bug' }) }]
+    env.call({ operation: 'fail' }, { message: 'a bug' })
+    env.commitOnePhase(loneOneShotList(operations), { id: idOf(2), operations })
+    await env.advance()
+    env.outcome('aborted', calledList(env.instance(), tokenOf(1), 1), undefined)
+    await env.advance()
+    expect(env.count('finished')).toBeGreaterThan(0)
+    expect(await reportOf(env)).toMatchObject({
+      branches: { total: 2, failed: 2, cause: { code: 'operation-failed' } },
+      errors: [{ code: 'operation-failed', operation: 'fail', count: 2 }],
+    })
+  })
+
+  test('that is refused as overloaded, before or after it has waited for a slot', async () => {
+    const env = await TestEnvironment.set({ maxWaitingForRoom: 1 })
+    await env.filled()
+    for (const n of [101, 102]) env.call({ operation: 'write', id: idOf(n) }, { value: 'a' })
+    await env.advance()
+    expect((await reportOf(env))?.branches).toMatchObject({ total: 1, failed: 1, cause: { code: 'overloaded' } })
+    await env.simulation.runUntil(() => env.count('refused') > 0, { withinMs: 20_000 })
+    expect((await reportOf(env))?.branches).toMatchObject({ total: 2, failed: 2 })
+  })
+})
+
+test('a business refusal, a release by the client and an error in tx.local are no failures', async () => {
+  const env = await TestEnvironment.set()
+  env.release(id, await env.opened())
+  env.call({ operation: 'refuse', id: idOf(2) }, { code: 'sold-out' })
+  env.call({ operation: 'refuse', id: idOf(3) }, { code: 'again' })
+  await env.advance()
+  expect(await reportOf(env)).toMatchObject({ branches: { total: 3, failed: 0 }, errors: [] })
+  const recent = new RecentBranches()
+  recent.refused(0, { code: 'operation-failed', message: 'Sold out.', retryable: false, operation: localName })
+  expect(recent.read(0)).toEqual({ branches: { total: 1, failed: 0 }, errors: [] })
+})
+
+test('an instance reports that it is stopping, and publishes no report once it has stopped', async () => {
+  const env = await TestEnvironment.set({ drainMs: 200 })
+  await env.opened()
+  env.store.hold('examine')
+  expect(await reportOf(env)).toBeUndefined()
+  const stopped = env.servings[0]?.stop()
+  expect(await reportOf(env)).toMatchObject({ isStopping: true, open: 1 })
+  await env.advance(2_000)
+  await stopped
+  await reportOf(env)
+  expect(env.sent('instanceReport')).toHaveLength(1)
 })

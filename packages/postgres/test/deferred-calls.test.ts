@@ -230,6 +230,7 @@ describe('an attempt', () => {
     const { first, claiming, key } = await deferred()
     await calls.settle(first, { state: 'waiting', pauseMs: 0, reason })
     expect(await rows()).toMatchObject([{ state: 'waiting', tries: 1, begun: false, reason }])
+    expect(await calls.find(key)).toMatchObject({ code: reason.code })
     const second = await calls.claim(claiming)
     expect(second).toEqual({ key, tries: 2, forgiven: 0, isCounted: true })
     await calls.settle(second as CallTry, { state: 'failed', reason })

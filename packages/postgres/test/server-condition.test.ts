@@ -1,5 +1,6 @@
 import { groupOf } from '@verdict/protocol'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import pg from 'pg'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { makeGid } from '../src/branch/gid.ts'
 import type { ServerSettings } from '../src/server/durability.ts'
 import { conditionOf, type ServerState } from '../src/server/server-condition.ts'
@@ -16,12 +17,16 @@ const well: ServerState = {
   limits: [{ what: 'max_connections', most: 297, taken: 20 }],
 }
 
+const readOnly = { source: 'client', role: 'shop', database: 'orders' }
+
 test('a sound server has no finding, and reports how much room it has', () => {
   expect(conditionOf(sound, well, 'full')).toEqual({ findings: [], connectionsLeft: 277, preparedLeft: 198 })
 })
 
 test.each<[Partial<ServerSettings>, Partial<ServerState>, string, RegExp, RegExp]>([
   [{}, { isStandby: true }, 'error', /standby/, /primary/],
+  [{}, { isStandby: true, readOnly }, 'error', /standby/, /primary/],
+  [{}, { readOnly }, 'error', /is read-only/, /options of the connection/],
   [
     { maxPreparedTransactions: 0 },
     { prepared: 0 },
@@ -68,6 +73,37 @@ beforeAll(async () => {
   testDb = await TestDatabase.make({ maxPreparedTransactions: 40 })
 })
 afterAll(() => testDb[Symbol.asyncDispose]())
+
+test.each([
+  ['alter system', /ALTER SYSTEM SET \w+ = off/],
+  ['alter database DATABASE', /ALTER DATABASE \w+ RESET \w+/],
+  ['alter role current_user', /ALTER ROLE \w+ RESET \w+/],
+  ['alter role current_user in database DATABASE', /ALTER ROLE \w+ IN DATABASE \w+ RESET \w+/],
+  ['alter role all', /ALTER ROLE ALL RESET \w+/],
+])('a database that %s has made read-only is an error, with the statement that undoes it', async (alter, cure) => {
+  const resource = await testDb.start()
+  const findings = async () => (await resource.examine?.())?.findings ?? []
+  const write = async () => {
+    const note = await testDb.prepared(resource, 'a1')
+    expect(await resource.finish(note, 'committed')).toBe('done')
+  }
+  const admin = new pg.Client({ connectionString: testDb.server.url })
+  await admin.connect()
+  onTestFinished(async () => void (await Promise.all([admin.end(), resource.stop()])))
+  await admin.query('set default_transaction_read_only = off')
+  await admin.query(`${alter.replace('DATABASE', admin.database ?? '')} set default_transaction_read_only = on`)
+  await admin.query('select pg_reload_conf()')
+  await expect
+    .poll(findings)
+    .toMatchObject([
+      { severity: 'error', what: expect.stringMatching(/is read-only/), cure: expect.stringMatching(cure) },
+    ])
+  await write() // as the finding says
+  await admin.query(cure.exec((await findings())[0]?.cure ?? '')?.[0] ?? 'select none')
+  await admin.query('select pg_reload_conf()')
+  await expect.poll(findings).toEqual([])
+  await write()
+})
 
 test('a running participant examines its server: settings, connections, tables, and sessions that block others', async () => {
   const resource = await testDb.start()

@@ -7,11 +7,9 @@ import {
   type StoreCondition,
 } from '@verdict/protocol'
 import type { FailedAttempt, OutboxBacklog } from '../core/job-types.ts'
-import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { InstanceContext } from '../instance/instance-context.ts'
 import { version } from '../telemetry/version.ts'
 import { FailingJobs } from './failing-jobs.ts'
-import { RecentBranches } from './recent-branches.ts'
 
 /** How long a report waits for the store, so that a store that hangs does not delay an operator's command. */
 const examineMs = 1_000
@@ -28,7 +26,6 @@ export interface InstanceState {
 export class InstanceReporter {
   readonly #context: InstanceContext
   readonly #readState: () => InstanceState
-  readonly #recent = new RecentBranches()
   readonly #failingJobs = new FailingJobs()
   #isStopped = false
   /** Several groups may request a report at the same time. */
@@ -39,18 +36,11 @@ export class InstanceReporter {
     this.#readState = readState
   }
 
-  /** Counts an event of the instance. */
-  noticed(event: ParticipantEvent): void {
-    const { clock } = this.#context.world
-    if (event.kind === 'refused') this.#recent.refused(clock.nowMs(), event.reason)
-    else if (event.kind === 'read-only' || event.kind === 'finished') this.#recent.succeeded(clock.nowMs())
-  }
-
   /** Notes a failed attempt of a job. */
   attemptFailed({ key, operation, code, attempt }: FailedAttempt): void {
-    const { participant, world } = this.#context
+    const { participant, world, recentBranches } = this.#context
     const message = `A deferred call has failed. Run \`verdict call show ${participant} ${key}\` to see the reason.`
-    this.#recent.noteError(world.clock.nowMs(), { code, operation: operation.slice(0, maxLabelLength), message })
+    recentBranches.noteError(world.clock.nowMs(), { code, operation: operation.slice(0, maxLabelLength), message })
     this.#failingJobs.note(key, attempt)
   }
 
@@ -61,7 +51,7 @@ export class InstanceReporter {
 
   /** Sends a report to a group. Never rejects. */
   async report(group: GroupId): Promise<void> {
-    const { facts, publisher, world, isDraining } = this.#context
+    const { facts, publisher, world, recentBranches, isDraining } = this.#context
     const examined = isDraining() ? undefined : await this.#examine()
     if (this.#isStopped) return
     const { prepared, open, calls } = this.#readState()
@@ -71,7 +61,7 @@ export class InstanceReporter {
       version,
       prepared,
       open,
-      ...this.#recent.read(world.clock.nowMs()),
+      ...recentBranches.read(world.clock.nowMs()),
       ...(isDraining() ? { isStopping: true } : examined),
       ...(world.process !== undefined && { process: cutText(world.process) }),
       ...(facts.store && { store: cutText(facts.store.text) }),

@@ -7,6 +7,7 @@ import {
   type RecentError,
   type RecentFailures,
 } from '@verdict/protocol/internal'
+import { localName } from '../context/local-code.ts'
 
 /** Reasons that arise in this service. A branch that ends because its client or another service is gone is no failure here. */
 const ownCodes: readonly string[] = [
@@ -19,7 +20,16 @@ const ownCodes: readonly string[] = [
   reasonCodes.overloaded,
 ]
 
-/** Counts how the branches of an instance end, and keeps the latest errors. It does no I/O. */
+function isOwn({ code, operation }: Reason): boolean {
+  // An error of code given to `tx.local` reaches its caller directly, and may be a business refusal.
+  if (code === reasonCodes.operationFailed && operation === localName) return false
+  return ownCodes.includes(code) || (code === reasonCodes.budgetSpent && operation !== undefined)
+}
+
+/**
+ * Counts how the branches of an instance end, and keeps the latest errors. It does no I/O. A branch counts once, when the service has done its part: when
+ * the branch is prepared, read-only, committed in one phase, or refused. The outcome does not matter, because other services decide it too.
+ */
 export class RecentBranches {
   readonly #window = new FailureWindow()
   /** The newest comes last. */
@@ -31,8 +41,7 @@ export class RecentBranches {
 
   refused(nowMs: number, reason: Reason): void {
     const { code, operation } = reason
-    const isOwn = ownCodes.includes(code) || (code === reasonCodes.budgetSpent && operation !== undefined)
-    const cause = isOwn ? failureCauseOf(reason) : undefined
+    const cause = isOwn(reason) ? failureCauseOf(reason) : undefined
     this.#window.add(nowMs, 1, cause)
     if (cause !== undefined) this.noteError(nowMs, { code, message: cause.message, ...(operation && { operation }) })
   }

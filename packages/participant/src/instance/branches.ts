@@ -353,13 +353,15 @@ export class Branches {
     return !isKnown && this.#context.takesCalls() && this.#admission.hasSlotFor(ownerOf(id))
   }
 
-  /** Why no branch of this id may be opened now. Undefined if it may. */
+  /** Why no branch of this id may be opened now. Undefined if it may. An overload counts as a failed branch. */
   #refusalOf(id: TransactionId, args?: Payload): Reason | undefined {
     if (this.#cleanup.isExpired(id)) return expired
-    const { isDraining, outbox } = this.#context
+    const { isDraining, outbox, recentBranches, world } = this.#context
     // A stopping instance still accepts the transactions with which its relay forwards jobs.
     if (isDraining() && !(args !== undefined && outbox.isRelaying(args))) return draining
-    return this.#admission.refusal(ownerOf(id))
+    const overloaded = this.#admission.refusal(ownerOf(id))
+    if (overloaded !== undefined) recentBranches.refused(world.clock.nowMs(), overloaded)
+    return overloaded
   }
 
   #newToken(): Token {
@@ -408,7 +410,7 @@ export class Branches {
     const before = branch.stage
     const effects = advanceBranch(branch, event, this.#context.world.clock.nowMs(), this.#context.settings)
     this.#context.instrumentation.stepped(branch, event, effects)
-    if (branch.stage !== before) runner.report()
+    if (branch.stage !== before) runner.report(before)
     // Before the effects, since they may look the branch up.
     if (hasEnded(branch)) this.#retire(runner)
     for (const effect of effects) this.#perform(runner, effect)

@@ -6,6 +6,7 @@ import type { AnyOperation } from '../contract/operation.ts'
 import type { Resource, ResourceFacts } from '../contract/resource.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { CompleteSettings } from '../core/settings.ts'
+import type { RecentBranches } from '../health/recent-branches.ts'
 import type { Routes } from '../http/routes.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
@@ -33,6 +34,7 @@ export interface InstanceContext {
   readonly publisher: Publisher
   readonly instrumentation: Instrumentation
   readonly stuckBranches: StuckBranches
+  readonly recentBranches: RecentBranches
   readonly outbox: Outbox
   /** Counts an event, and passes it to the observer. */
   readonly emit: (event: ParticipantEvent) => void

@@ -25,6 +25,7 @@ import { type Counters, count, noCounters, type Observer } from '../core/observe
 import { groupAnswerOf } from '../core/outcome-action.ts'
 import type { CompleteSettings } from '../core/settings.ts'
 import { InstanceReporter } from '../health/instance-reporter.ts'
+import { RecentBranches } from '../health/recent-branches.ts'
 import { Outbox, type OutboxHost, type OutboxOptions } from '../outbox/outbox.ts'
 import { Instrumentation } from '../telemetry/instrumentation.ts'
 import { AdmissionQueue, type Admittable, lockTimeoutFor } from './admission-queue.ts'
@@ -169,7 +170,6 @@ export class Instance {
     const emit: InstanceContext['emit'] = (event) => {
       count(this.counters, event)
       instrumentation.noticed(event)
-      this.#reporter.noticed(event)
       observer?.(event)
     }
     const publisher = new Publisher(
@@ -191,6 +191,7 @@ export class Instance {
       emit,
       publisher,
       stuckBranches: new StuckBranches({ world, settings, publisher, emit }),
+      recentBranches: new RecentBranches(),
       get outbox() {
         return outbox
       },

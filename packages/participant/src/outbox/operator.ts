@@ -93,10 +93,8 @@ function withNotes<Call extends MatchingCall>({ operations, facts }: Context, gr
 }
 
 /** A call as an operator sees it. */
-export function describeJob(
-  participant: ParticipantName,
-  { last, code: _, trace, undo, ...call }: FoundCall,
-): ShownCall {
+export function describeJob(participant: ParticipantName, found: FoundCall): ShownCall {
+  const { last, code: _, trace, undo, ...call } = found
   const { refusal } = decodeUndoNote(undo)
   return {
     ...{ ...call, isBegun: last.isCounted, undo: describeCompensation(participant, undo) },

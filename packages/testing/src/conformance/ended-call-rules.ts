@@ -56,6 +56,7 @@ export const endedCallRules: readonly Rule[] = [
     assert.equal(await calls.open({ ...first(note.key), tries: 2 }, { lockTimeoutMs: 150 }), undefined)
     const found = await calls.find(note.key)
     assert.deepEqual([found?.state, found?.tries], ['failed', 1])
+    assert.equal(found?.code ?? reason.code, reason.code, 'the code is optional')
     assert.ok(found)
     const open = await opened(calls, found.last)
     assert.deepEqual(await open.commit(), { kind: 'committed' })
