@@ -72,6 +72,8 @@ export interface FakeGroupOptions {
   /** Returns the leader's report of the services for the nth request. By default it knows none. */
   readonly services?: (round: number) => ReportedServices
   readonly found?: Found
+  /** Returns the leader's reply to one page of a search. */
+  readonly search?: (request: Extract<Request, { type: 'search' }>) => Answer | undefined
   /** The leader's notes of any transaction. */
   readonly notes?: TransactionNotes
   /** Reply of the leader to an operator command. */
@@ -243,6 +245,7 @@ export class FakeGroup {
       return options.upgraded === undefined ? undefined : { type: 'upgraded', format: options.upgraded }
     })
     listen(sees.look(group, '*'), (message) => {
+      if (message.type === 'search') return options.search ? options.search(message) : { type: 'searched', matches: [] }
       if (message.type === 'view') return viewed(message.place, options.keys?.[message.place] ?? [])
       if (message.type === 'survey') {
         const places = Object.keys(options.keys ?? {}) as Key[]

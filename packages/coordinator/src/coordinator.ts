@@ -327,7 +327,7 @@ class RunningCoordinator implements Coordinator {
     }
     if (this.#stopping !== undefined) return
     this.#leader?.stop()
-    this.#leader = new Leader({ ...this.#ports, replica: this.#replica, term })
+    this.#leader = new Leader({ ...this.#ports, replica: this.#replica, term, activity: this.#activity?.history })
     this.#leader.start()
     this.#options.onEvent?.({ kind: 'leading', term, unsettled: this.#unsettled(this.#replica) })
   }

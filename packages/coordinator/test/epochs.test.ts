@@ -74,6 +74,14 @@ describe('R11: the epoch', () => {
     expect(position(harness)).toEqual([epoch + keptEpochs, epoch])
   })
 
+  test('does not advance after a search', async () => {
+    const harness = leading()
+    await resting(harness)
+    harness.request({ type: 'search', text: 'order' })
+    await harness.clock.pass(100 * epochMs)
+    expect(proposals(harness)).toEqual([])
+  })
+
   test('is proposed again later if the log refused it', async () => {
     const harness = leading()
     harness.replica.refusal = new Error('The log is overloaded.')

@@ -48,6 +48,10 @@ const costs = fc.record({ messages: fc.nat(1_000), votesMs: milliseconds, logMs:
 const lone = fc.record({ id: onceIds, branches: calledBranches.map((all) => all.slice(0, 1)) })
 const leftMs = fc.nat(20 * 60_000)
 const counts = fc.maxSafeNat()
+const searchCursors = fc.record(
+  { reports: counts, records: fc.record({ epoch: epochs, after: fc.string() }) },
+  { requiredKeys: ['reports'] },
+)
 const results = fc.array(payloads, { maxLength: 3 })
 const reportedHazards = fc.constantFrom(...hazardKinds.filter((kind) => kind !== 'never-acknowledged'))
 const operator = { by: fc.string({ minLength: 1, maxLength: 64 }), as: owners }
@@ -535,6 +539,27 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     },
     'keptSince',
     'notes',
+  ),
+  search: some({ type: of('search'), text: fc.string({ minLength: 1 }), cursor: searchCursors }, 'cursor'),
+  searched: some(
+    {
+      type: of('searched'),
+      matches: fc.array(
+        some(
+          {
+            id: ids,
+            about: of('order 4711'),
+            outcome: fc.constantFrom('committed', 'aborted', 'in-doubt'),
+            recorded: fc.boolean(),
+            atMs: counts,
+          },
+          'about',
+        ),
+        { maxLength: 3 },
+      ),
+      cursor: searchCursors,
+    },
+    'cursor',
   ),
   status: some({ type: of('status'), instances: isTrue }, 'instances'),
   statusReport: some(

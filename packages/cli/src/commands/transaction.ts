@@ -23,6 +23,7 @@ import { table } from '../terminal/table.ts'
 import type { Paint, Style } from '../terminal/terminal.ts'
 import { type GroupOptions, type RequestOptions, withGroupOptions, withRequestOptions } from './options.ts'
 import { adviseOnInDoubt, describeInDoubt, describeUnderWay, inDoubtList, underWayList } from './transaction-list.ts'
+import { addSearchCommand } from './transaction-search.ts'
 
 interface ShowOptions extends RequestOptions {
   readonly picture?: true
@@ -34,7 +35,7 @@ interface ListOptions extends GroupOptions {
   readonly underWay?: true
 }
 
-/** Adds `verdict txn show` and `list`. Returns `verdict txn`, to which other commands are added. */
+/** Adds `verdict txn show`, `list` and `search`. Returns `verdict txn`, to which other commands are added. */
 export function addTransactionCommand(program: Command, context: CommandContext): Command {
   const transactions = program.command('txn').description('inspect transactions, and decide them manually')
   withRequestOptions(transactions.command('show <id>'))
@@ -50,6 +51,7 @@ export function addTransactionCommand(program: Command, context: CommandContext)
     .option('--under-way', 'list transactions that are still collecting votes')
     .addHelpText('after', '\nExamples:\n  verdict txn list --in-doubt\n  verdict txn list --under-way')
     .action((options: ListOptions) => list(context, options))
+  addSearchCommand(transactions, context)
   return transactions
 }
 

@@ -15,6 +15,7 @@ import { nowPage } from './now-page.ts'
 import { runOrder, writeResult } from './orders.ts'
 import { type Page, writePage, writeText } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
+import { searchPage } from './search-page.ts'
 import { type DecidedTransaction, subjectPage } from './subject-pages.ts'
 
 /** If this port is in use and no other was specified, the system picks one. */
@@ -101,6 +102,7 @@ export class Console implements AsyncDisposable {
     if (file !== undefined) return send(response, 200, file.type, file.text)
     if (path === '/' || path === '/live') return this.#now(response, path === '/live')
     if (path === '/checks') return this.#checks(response)
+    if (path === '/search') return this.#search(response, url.searchParams.get('q') ?? '')
     const kind = subjectKinds.find((each) => path === `/${each}`)
     if (kind === undefined) return send(response, 404, 'text/plain', 'There is no such page.')
     const subject = { kind, name: url.searchParams.get('name')?.trim() ?? '' }
@@ -116,6 +118,12 @@ export class Console implements AsyncDisposable {
   async #checks(response: ServerResponse): Promise<void> {
     const { name, run } = this.#options
     return send(response, 200, 'text/html', writePage(await checksPage(run, name)))
+  }
+
+  async #search(response: ServerResponse, text: string): Promise<void> {
+    const found = await searchPage(text, this.#options.run, this.#options.name)
+    if (typeof found !== 'string') return send(response, 200, 'text/html', writePage(found))
+    return send(response.setHeader('location', found), 303, 'text/plain', '')
   }
 
   /** Shows a subject, after the command of the form, if there is one. */

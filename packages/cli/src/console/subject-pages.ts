@@ -10,6 +10,7 @@ import { describeAge } from '../terminal/age.ts'
 import { type OrderName, writeOrder } from './orders.ts'
 import { type Page, pathOf } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
+import { withClientReport } from './search-page.ts'
 
 /** A transaction with its outcome, as the event `decided` of a coordinator has it. */
 export interface DecidedTransaction {
@@ -139,8 +140,10 @@ async function writeTransaction(id: string, { run, maySendOrders }: SubjectOptio
   const found = await run('txn', 'show', '--json', '--', id)
   const picture = await writePicture(id, run)
   const shown = found.out === '' ? undefined : (JSON.parse(found.out) as ShownTransaction)
-  if (!shown?.recorded)
-    return markup`<p>${reasonOf(found)}</p>${picture}${shown?.found === 'none' && markup`<h2>Commands</h2>${maySendOrders ? writeOrder('abort') : noCommands}`}`
+  if (!shown?.recorded) {
+    const explanation = markup`<p>${reasonOf(found)}</p>${picture}${shown?.found === 'none' && markup`<h2>Commands</h2>${maySendOrders ? writeOrder('abort') : noCommands}`}`
+    return shown === undefined ? explanation : await withClientReport(id, run, explanation)
+  }
   const participants = shown.branches.map(({ participant }) => participant)
   const hazardous = shown.hazards.find(({ resolved }) => resolved === null)?.participant
   const options = participants.map((each) => markup`<option${each === hazardous && markup` selected`}>${each}</option>`)

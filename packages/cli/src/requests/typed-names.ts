@@ -1,4 +1,4 @@
-import { type CallKey, type TransactionId, transactionId } from '@verdict/protocol'
+import { type CallKey, ProtocolError, type TransactionId, transactionId } from '@verdict/protocol'
 import { envText } from '@verdict/runtime'
 import { CommandError } from '../terminal/exit-codes.ts'
 
@@ -13,6 +13,18 @@ export function typedId(text: string): TransactionId {
       .replace(/^[^a-z0-9]+|[^a-z0-9]+$/gi, '')
       .toLowerCase(),
   )
+}
+
+/** Finds the first transaction id in a pasted text, such as an error message. */
+export function idInText(text: string): TransactionId | undefined {
+  for (const candidate of [...text.split(/[^\w-]+/), text].filter((word) => word.includes('_'))) {
+    try {
+      return typedId(candidate)
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error
+    }
+  }
+  return undefined
 }
 
 /**

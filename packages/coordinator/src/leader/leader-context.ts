@@ -8,6 +8,7 @@ import { epochOf, horizonOf } from '../core/machine/retention.ts'
 import type { ReadableSpace } from '../core/machine/stored-value.ts'
 import { type CoordinatorEvent, unusableMessage } from '../core/observer-event.ts'
 import type { CoordinatorSettings } from '../core/settings.ts'
+import type { ActivityHistory } from '../health/activity-history.ts'
 import type { Manifest } from '../manifest.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
 import type { Publisher } from './publisher.ts'
@@ -32,6 +33,8 @@ export interface LeaderPorts {
   readonly settings: CoordinatorSettings
   readonly instrumentation: Instrumentation
   readonly observe: (event: CoordinatorEvent) => void
+  /** The reports of clients, if the replica collects them. */
+  readonly activity?: ActivityHistory | undefined
 }
 
 /** What the parts of a leader share: the state and the log of the group, and how to reply and report. */

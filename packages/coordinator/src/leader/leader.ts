@@ -18,6 +18,7 @@ import { type BusMessage, FairQueue, type Subscription } from '@verdict/runtime'
 import { coordinatingFormat, formatOf } from '../core/machine/format.ts'
 import { unusableMessage } from '../core/observer-event.ts'
 import { InstanceReports } from '../health/instance-reports.ts'
+import { searchPage } from '../health/search.ts'
 import { welcomeOf } from '../welcome.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { CallOrders } from './call-orders.ts'
@@ -96,7 +97,9 @@ export class Leader {
     this.#subscriptions = [
       listen(subjects.hello(parseGroupId(group).name, '*'), (message) => this.#onClientRequest(message, ['hello'])),
       listen(subjects.group(group, '*'), (message) => this.#onClientRequest(message)),
-      listen(subjects.look(group, '*'), (message) => this.#onClientRequest(message, ['look', 'view', 'survey'])),
+      listen(subjects.look(group, '*'), (message) =>
+        this.#onClientRequest(message, ['look', 'search', 'view', 'survey']),
+      ),
       listen(subjects.operate(group, '*'), (message) => this.#onOperatorRequest(message)),
       listen(subjects.vote(group, '*'), (message) => this.#onParticipantMessage(message)),
       listen(subjects.recall('*'), (message) => this.#onRecall(message)),
@@ -188,6 +191,9 @@ export class Leader {
     switch (message.type) {
       case 'hello':
         publisher.reply(replyTo, welcomeOf(group, replica, retentionMs))
+        break
+      case 'search':
+        publisher.reply(replyTo, searchPage(this.#context, message))
         break
       case 'look':
         instrumentation.arrived(replyTo, message)
@@ -313,5 +319,5 @@ export class Leader {
 
 /** Requests without which a group may rest: they neither need ids nor get new ones (rule R11). */
 function isIdle({ type }: Message): boolean {
-  return type === 'stay' || type === 'await' || type === 'view' || type === 'survey'
+  return type === 'stay' || type === 'await' || type === 'view' || type === 'survey' || type === 'search'
 }

@@ -54,6 +54,7 @@ import {
 import { type Recall, type Recalled, recall, recalled, type Standing, standing } from './participant-store.ts'
 import { type Prepare, prepare, type VoteMessage, voteMessage } from './prepare.ts'
 import { type Relayed, relayed } from './relay.ts'
+import { type Search, type Searched, search, searched } from './search.ts'
 import {
   type Act,
   type Acted,
@@ -120,6 +121,8 @@ const clientMessages: Members<Request | Answer> = [
   decided,
   look,
   looked,
+  search,
+  searched,
   status,
   statusReport,
   operate,
@@ -206,6 +209,7 @@ export type Request =
   | Commit
   | Abort
   | Look
+  | Search
   | Status
   | Operate
   | Upgrade
@@ -228,6 +232,7 @@ export type Answer =
   | LoneDecided
   | Decided
   | Looked
+  | Searched
   | StatusReport
   | Operated
   | Upgraded

@@ -52,6 +52,11 @@ export function makeId(parts: Omit<IdParts, 'random'>, randomBytes: Uint8Array):
   return `${group}_${incarnation}_${numberToBase32(epoch, epochBits)}_${owner}_${markLetters[mark]}${random}` as TransactionId
 }
 
+/** The text that all ids of one epoch of a group begin with. */
+export function epochPrefixOf(group: GroupId, epoch: Epoch): string {
+  return `${group}_${numberToBase32(epoch, epochBits)}_`
+}
+
 const idPattern = new RegExp(
   `^[a-z0-9-]{1,${maxGroupNameLength}}_${base32Pattern(incarnationBits)}_${base32Pattern(epochBits)}_[a-z0-9-]{1,${maxOwnerNameLength}}_[ko]${base32Pattern(randomBits)}$`,
 )

@@ -59,13 +59,16 @@ const holderRetentionForm = 2
 /** Digits of the largest epoch and of the largest index, since keys are compared as texts. */
 const [epochDigits, indexDigits] = [10, 16]
 
+/** The key of a record is this prefix and its id. */
+export const recordPrefix = 'record/'
+
 const unsettledPrefix = 'unsettled/'
 
 const hazardousPrefix = 'hazardous/'
 
 const forgettablePrefix = 'forgettable/'
 
-const stored = new StoredValue<StoredRecord, [TransactionId]>((id) => `record/${id}`)
+const stored = new StoredValue<StoredRecord, [TransactionId]>((id) => `${recordPrefix}${id}`)
 
 /** Entries of the indexes: each has the id of a record. */
 const indexed = new StoredValue<TransactionId, [string]>((key) => key)

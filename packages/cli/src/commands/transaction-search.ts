@@ -1,0 +1,129 @@
+import { type GroupId, groupOf, maxTextLength, type TransactionId } from '@verdict/protocol'
+import { maxSearchMatches, newestMatches, type SearchCursor, type SearchMatch } from '@verdict/protocol/internal'
+import type { Command } from 'commander'
+import { type CommandContext, print, withGroup } from '../command-context.ts'
+import { readRecord } from '../requests/group.ts'
+import { type GroupClient, noReplyError } from '../requests/group-client.ts'
+import { idInText } from '../requests/typed-names.ts'
+import { CommandError } from '../terminal/exit-codes.ts'
+import { table } from '../terminal/table.ts'
+import type { Paint } from '../terminal/terminal.ts'
+import { type GroupOptions, withGroupOptions } from './options.ts'
+
+/** Longest time for all pages of a search, because a person waits for it and the leader shares its CPU with it. */
+const maxScanMs = 10_000
+
+/** What `verdict txn search --json` prints. */
+export interface SearchResult {
+  readonly group: string
+  /** Newest first. */
+  readonly transactions: readonly {
+    readonly id: string
+    /** The label that the client gave the transaction (`about`), or null. */
+    readonly about: string | null
+    readonly outcome: SearchMatch['outcome']
+    /** Where the outcome comes from: the group's record, the journal of a one-phase commit, or the report of the client. */
+    readonly source: 'record' | 'journal' | 'client'
+    /** Time of the decision or of the report in ISO 8601. Null for a journal, which does not report it. */
+    readonly at: string | null
+  }[]
+  /** Whether more transactions match than are listed. */
+  readonly truncated: boolean
+  /** Whether the search reached its time limit before it had read everything. */
+  readonly timedOut: boolean
+}
+
+export function addSearchCommand(transactions: Command, context: CommandContext): void {
+  withGroupOptions(transactions.command('search <text...>'))
+    .description('find transactions by a part of their label (`about`) or id, newest first')
+    .addHelpText('after', '\nExample:\n  verdict txn search order 4711')
+    .action((words: readonly string[], options: GroupOptions) => search(context, words.join(' '), options))
+}
+
+async function search(context: CommandContext, typed: string, options: GroupOptions): Promise<void> {
+  const id = idInText(typed)
+  const text = id ?? typed.replaceAll(/^[\s\p{Cf}\p{Quotation_Mark}`]+|[\s\p{Cf}\p{Quotation_Mark}`]+$/gu, '')
+  if (text === '' || text.length > maxTextLength)
+    throw new CommandError('usage', `Search for a label or a transaction id of 1 to ${maxTextLength} characters.`)
+  const result = await (id === undefined
+    ? withGroup(context, options, (client, group) => scan(client, group, text))
+    : context.withGroupClient(options, (client) => findById(client, id)))
+  print(context, options.json, result, (data) => describeMatches(data, context.terminal.paint))
+  const notes = searchNotes(result).join('\n')
+  if (result.transactions.length === 0) throw new CommandError('notFound', notes)
+  if (!options.json) context.terminal.err(`\n${notes}\n`)
+}
+
+/** An id needs no scan of the records, and its one-phase commit is found even if no client has reported it. */
+async function findById(client: GroupClient, id: TransactionId): Promise<SearchResult> {
+  const result = await scan(client, groupOf(id), id, { reports: 0 })
+  const [reported] = result.transactions
+  if (reported !== undefined && reported.outcome !== 'in-doubt') return result
+  const found = await readRecord(client, id)
+  if (found.kind !== 'recorded') return result
+  const { about = reported?.about ?? null, outcome, onePhase, decidedAtMs } = found
+  const at = onePhase ? null : new Date(decidedAtMs).toISOString()
+  return { ...result, transactions: [{ id, about, outcome, source: onePhase ? 'journal' : 'record', at }] }
+}
+
+async function scan(client: GroupClient, group: GroupId, text: string, start?: SearchCursor): Promise<SearchResult> {
+  const { clock } = client.world
+  const untilMs = clock.nowMs() + maxScanMs
+  let matches: readonly SearchMatch[] = []
+  let cursor = start
+  let leader: string | undefined
+  do {
+    const reply = await client
+      .request({
+        subject: client.subjects.look(group, client.owner),
+        message: { type: 'search', text, ...(cursor && { cursor }) },
+        answer: 'searched',
+        from: (by) => by.group === group,
+      })
+      .catch(explainEarlierRelease)
+    if (reply === undefined) throw noReplyError(client, group, 'unavailable', 'See `verdict status`, and search again.')
+    matches = newestMatches([...matches, ...reply.message.matches])
+    // A new leader has the reports at other positions.
+    const isNewLeader = leader !== undefined && leader !== reply.by.replica
+    cursor = isNewLeader ? { ...reply.message.cursor, reports: 0 } : reply.message.cursor
+    leader = reply.by.replica
+  } while (cursor !== undefined && clock.nowMs() < untilMs)
+  const transactions = matches.slice(0, maxSearchMatches).map(({ id, about = null, outcome, recorded, atMs }) => {
+    return { id, about, outcome, source: recorded ? 'record' : 'client', at: new Date(atMs).toISOString() } as const
+  })
+  return { group, transactions, truncated: matches.length > maxSearchMatches, timedOut: cursor !== undefined }
+}
+
+/** A leader before 0.4 rejects the type of the message. */
+function explainEarlierRelease(error: unknown): never {
+  if (!(error instanceof CommandError && error.message.includes('at type stands "search"'))) throw error
+  throw new CommandError(
+    'failure',
+    'The leader runs a release before 0.4, which cannot search. Upgrade the replicas, or use `verdict txn show ID`.',
+    { cause: error },
+  )
+}
+
+/** Explains what a result may lack. */
+export function searchNotes({ transactions, truncated, timedOut }: SearchResult): readonly string[] {
+  return [
+    transactions.length === 0 && 'No transaction was found. That does not mean that it was aborted.',
+    truncated && `Only the ${maxSearchMatches} newest matches are shown. Search for a longer text to see others.`,
+    timedOut &&
+      `The search stopped after ${maxScanMs / 1000} s, so matches may be missing, mainly older ones. A search for a whole id reads no other records.`,
+    'Records are deleted after the retention period. One-phase commits, read-only transactions and early aborts have no record, and are found by label ' +
+      'only if their client has reported them. That takes up to 5 s. Reports are missing from clients before 0.4, beyond the reporting limits, and from ' +
+      'before the start of the leading replica.',
+  ].filter((note) => note !== false)
+}
+
+/** The outcome of a match, and whether it is only the word of the client. */
+export function describeOutcome({ outcome, source }: SearchResult['transactions'][number]): string {
+  return source === 'client' ? `${outcome.replace('-', ' ')} (reported by the client)` : outcome
+}
+
+function describeMatches({ transactions }: SearchResult, paint: Paint): string {
+  if (transactions.length === 0) return ''
+  const rows = transactions.map((match) => [match.at ?? '-', describeOutcome(match), match.id, match.about ?? '-'])
+  return table([{ title: 'TIME' }, { title: 'OUTCOME' }, { title: 'TRANSACTION' }, { title: 'ABOUT' }], rows, paint)
+}
