@@ -13,6 +13,9 @@ const pauseMs = 50
 
 const maxPauseMs = 2_000
 
+/** The first and the longest pause after a deadlock. They are short, because the winner goes on at once and the victim then queues behind it. */
+const [deadlockPauseMs, maxDeadlockPauseMs] = [20, 200]
+
 const contention: ReadonlySet<string> = new Set([
   reasonCodes.lockTimeout,
   reasonCodes.deadlock,
@@ -42,7 +45,9 @@ export function pauseBefore(
 ): number | undefined {
   const wanted = policy === 'contention' ? contention.has(reason.code) : policy === 'retryable'
   if (!wanted || !reason.retryable || made >= maxAttempts) return undefined
-  const waitMs = backoffMs(pauseMs, made - 1, maxPauseMs) * (0.5 + fraction)
+  const [firstMs, mostMs] =
+    reason.code === reasonCodes.deadlock ? [deadlockPauseMs, maxDeadlockPauseMs] : [pauseMs, maxPauseMs]
+  const waitMs = backoffMs(firstMs, made - 1, mostMs) * (0.5 + fraction)
   // An attempt that begins in the last moment would only hold locks.
   return nowMs + 2 * waitMs < endsAtMs ? waitMs : undefined
 }
@@ -51,11 +56,12 @@ export function pauseBefore(
 export async function runWithRetries<T>(
   { clock, random }: World,
   attempts: Attempts,
-  run: (made: number) => Promise<T>,
+  run: (made: number, hasDeadlocked: boolean) => Promise<T>,
 ): Promise<T> {
+  let hasDeadlocked = false
   for (let made = 0; ; ) {
     try {
-      return await run(made)
+      return await run(made, hasDeadlocked)
     } catch (error) {
       made += 1
       // Only an abort proves that nothing took effect. A transaction in doubt may have.
@@ -67,6 +73,7 @@ export async function runWithRetries<T>(
           appendToMessage(error, "Set the option retry: 'contention' to retry such transactions automatically.")
         throw error
       }
+      hasDeadlocked ||= error.reason.code === reasonCodes.deadlock
       await pause(clock, waitMs, attempts.signal)
       if (attempts.signal?.aborted) throw error
     }

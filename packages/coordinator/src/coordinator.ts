@@ -237,6 +237,7 @@ class RunningCoordinator implements Coordinator {
     const unaccounted = this.#leader?.unaccounted.list(maxListed) ?? []
     const awaited = this.#leader?.deliveries.awaited(maxListed) ?? []
     const refusedStores = this.#leader?.refusedStores.list() ?? []
+    const deadlocks = this.#leader?.deadlocks.recent
     return {
       type: 'statusReport',
       group: this.group,
@@ -270,6 +271,7 @@ class RunningCoordinator implements Coordinator {
       learners,
       ...(refusedStores.length === 0 ? {} : { refusedStores }),
       ...(unaccounted.length === 0 ? {} : { unaccounted }),
+      ...(deadlocks && { deadlocks }),
     }
   }
 

@@ -57,7 +57,7 @@ export interface LeaderContext extends LeaderPorts {
    */
   readonly afterLeadershipCheck: (reply: () => void, replyTo?: ReplyAddress) => void
   /** Announces this leader, so that holders of prepared branches inquire now. `report` requests a report of each instance, and `search` a one-phase commit. */
-  readonly announce: (more?: Pick<Announce, 'report' | 'search'>) => void
+  readonly announce: (more?: Pick<Announce, 'report' | 'search' | 'waits'>) => void
   /** The message that `announce` sends. */
   readonly announcement: () => Announce
   /** Replies that a request cannot be used. */
@@ -92,7 +92,13 @@ export function leaderContext(ports: LeaderPorts): LeaderContext {
       if (context.isStopped) return
       publisher.announce({ ...context.announcement(), ...more })
     },
-    announcement: () => ({ type: 'announce', term, epoch: epochOf(space), horizon: horizonOf(space) }),
+    announcement: () => ({
+      type: 'announce',
+      term,
+      epoch: epochOf(space),
+      horizon: horizonOf(space),
+      detectsDeadlocks: true,
+    }),
     refuse: (subject, replyTo, why) => {
       observe(unusableMessage(subject, why))
       instrumentation.unanswered(replyTo, why)

@@ -17,6 +17,7 @@ import {
 import { type BusMessage, FairQueue, type Subscription } from '@verdict/runtime'
 import { coordinatingFormat, formatOf } from '../core/machine/format.ts'
 import { unusableMessage } from '../core/observer-event.ts'
+import { DeadlockDetector } from '../deadlocks/detector.ts'
 import { InstanceReports } from '../health/instance-reports.ts'
 import { searchPage } from '../health/search.ts'
 import { welcomeOf } from '../welcome.ts'
@@ -60,6 +61,7 @@ export class Leader {
   readonly unaccounted: Unaccounted
   readonly refusedStores: RefusedStores
   readonly instanceReports: InstanceReports
+  readonly deadlocks: DeadlockDetector
   readonly #context: LeaderContext
   readonly #acknowledgements: Acknowledgements
   readonly #inquiries: Inquiries
@@ -77,6 +79,7 @@ export class Leader {
     this.unaccounted = new Unaccounted(context)
     this.refusedStores = new RefusedStores(context.clock)
     this.instanceReports = new InstanceReports(context)
+    this.deadlocks = new DeadlockDetector(context)
     this.#instances = new InstanceRouter(context)
     this.#coordination = new Coordination(context, (record) => this.deliveries.waitingFor([record]).flat())
     this.deliveries = new Deliveries(context, this.#instances, this.#coordination)
@@ -114,6 +117,7 @@ export class Leader {
     this.#context.isStopped = true
     for (const subscription of this.#subscriptions) subscription.unsubscribe()
     this.#epochs.stop()
+    this.deadlocks.stop()
     this.#coordination.stop()
     // First, since it records why open spans end. The replies of the others only make clients retry.
     this.#context.instrumentation.deposed()
@@ -258,6 +262,9 @@ export class Leader {
       }
       case 'instanceReport':
         this.instanceReports.reported(participant, message)
+        break
+      case 'lockWaits':
+        this.deadlocks.reported(participant, message)
         break
       case 'commitFound':
         this.#inquiries.searches.found(participant, message)

@@ -60,15 +60,15 @@ export class Publisher {
     this.#publish(subject, 0, message, options)
   }
 
-  /** Asks NATS whether an instance, or any instance of a participant, is connected. Every release accepts an announcement on these subjects. */
+  /** Sends an announcement to one instance, or to any instance of a participant. Every release accepts it, so it can test whether one is connected. */
   probe(
     participant: ParticipantName,
     instance: InstanceId | undefined,
     message: Announce,
-    onNoResponders: () => void,
+    onNoResponders?: () => void,
   ): void {
     const { subjects, group } = this.#ports
-    const options = { replyTo: subjects.vote(group, participant), onNoResponders }
+    const options = onNoResponders && { replyTo: subjects.vote(group, participant), onNoResponders }
     this.#publish(subjectOf(subjects, group, participant, instance), 0, message, options)
   }
 

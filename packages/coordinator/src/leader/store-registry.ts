@@ -27,7 +27,7 @@ export function recallStore(
     const conflict = found && { other: { mark: found.mark, text: found.text } }
     if (found === undefined) refusedStores.accepted(participant, store.text)
     else refusedStores.refused(participant, { known: found.text, found: store.text })
-    publisher.recalled(participant, instance, { type: 'recalled', group, ...conflict })
+    publisher.recalled(participant, instance, { type: 'recalled', group, detectsDeadlocks: true, ...conflict })
   }
   const isNewStore = storeOf(space, participant)?.mark !== store.mark && other() === undefined
   if (isNewStore && settings.rememberStores && formatOf(space) >= 2) {

@@ -29,7 +29,7 @@ import {
   type TransactionId,
   WireError,
 } from '@verdict/protocol'
-import type { Relayed } from '@verdict/protocol/internal'
+import type { Relayed, Victim } from '@verdict/protocol/internal'
 import type { BusMessage } from '@verdict/runtime'
 
 /** The instance that a message was received by. */
@@ -79,6 +79,7 @@ export type Inbound =
   | { readonly kind: 'sweep-answer'; readonly group: GroupId; readonly message: SweepAnswer }
   | { readonly kind: 'hazard-noted'; readonly group: GroupId; readonly message: HazardNoted }
   | { readonly kind: 'announce'; readonly group: GroupId; readonly message: Announce }
+  | { readonly kind: 'victim'; readonly group: GroupId; readonly message: Victim }
   /** An operator's request for a deferred call. */
   | { readonly kind: 'end-call'; readonly from: GroupId; readonly message: EndCall }
   | Rejected
@@ -169,6 +170,9 @@ export function readGroup(to: Addressee, arrived: BusMessage): Inbound {
     case 'announce':
       if (message.search !== undefined && groupOf(message.search) !== group) return foreign
       return { kind: 'announce', group, message }
+    case 'victim':
+      // A cycle may include transactions of several groups, and the leader of one of them breaks it.
+      return { kind: 'victim', group, message }
     case 'endCall':
       return message.participant === to.participant ? { kind: 'end-call', from: group, message } : notAddressed
     default:

@@ -5,7 +5,7 @@ import { ParticipantError } from './errors.ts'
 export interface ParticipantSettings {
   /**
    * The maximum time that one statement waits for a lock. A new transaction waits half of this time, and a retried
-   * transaction waits longer. This timeout also breaks deadlocks between participants.
+   * transaction waits longer. This timeout also breaks the deadlocks between participants that Verdict cannot detect.
    */
   readonly lockTimeoutMs: number
   /** Extra time that a branch stays open after the budget of its calls, in case a commit request is in transit. */

@@ -36,8 +36,11 @@ const maxShareOfFree = 7
 /** An owner counts as active for this long after its last branch. */
 const recentMs = 60_000
 
+/** The part of its remaining budget that a branch may spend in a queue that advances. It needs the rest for its work. */
+const maxShareOfBudget = 0.8
+
 interface Waiting {
-  readonly timer: Timer
+  timer: Timer
   readonly resolve: (entered: boolean) => void
 }
 
@@ -64,6 +67,8 @@ export class AdmissionQueue<Item extends Admittable> {
   /** Slots held, by owner. */
   readonly #counts = new Map<OwnerName, number>()
   readonly #queues = new Map<OwnerName, Map<Item, Waiting>>()
+  /** For each queue, how many branches it has admitted. */
+  readonly #advances = new WeakMap<Map<Item, Waiting>, number>()
   readonly #queued: FairQuota
   /** The last two owners that requested a slot. They show whether another owner is active. */
   #recentOwners: readonly RecentOwner[] = []
@@ -94,7 +99,10 @@ export class AdmissionQueue<Item extends Admittable> {
     return overloaded(this.#context.facts.capacity, this.#admitted.size, owner, this.#slotsOf(owner))
   }
 
-  /** Resolves with true once the branch has a slot. Resolves with false when it is cancelled, or has waited for its time-out. */
+  /**
+   * Resolves with true once the branch has a slot. Resolves with false when it is cancelled, or when the queue advances too slowly for it to get a slot within
+   * its budget. That is checked after each time-out, so a burst is served while real overload is refused early.
+   */
   admit(item: Item, leftMs: number): Promise<boolean> {
     const { owner } = item
     if (this.#isFullFor(owner)) throw new Error('Broken invariant: a branch joins a queue that is full.')
@@ -105,9 +113,22 @@ export class AdmissionQueue<Item extends Admittable> {
       return Promise.resolve(true)
     }
     return new Promise((resolve) => {
-      const timer = this.#context.world.clock.after(admissionTimeoutMs(this.#context, leftMs), () => this.cancel(item))
+      const { clock } = this.#context.world
       const queue = this.#queues.get(owner) ?? new Map<Item, Waiting>()
-      this.#queues.set(owner, queue.set(item, { timer, resolve }))
+      const timeoutMs = admissionTimeoutMs(this.#context, leftMs)
+      const endsAtMs = clock.nowMs() + maxShareOfBudget * leftMs
+      const wait = (forMs: number): Timer => {
+        const before = this.#advances.get(queue) ?? 0
+        return clock.after(forMs, () => {
+          const remainingMs = endsAtMs - clock.nowMs()
+          const perMs = ((this.#advances.get(queue) ?? 0) - before) / forMs
+          const position = [...queue.keys()].indexOf(item) + 1
+          if (perMs * remainingMs >= position) waiting.timer = wait(Math.min(timeoutMs, remainingMs))
+          else this.cancel(item)
+        })
+      }
+      const waiting = { timer: wait(timeoutMs), resolve }
+      this.#queues.set(owner, queue.set(item, waiting))
       this.#queued.take(owner)
     })
   }
@@ -152,6 +173,7 @@ export class AdmissionQueue<Item extends Admittable> {
     const waiting = queue?.get(item)
     if (queue === undefined || waiting === undefined) return
     queue.delete(item)
+    if (entered) this.#advances.set(queue, (this.#advances.get(queue) ?? 0) + 1)
     if (queue.size === 0) this.#queues.delete(owner)
     this.#queued.giveBack(owner)
     waiting.timer.cancel()

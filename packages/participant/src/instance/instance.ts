@@ -24,6 +24,7 @@ import { makeInstanceId } from '../core/instance-id.ts'
 import { type Counters, count, noCounters, type Observer } from '../core/observer-event.ts'
 import { groupAnswerOf } from '../core/outcome-action.ts'
 import type { CompleteSettings } from '../core/settings.ts'
+import { WaitReporter } from '../deadlocks/wait-reporter.ts'
 import { InstanceReporter } from '../health/instance-reporter.ts'
 import { RecentBranches } from '../health/recent-branches.ts'
 import { Outbox, type OutboxHost, type OutboxOptions } from '../outbox/outbox.ts'
@@ -80,6 +81,8 @@ export class Instance {
   readonly #cleanup: JournalCleanup
   readonly #outbox: Outbox
   readonly #reporter: InstanceReporter
+  /** Undefined for a store that does not show its lock waits. */
+  readonly #waits: WaitReporter | undefined
   readonly #journalSearch: JournalSearch
   /** Undefined for a store that does not identify itself. */
   readonly #storeCheck: StoreCheck | undefined
@@ -170,6 +173,7 @@ export class Instance {
     const emit: InstanceContext['emit'] = (event) => {
       count(this.counters, event)
       instrumentation.noticed(event)
+      if (event.kind === 'opened') this.#waits?.watch()
       observer?.(event)
     }
     const publisher = new Publisher(
@@ -223,7 +227,11 @@ export class Instance {
       queryGroups: () => storeCheck?.queryGroups(),
     })
     this.#outbox = outbox
-    storeCheck?.onGroup((group) => outbox.onGroupSeen(group))
+    this.#waits = facts.lockWaits && new WaitReporter(this.#context, facts.lockWaits, table)
+    storeCheck?.onGroup(({ group, detectsDeadlocks = false }) => {
+      outbox.onGroupSeen(group)
+      this.#waits?.leaderSeen(group, detectsDeadlocks)
+    })
     this.#branches = new Branches(this.#context, table, this.#inDoubt, this.#cleanup, admission)
     this.#journalSearch = new JournalSearch(this.#context)
     this.#phaseTwo = new PhaseTwo(this.#context, this.#branches, table, this.#inDoubt, this.#cleanup)
@@ -306,6 +314,7 @@ export class Instance {
     await this.#outbox.close()
     await this.#branches.stop()
     this.#reporter.stop()
+    this.#waits?.stop()
     this.#phaseTwo.stop()
     this.#inDoubt.stop()
     this.#context.stuckBranches.stop()
@@ -405,6 +414,11 @@ export class Instance {
         this.#storeCheck?.announced(inbound.group, inbound.message.term)
         if (inbound.message.report) void this.#reporter.report(inbound.group)
         if (inbound.message.search !== undefined) this.#journalSearch.search(inbound.message.search)
+        this.#waits?.leaderSeen(inbound.group, inbound.message.detectsDeadlocks === true)
+        if (inbound.message.waits) this.#waits?.queried(inbound.group, inbound.message.waits)
+        return
+      case 'victim':
+        this.#contain(inbound.message.id, () => this.#waits?.abort(inbound.message))
         return
       case 'end-call':
         this.#outbox.onOperatorRequest(inbound)

@@ -27,6 +27,7 @@ import {
   type TroubleReport,
   type Vote,
 } from '@verdict/protocol'
+import type { LockWaitReport } from '@verdict/protocol/internal'
 import { type Bus, PayloadTooLargeError, type PublishOptions } from '@verdict/runtime'
 import type { ResourceFacts } from '../contract/resource.ts'
 import type { CallOutcome, EndReadOnlyAnswer, OnePhaseAnswer } from '../core/branch.ts'
@@ -126,6 +127,11 @@ export class Publisher {
 
   describe(group: GroupId, facts: Omit<InstanceFacts, 'instance'>): void {
     const message: ParticipantMessage = { type: 'instanceReport', instance: this.#sender.instance, ...facts }
+    this.#publish(this.#subjects.vote(group, this.#sender.participant), { request: 0, message })
+  }
+
+  lockWaits(group: GroupId, report: Omit<LockWaitReport, 'type' | 'instance'>): void {
+    const message: ParticipantMessage = { type: 'lockWaits', instance: this.#sender.instance, ...report }
     this.#publish(this.#subjects.vote(group, this.#sender.participant), { request: 0, message })
   }
 

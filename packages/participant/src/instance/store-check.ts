@@ -9,6 +9,7 @@ import {
   type ParticipantName,
   parseGroupId,
   type Recall,
+  type Recalled,
   type Standing,
   type Subjects,
   WireError,
@@ -68,8 +69,8 @@ export class StoreCheck {
   #conflict: ParticipantError | undefined
   #onConflict: (conflict: ParticipantError) => void = () => {}
   /** The groups that have replied. */
-  readonly #repliedGroups = new Set<GroupId>()
-  #onGroup: (group: GroupId) => void = (group) => this.#repliedGroups.add(group)
+  readonly #repliedGroups = new Map<GroupId, Recalled>()
+  #onGroup: (reply: Recalled) => void = (reply) => this.#repliedGroups.set(reply.group, reply)
 
   /**
    * @throws ParticipantError `other-store`, `other-role` if a running instance uses another store or works as another role, or a group has
@@ -105,9 +106,9 @@ export class StoreCheck {
   }
 
   /** Calls `listener` for each group that has replied, or replies later. */
-  onGroup(listener: (group: GroupId) => void): void {
+  onGroup(listener: (reply: Recalled) => void): void {
     this.#onGroup = listener
-    for (const group of this.#repliedGroups) listener(group)
+    for (const reply of this.#repliedGroups.values()) listener(reply)
   }
 
   /** Asks the new leader of a group. */
@@ -182,7 +183,7 @@ export class StoreCheck {
   /** Compares this store with that of another instance, or with the one that a group has recorded. The first conflict counts. */
   #received(payload: Uint8Array): Message | undefined {
     const message = readMessage(payload)
-    if (message?.type === 'recalled') this.#onGroup(message.group)
+    if (message?.type === 'recalled') this.#onGroup(message)
     const conflict = message && this.#conflictIn(message)
     if (conflict !== undefined && this.#conflict === undefined) {
       this.#conflict = conflict

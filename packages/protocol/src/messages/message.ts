@@ -21,6 +21,7 @@ import {
   view,
   viewed,
 } from './keys.ts'
+import { type LockWaitReport, lockWaitReport, type Victim, victim } from './lock-waits.ts'
 import { type CommitFound, commitFound, type Look, type Looked, look, looked } from './look.ts'
 import { type Alone, alone, type LoneDecided, loneDecided } from './one-phase-commit.ts'
 import {
@@ -163,6 +164,8 @@ const groupMessages: Members<GroupMessage | ParticipantMessage | Standing | Reca
   troubleReport,
   instanceReport,
   commitFound,
+  lockWaitReport,
+  victim,
   inquiry,
   inquiryAnswer,
   sweep,
@@ -249,7 +252,15 @@ export type Answer =
   | Failure
 
 /** Messages from a group to participants. */
-export type GroupMessage = Prepare | OutcomeMessage | InquiryAnswer | SweepAnswer | HazardNoted | Announce | EndCall
+export type GroupMessage =
+  | Prepare
+  | OutcomeMessage
+  | InquiryAnswer
+  | SweepAnswer
+  | HazardNoted
+  | Announce
+  | EndCall
+  | Victim
 
 /** Messages from a participant to a group. */
 export type ParticipantMessage =
@@ -259,6 +270,7 @@ export type ParticipantMessage =
   | TroubleReport
   | InstanceReport
   | CommitFound
+  | LockWaitReport
   | Inquiry
   | Sweep
   | CallEnded

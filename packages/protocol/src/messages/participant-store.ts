@@ -60,6 +60,11 @@ export interface Recalled {
    * @since 0.4
    */
   readonly isRemembered?: true
+  /**
+   * The leader accepts `lockWaits`.
+   * @since 0.4
+   */
+  readonly detectsDeadlocks?: true
 }
 
 export const recalled: MessageSchema<Recalled> = objectOf<Recalled>()({
@@ -67,4 +72,5 @@ export const recalled: MessageSchema<Recalled> = objectOf<Recalled>()({
   group,
   other: z.exactOptional(knownStore),
   isRemembered: z.exactOptional(z.literal(true)),
+  detectsDeadlocks: z.exactOptional(z.literal(true)),
 })

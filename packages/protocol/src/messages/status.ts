@@ -7,6 +7,7 @@ import { type Outcome, outcome } from '../model/outcome.ts'
 import { durationMs, index, label, listOf, type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
 import { type ActivityReport, type ActivitySummary, activityReport, activitySummary } from './activity.ts'
 import { type RunningInstance, runningInstance } from './instance-report.ts'
+import { type RecentDeadlocks, recentDeadlocks, type WaitQuery, waitQuery } from './lock-waits.ts'
 import { type ServiceSurvey, serviceSurvey } from './service-survey.ts'
 
 /** Why a transaction is stuck. */
@@ -172,6 +173,11 @@ export interface StatusReport {
    * @since 0.4
    */
   readonly activity?: ActivitySummary
+  /**
+   * The deadlocks across participants that this leader has broken recently. Absent if there were none.
+   * @since 0.4
+   */
+  readonly deadlocks?: RecentDeadlocks
   /** In a restored group, the prepared branches whose outcome the group does not know, up to a limit. */
   readonly unaccounted?: readonly Unaccounted[]
 }
@@ -316,6 +322,7 @@ export const statusReport: MessageSchema<StatusReport> = objectOf<StatusReport>(
   instances: z.exactOptional(listOf(runningInstance, 0, maxIdsPerMessage)),
   survey: z.exactOptional(serviceSurvey),
   activity: z.exactOptional(activitySummary),
+  deadlocks: z.exactOptional(recentDeadlocks),
   unaccounted: z.exactOptional(
     listOf(
       objectOf<Unaccounted>()({
@@ -432,6 +439,16 @@ export interface Announce {
    * @since 0.4
    */
   readonly search?: TransactionId
+  /**
+   * The leader accepts `lockWaits`.
+   * @since 0.4
+   */
+  readonly detectsDeadlocks?: true
+  /**
+   * Requests a `lockWaits`.
+   * @since 0.4
+   */
+  readonly waits?: WaitQuery
 }
 
 export const announce: MessageSchema<Announce> = objectOf<Announce>()({
@@ -441,4 +458,6 @@ export const announce: MessageSchema<Announce> = objectOf<Announce>()({
   horizon: epoch,
   report: z.exactOptional(z.literal(true)),
   search: z.exactOptional(id),
+  detectsDeadlocks: z.exactOptional(z.literal(true)),
+  waits: z.exactOptional(waitQuery),
 })
