@@ -1,5 +1,6 @@
 import type { LockHolder } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
+import type { SessionActivity } from '../deadlocks/branch-waits.ts'
 
 /** Inspects the locks that a session waits for. */
 export interface LockInspector {
@@ -19,17 +20,21 @@ export interface LockInspector {
 export class LockMonitor {
   readonly #inspector: LockInspector
   readonly #pauseMs: number
+  readonly #activity: SessionActivity | undefined
   #timer: NodeJS.Timeout | undefined
   #last: readonly LockHolder[] = []
 
-  constructor(inspector: LockInspector, lockTimeoutMs: number) {
+  constructor(inspector: LockInspector, lockTimeoutMs: number, activity?: SessionActivity) {
     this.#inspector = inspector
+    this.#activity = activity
     this.#pauseMs = lockTimeoutMs * pollShare
   }
 
   /** A statement begins to run. */
   begin(): void {
-    if (this.#timer === undefined) this.#pause()
+    if (this.#timer !== undefined) return
+    if (this.#activity) this.#activity.runningSinceMs = timers.nowMs()
+    this.#pause()
   }
 
   /** No statement runs any more. */
@@ -37,6 +42,7 @@ export class LockMonitor {
     timers.clearTimeout(this.#timer)
     this.#timer = undefined
     this.#last = []
+    if (this.#activity) this.#activity.runningSinceMs = Number.POSITIVE_INFINITY
   }
 
   /** The holders of the lock that an error is about, if they are known. */

@@ -17,6 +17,8 @@ const controlTimeoutMs = 10_000 // for ending, look-ups, tombstones and cleanup,
 
 const explainTimeoutMs = 500 // catalogues are read within milliseconds, and an explanation is not worth a longer wait
 
+const waitsTimeoutMs = 2_000 // by then the lock timeout has ended the waits that were asked about
+
 /** What the sessions of an instance need from their database. */
 export interface SessionPoolOptions<Connection extends PooledConnection> {
   /** The function that creates the resource, as messages name it: `postgres`. */
@@ -100,6 +102,19 @@ export class SessionPools<Connection extends PooledConnection> {
       return []
     } finally {
       this.#isExplaining = false
+    }
+  }
+
+  /**
+   * Reads lock waits for the deadlock detector. It queues for a session like a look-up, so load delays the read but does not skip it. The participant runs one
+   * read at a time, which leaves the other session to votes. The result is empty while the server is unreachable.
+   */
+  async readWaits<T>(work: (connection: Connection) => Promise<readonly T[]>): Promise<readonly T[]> {
+    try {
+      return await this.#lookups.use(waitsTimeoutMs, work)
+    } catch (error) {
+      if (!isStoreError(error) || !this.#options.errors.reasonOf(error).retryable) throw error
+      return []
     }
   }
 

@@ -1,0 +1,79 @@
+import { createHash } from 'node:crypto'
+import type { LockWait, LockWaitSource } from '@verdict/participant'
+import type { TransactionId } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
+import { ownersAt, type SessionOwners } from '../branch/session-owners.ts'
+
+/** What the session of an open branch is doing. The branch's `LockMonitor` updates it. */
+export interface SessionActivity {
+  readonly id: TransactionId
+  /** Since when statements have been running, by `timers.nowMs`. It is infinite while none runs. */
+  runningSinceMs: number
+}
+
+/** A lock wait as the server shows it. Sessions are given by their ids at the server. */
+export interface SessionWait {
+  readonly waiter: number
+  readonly what: string
+  /** A session, or the transaction of a holder that the server itself identifies, such as a prepared branch. */
+  readonly blockers: readonly (number | TransactionId)[]
+}
+
+/** Asks the server which locks these sessions wait for now. */
+export type ReadSessionWaits = (sessions: readonly number[]) => Promise<readonly SessionWait[]>
+
+/** The lock waits of the open branches of one resource. */
+export class BranchWaits implements LockWaitSource {
+  readonly #owners: SessionOwners
+  /** Begins the name of each session, so that names differ between stores. */
+  readonly #prefix: string
+  readonly #readWaits: ReadSessionWaits
+  readonly #open = new Map<number, SessionActivity>()
+
+  /** @param place the identity of the store, as for `ownersAt` */
+  constructor(place: string, readWaits: ReadSessionWaits) {
+    this.#owners = ownersAt(place)
+    this.#prefix = `${createHash('sha256').update(place).digest('hex').slice(0, 16)}/`
+    this.#readWaits = readWaits
+  }
+
+  /** Watches the session of a branch until `delete`. Pass the result to the branch's `LockMonitor`. */
+  add(session: number, id: TransactionId): SessionActivity {
+    const activity = { id, runningSinceMs: Number.POSITIVE_INFINITY }
+    this.#open.set(session, activity)
+    return activity
+  }
+
+  delete(session: number): void {
+    this.#open.delete(session)
+  }
+
+  async read(minRunningMs: number): Promise<readonly LockWait[] | undefined> {
+    if (!this.#hasRunSince(timers.nowMs() - minRunningMs)) return undefined
+    const running = new Map([...this.#open].filter(([, { runningSinceMs }]) => Number.isFinite(runningSinceMs)))
+    const owners = new Map(this.#owners)
+    const waits = await this.#readWaits([...running.keys()])
+    // If a session has passed to another branch during the query, it is unknown which of the two the server saw. The next read shows it.
+    return waits.flatMap(({ waiter, what, blockers }) => {
+      const activity = running.get(waiter)
+      if (activity === undefined || activity !== this.#open.get(waiter)) return []
+      return [{ waiter: activity.id, what, blockers: blockers.flatMap((blocker) => this.#name(blocker, owners)) }]
+    })
+  }
+
+  ownerOf(session: string): TransactionId | undefined {
+    return session.startsWith(this.#prefix) ? this.#owners.get(Number(session.slice(this.#prefix.length))) : undefined
+  }
+
+  #hasRunSince(atMs: number): boolean {
+    for (const { runningSinceMs } of this.#open.values()) if (runningSinceMs <= atMs) return true
+    return false
+  }
+
+  #name(blocker: number | TransactionId, ownersBefore: SessionOwners): LockWait['blockers'] {
+    if (typeof blocker !== 'number') return [{ transaction: blocker }]
+    const transaction = this.#owners.get(blocker)
+    if (transaction !== ownersBefore.get(blocker)) return []
+    return [transaction === undefined ? { session: `${this.#prefix}${blocker}` } : { transaction }]
+  }
+}

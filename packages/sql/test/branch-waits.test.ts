@@ -1,0 +1,51 @@
+import type { TransactionId } from '@verdict/protocol'
+import { expect, test, vi } from 'vitest'
+import { LockMonitor } from '../src/branch/lock-monitor.ts'
+import { ownersAt } from '../src/branch/session-owners.ts'
+import { BranchWaits, type ReadSessionWaits } from '../src/deadlocks/branch-waits.ts'
+
+const [a, b, c] = ['a', 'b', 'c'] as [TransactionId, TransactionId, TransactionId]
+const inspector = { holdersNow: async () => [], holdersBehind: async () => [] }
+
+function waiting(place: string, read: ReadSessionWaits): BranchWaits {
+  const waits = new BranchWaits(place, read)
+  waits.add(1, a).runningSinceMs = -1
+  return waits
+}
+
+test('the server is asked only while a statement has been running for long enough', async () => {
+  const read = vi.fn<ReadSessionWaits>(async () => [])
+  const waits = new BranchWaits('idle', read)
+  const monitor = new LockMonitor(inspector, 60_000, waits.add(1, a))
+  waits.add(2, b)
+  expect(await waits.read(0)).toBeUndefined()
+  monitor.begin()
+  expect(await waits.read(60_000)).toBeUndefined()
+  expect(await waits.read(0)).toEqual([])
+  monitor.end()
+  expect(await waits.read(0)).toBeUndefined()
+  expect(read.mock.calls).toEqual([[[1]]])
+})
+
+test('a holder is named by its transaction, or by a session name that only its own store resolves', async () => {
+  ownersAt('named').set(2, b)
+  const waits = waiting('named', async () => [{ waiter: 1, what: 'account', blockers: [2, c, 3] }])
+  const [first, second, third] = (await waits.read(0))?.[0]?.blockers ?? []
+  expect([first, second]).toEqual([{ transaction: b }, { transaction: c }])
+  const session = third && 'session' in third ? third.session : ''
+  ownersAt('named').set(3, c)
+  ownersAt('other').set(3, b)
+  expect(waits.ownerOf(session)).toBe(c)
+  expect(new BranchWaits('other', async () => []).ownerOf(session)).toBeUndefined()
+})
+
+test('a session that passes to another branch during the query is neither a holder nor a waiter', async () => {
+  ownersAt('reused').set(2, b)
+  const waits = waiting('reused', async () => {
+    ownersAt('reused').set(2, c)
+    waits.add(4, c)
+    return [1, 4].map((waiter) => ({ waiter, what: 'account', blockers: [2] }))
+  })
+  waits.add(4, b).runningSinceMs = -1
+  expect(await waits.read(0)).toEqual([{ waiter: a, what: 'account', blockers: [] }])
+})
