@@ -8,6 +8,7 @@ export type LockMode = 'shared' | 'intent' | 'exclusive'
 
 /** The part of a clock that lock time-outs need. */
 export interface LockClock {
+  nowMs(): number
   after(delayMs: number, callback: () => void): { cancel(): void }
 }
 
@@ -82,15 +83,25 @@ export interface HeldLock<Owner> {
   readonly owner: Owner
 }
 
+/** An owner that waits for a lock. */
+export interface AwaitedLock<Owner> {
+  readonly key: string
+  readonly owner: Owner
+  readonly waitedMs: number
+  /** The holders whose mode conflicts. If there are none, the conflicting waiters that are served first. */
+  readonly blockers: readonly Owner[]
+}
+
 /**
  * Locks of keys under strict two-phase locking: an owner takes them one by one, and releases all of them at its end. No waiter passes an
- * earlier one. Deadlocks are detected only where that costs nothing, between holders of the same key (`checkUpgrade`). All other waits end
- * by time-outs (rule R7).
+ * earlier one. Deadlocks are detected only where that costs nothing, between holders of the same key (`checkUpgrade`). The leader finds
+ * the others from `waits`, and every wait has a time-out (rule R7).
  */
 export class LockTable<Owner extends LockOwner> {
   readonly #clock: LockClock
   readonly #locks = new Map<string, Lock<Owner>>()
   readonly #keysOf = new Map<Owner, Set<string>>()
+  readonly #waiting = new Map<Waiter<Owner>, { readonly key: string; readonly sinceMs: number }>()
 
   constructor(clock: LockClock) {
     this.#clock = clock
@@ -162,6 +173,16 @@ export class LockTable<Owner extends LockOwner> {
     return [...this.#locks].flatMap(([key, { holders }]) => [...holders].map(([owner, mode]) => ({ key, mode, owner })))
   }
 
+  /** All waits, oldest first. */
+  waits(): readonly AwaitedLock<Owner>[] {
+    return Array.from(this.#waiting, ([waiter, { key, sinceMs }]) => ({
+      key,
+      owner: waiter.owner,
+      waitedMs: this.#clock.nowMs() - sinceMs,
+      blockers: blockersOf(this.#lockOf(key), waiter),
+    }))
+  }
+
   #wait(lock: Lock<Owner>, want: { owner: Owner; mode: LockMode; key: string; timeoutMs: number }): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const waiter: Waiter<Owner> = {
@@ -169,6 +190,7 @@ export class LockTable<Owner extends LockOwner> {
       mode: want.mode,
       end: (error) => {
         timer.cancel()
+        this.#waiting.delete(waiter)
         lock.waiters = lock.waiters.filter((other) => other !== waiter)
         if (error) reject(error)
         else resolve()
@@ -179,6 +201,7 @@ export class LockTable<Owner extends LockOwner> {
       this.#grant(want.key, lock)
     })
     lock.waiters.push(waiter)
+    this.#waiting.set(waiter, { key: want.key, sinceMs: this.#clock.nowMs() })
     return promise
   }
 
@@ -217,6 +240,18 @@ function holdersOf<Owner extends LockOwner>(lock: Lock<Owner>, owner: Owner, wha
   )
   const found = blockers.length > 0 ? blockers : before.map((waiter) => [waiter.owner, waiter.mode] as const)
   return found.slice(0, maxLockHolders).map(([holder, mode]) => describeHolder(holder, mode, what))
+}
+
+function blockersOf<Owner>({ holders, waiters }: Lock<Owner>, waiter: Waiter<Owner>): Owner[] {
+  const wanted = joined(holders.get(waiter.owner), waiter.mode)
+  const conflicts = (owner: Owner, mode: LockMode): boolean =>
+    owner !== waiter.owner && joined(mode, wanted) === 'exclusive'
+  const holding = [...holders].filter(([owner, mode]) => conflicts(owner, mode)).map(([owner]) => owner)
+  if (holding.length > 0) return holding
+  const position = waiters.indexOf(waiter)
+  return waiters
+    .filter(({ owner, mode }, at) => (at < position || holders.has(owner)) && conflicts(owner, mode))
+    .map(({ owner }) => owner)
 }
 
 function describeHolder({ id }: LockOwner, mode: LockMode, what: string): LockHolder {

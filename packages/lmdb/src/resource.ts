@@ -33,6 +33,7 @@ import {
 import { DamagedFileError, describeDiskError, systemClock } from '@verdict/runtime'
 import { LmdbBranch, type LmdbSession } from './branch.ts'
 import { decode, encode } from './codec.ts'
+import { lockWaitsOf } from './deadlocks.ts'
 import { Environment } from './environment.ts'
 import { LmdbBrokenError, LmdbLimitError, LmdbReadOnlyError, reasonFor, troubleCodeOf } from './errors.ts'
 import { deferringFormat, format, readMark } from './format.ts'
@@ -150,7 +151,8 @@ class Lmdb implements LmdbResource {
     // One process owns a store. Any other instance that serves at the same time has another store, even a copy at the same path of another
     // host.
     const store = { place: randomUUID(), lineage, text: `the LMDB store ${resolve(this.#path)} on ${hostname()}` }
-    return { durability: this.#durability, capacity: this.#capacity, store, calls: this.#calls, schedules }
+    const lockWaits = lockWaitsOf(this.#opened.locks)
+    return { durability: this.#durability, capacity: this.#capacity, store, calls: this.#calls, schedules, lockWaits }
   }
 
   readonly #calls: DeferredCallStore = {

@@ -62,6 +62,11 @@ export interface LmdbStore {
 /** The lock on the set of keys as a whole. No key's lock has this name. */
 const allKeys = 'all keys'
 
+/** What a lock of a branch protects, for error messages. */
+export function describeLock(lock: string): string {
+  return lock === allKeys ? 'the list of all keys' : `key ${JSON.stringify(lock.slice('key '.length))}`
+}
+
 /** The state of a branch: its writes, which no other branch sees, and its locks. It owns the locks even after it is prepared. */
 export class Transaction implements LmdbStore, LockOwner {
   readonly #environment: Environment

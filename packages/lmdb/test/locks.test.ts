@@ -13,6 +13,7 @@ let locks: LockTable<Owner>
 const [a, b, c] = [{ name: 'a' }, { name: 'b' }, { name: 'c' }]
 
 const clock = {
+  nowMs: () => 0,
   after(_delayMs: number, callback: () => void) {
     fire.push(callback)
     return { cancel: () => void fire.splice(fire.indexOf(callback), 1) }

@@ -33,6 +33,7 @@ const faults = { latencyMs: [0, 0], flushMs: [0, 0], noticeMs: [0, 0] } as const
  * locks and transactions, but nothing is durable.
  * @param held the initial contents of the table, or a `memoryDatabase`. Without this argument the database has no
  * identity, so you can test several releases of a service side by side if their operations store nothing.
+ * Deadlocks across services are then not detected, and end with a lock timeout.
  */
 export function memoryResource(held?: SimulatedDatabase | Readonly<Record<string, SimulatedValue>>): MemoryResource {
   const database =
@@ -42,7 +43,7 @@ export function memoryResource(held?: SimulatedDatabase | Readonly<Record<string
         ? new SimulatedDatabase({ clock: systemClock, random: systemRandom, faults })
         : memoryDatabase(held)
   const instance = makeToken<InstanceId>(systemRandom.bytes(12))
-  return Object.assign(simulatedResource(database, { clock: systemClock, instance }), {
+  return Object.assign(simulatedResource(database, { clock: systemClock, instance, reportsLockWaits: true }), {
     value: (key: string) => database.value(key),
     prepared: () => database.prepared().length,
   })

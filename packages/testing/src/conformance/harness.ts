@@ -73,3 +73,4 @@ export type Capability =
   | 'failover'
   | 'unfit'
   | 'calls'
+  | 'lockWaits'

@@ -6,6 +6,7 @@ import { endedCallRules } from './ended-call-rules.ts'
 import { finishRules } from './finish-rules.ts'
 import type { ResourceHarness } from './harness.ts'
 import { journalCleanupRules } from './journal-cleanup-rules.ts'
+import { lockWaitRules } from './lock-wait-rules.ts'
 import { lookRules } from './look-rules.ts'
 import { openRules } from './open-rules.ts'
 import { passedCallRules } from './passed-call-rules.ts'
@@ -30,6 +31,7 @@ export const resourceRules: readonly Rule[] = [
   ...finishRules,
   ...lookRules,
   ...journalCleanupRules,
+  ...lockWaitRules,
 ]
 
 /** The two functions that the conformance suite needs from a test runner, such as vitest or node:test. */

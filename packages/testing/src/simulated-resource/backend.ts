@@ -40,11 +40,12 @@ export class Backend {
     return result
   }
 
-  begin(lockTimeoutMs: number, readOnly = false, id?: TransactionId): void {
+  begin(lockTimeoutMs: number, readOnly = false, id?: TransactionId, session?: string): void {
     this.#readOnly = readOnly
     this.#transaction = {
       instance: this.#instance,
       id,
+      session,
       writes: new Map(),
       notices: [],
       calls: new Map(),
@@ -176,6 +177,13 @@ export class Backend {
   rollback(): void {
     if (this.#transaction) this.server.locks.release(this.#transaction)
     this.#transaction = undefined
+  }
+
+  /** Makes the running statement and all later ones fail, and releases the locks, as a cancel request does in PostgreSQL. */
+  cancel(): void {
+    if (this.#transaction === undefined) return
+    this.#transaction.failed = true
+    this.server.locks.release(this.#transaction)
   }
 
   /** Whether a branch with this name was prepared before a failover. */

@@ -35,13 +35,17 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
   readonly #participant: ParticipantName
   readonly #rowTimeoutMs: number
   readonly #role: string | undefined
-  readonly #onEnd: () => void
+  readonly #cancels: boolean
+  readonly #onEnd: (isIntact: boolean) => void
   readonly #work: SessionWork
   #hasWritten = false
   #isOpen = true
   #rolledBack: Promise<void> | undefined
 
-  /** `rowTimeoutMs` limits how long writing the journal row waits for another row of the same id. */
+  /**
+   * `rowTimeoutMs` limits how long writing the journal row waits for another row of the same id. With `cancels`, a rollback does not wait for the running
+   * statement. `onEnd` receives whether the connection still worked.
+   */
   constructor(
     connection: Connection,
     {
@@ -49,13 +53,15 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
       id,
       rowTimeoutMs,
       role,
+      cancels,
     }: {
       readonly participant: ParticipantName
       readonly id: TransactionId | undefined
       readonly rowTimeoutMs: number
       readonly role: string | undefined
+      readonly cancels: boolean
     },
-    onEnd: () => void,
+    onEnd: (isIntact: boolean) => void,
   ) {
     const check = (): void => {
       if (!this.#isOpen) throw new Error('The branch has ended, so its table can no longer be used.')
@@ -69,6 +75,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
     this.#participant = participant
     this.#rowTimeoutMs = rowTimeoutMs
     this.#role = role
+    this.#cancels = cancels
     this.#onEnd = onEnd
   }
 
@@ -194,6 +201,7 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
   }
 
   async rollback(): Promise<void> {
+    if (this.#isOpen && this.#cancels) this.#connection.cancel()
     if (this.#isOpen) this.#rolledBack = this.#end()
     this.#isOpen = false
     await this.#rolledBack
@@ -270,9 +278,13 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
 
   /** Ends the branch. A lost connection ends it too, though its locks may remain for a while. */
   async #end(): Promise<void> {
-    await this.#connection.request((backend) => backend.rollback()).catch(() => {})
+    const rolledBack = this.#connection.request((backend) => backend.rollback())
+    const isIntact = await rolledBack.then(
+      () => true,
+      () => false,
+    )
     this.#connection.close()
-    this.#onEnd()
+    this.#onEnd(isIntact)
   }
 }
 

@@ -25,8 +25,8 @@ type Delivery = 'lost' | 'late' | 'unanswered' | 'answered'
  */
 export class Connection {
   readonly #options: ConnectionOptions
-  /** Functions that reject the requests without a reply. */
-  readonly #waiting = new Set<() => void>()
+  /** Functions that reject the requests without a reply, and when these were sent. */
+  readonly #waiting = new Map<() => void, number>()
   #isBroken = false
   #lastArrivalMs = 0
 
@@ -51,6 +51,17 @@ export class Connection {
     return this.#send(statement, this.#chooseDelivery())
   }
 
+  /** Whether a request has been without a reply for at least this long. */
+  hasRunFor(durationMs: number): boolean {
+    const [sentAtMs] = this.#waiting.values()
+    return sentAtMs !== undefined && this.#options.clock.nowMs() - sentAtMs >= durationMs
+  }
+
+  /** Cancels the statement that is running, if there is one. Its transaction can then only be rolled back. */
+  cancel(): void {
+    if (this.#waiting.size > 0) this.#arrive(() => this.#options.backend.cancel())
+  }
+
   /** Closes the connection: the session rolls back its open transaction. */
   close(): void {
     if (this.#isBroken) return
@@ -69,7 +80,7 @@ export class Connection {
   }
 
   #fail(): void {
-    for (const lost of this.#waiting) soon(this.#options.instanceClock, this.#latencyMs(), lost)
+    for (const lost of this.#waiting.keys()) soon(this.#options.instanceClock, this.#latencyMs(), lost)
     this.#waiting.clear()
   }
 
@@ -100,7 +111,7 @@ export class Connection {
       lost()
       return promise
     }
-    this.#waiting.add(lost)
+    this.#waiting.set(lost, this.#options.clock.nowMs())
     if (delivery === 'lost') this.break()
     else if (delivery === 'late') this.#carryOutLate(statement)
     else {

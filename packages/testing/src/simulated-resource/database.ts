@@ -82,6 +82,7 @@ export class SimulatedDatabase {
   readonly #connections = new Map<Connection, string>()
   #server: Server
   #starts = 0
+  #sessions = 0
   #history = 1
   /** Number of all histories so far. */
   #histories = 1
@@ -123,6 +124,15 @@ export class SimulatedDatabase {
     })
     this.#connections.set(connection, instance)
     return connection
+  }
+
+  /**
+   * Returns a name for a new session, which no other session of a database with an identity has.
+   * @since 0.4
+   */
+  newSession(): string {
+    this.#sessions += 1
+    return `${this.identity?.place} ${this.#sessions}`
   }
 
   /** Breaks the connections of an instance whose process has ended. Its open transactions are rolled back after a while. */
@@ -256,6 +266,18 @@ export class SimulatedDatabase {
       const branch = this.#server.nameOf(owner)
       return { key, mode, instance: owner.instance, ...(branch && { branch }) }
     })
+  }
+
+  /**
+   * The transactions that wait for a lock, each with the transactions that block it.
+   * @since 0.4
+   */
+  waits(): readonly { readonly waiter: TransactionId; readonly holders: readonly TransactionId[] }[] {
+    return this.#server.locks
+      .waits()
+      .flatMap(({ owner: { id: waiter }, blockers }) =>
+        waiter === undefined ? [] : [{ waiter, holders: blockers.flatMap(({ id }) => id ?? []) }],
+      )
   }
 
   #beginHistory(): void {

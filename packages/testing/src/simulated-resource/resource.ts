@@ -18,6 +18,7 @@ import type { Backend } from './backend.ts'
 import { SimulatedBranch } from './branch.ts'
 import type { Connection } from './connection.ts'
 import type { SimulatedDatabase } from './database.ts'
+import { SessionPool } from './deadlocks.ts'
 import { type CallPorts, simulatedCalls } from './deferred-calls.ts'
 import { ConnectionLostError, explain, isSqlState, reasonOf, sqlStates } from './sql-error.ts'
 import type { SimulatedSession } from './table.ts'
@@ -44,6 +45,13 @@ export interface SimulatedResourceOptions {
    * @default a superuser
    */
   readonly role?: string
+  /**
+   * Whether the resource reports its lock waits, so that Verdict can detect deadlocks. A rollback then also cancels the
+   * running statement. The option has no effect unless the database has an `identity`.
+   * @default false
+   * @since 0.4
+   */
+  readonly reportsLockWaits?: boolean
 }
 
 type TombstoneResult = 'done' | 'exists' | 'busy' | 'expired'
@@ -66,6 +74,8 @@ class SimulatedResource implements Resource<SimulatedSession> {
   readonly #capacity: number
   readonly #rowTimeoutMs: number
   readonly #role: string | undefined
+  /** Undefined unless the resource reports its lock waits. */
+  readonly #sessions: SessionPool | undefined
   /** By their sessions. */
   readonly #branches = new WeakMap<object, SimulatedBranch>()
   #participant: ParticipantName | undefined
@@ -78,6 +88,11 @@ class SimulatedResource implements Resource<SimulatedSession> {
     this.#capacity = options.capacity ?? defaultCapacity
     this.#rowTimeoutMs = options.rowTimeoutMs ?? defaultRowTimeoutMs
     this.#role = options.role
+    if (!options.reportsLockWaits || database.identity === undefined) return
+    this.#sessions = new SessionPool({
+      newSession: () => database.newSession(),
+      query: (statement) => this.#withConnection((connection) => connection.request(({ server }) => statement(server))),
+    })
   }
 
   async start({ participant }: ResourceContext): Promise<ResourceFacts> {
@@ -104,7 +119,8 @@ class SimulatedResource implements Resource<SimulatedSession> {
       withConnection: (run) => this.#withConnection(run),
     }
     const outbox = { calls: simulatedCalls(ports), schedules: simulatedSchedules(ports) }
-    return { durability: 'full', capacity: this.#capacity, ...(store && { store }), ...outbox }
+    const optional = { ...(store && { store }), ...(this.#sessions && { lockWaits: this.#sessions }) }
+    return { durability: 'full', capacity: this.#capacity, ...optional, ...outbox }
   }
 
   async open({ lockTimeoutMs, readOnly = false, id }: OpenOptions): Promise<SimulatedBranch> {
@@ -115,16 +131,19 @@ class SimulatedResource implements Resource<SimulatedSession> {
       this.#open -= 1
       throw new ResourceRefusal(reasonOf(error), { cause: error })
     })
-    const onEnd = (): void => {
+    const session = this.#sessions?.take(id, connection)
+    const onEnd = (isIntact: boolean): void => {
       this.#open -= 1
+      if (session !== undefined) this.#sessions?.release(session, isIntact)
     }
     try {
-      await connection.request((backend) => backend.begin(lockTimeoutMs, readOnly, id))
+      await connection.request((backend) => backend.begin(lockTimeoutMs, readOnly, id, session))
     } catch (error) {
-      onEnd()
+      onEnd(false)
       throw new ResourceRefusal(reasonOf(error), { cause: error })
     }
-    const branchOptions = { participant, id, rowTimeoutMs: this.#rowTimeoutMs, role: this.#role }
+    const cancels = session !== undefined
+    const branchOptions = { participant, id, rowTimeoutMs: this.#rowTimeoutMs, role: this.#role, cancels }
     const branch = new SimulatedBranch(connection, branchOptions, onEnd)
     this.#branches.set(branch.session, branch)
     return branch

@@ -21,6 +21,8 @@ export interface Transaction {
   readonly instance: string
   /** The Verdict transaction of the branch, which is reported to transactions that wait for its locks. */
   readonly id?: TransactionId | undefined
+  /** The name of its session, if its instance reports lock waits. */
+  readonly session?: string | undefined
   readonly writes: Map<string, SimulatedValue>
   /** Notifications that its commit sends. */
   readonly notices: string[]

@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict'
-import type { BranchNote, CommitNote, CommitResult, OpenBranch, Resource } from '@verdict/participant'
+import type {
+  BranchNote,
+  CommitNote,
+  CommitResult,
+  LockWait,
+  LockWaitSource,
+  OpenBranch,
+  Resource,
+} from '@verdict/participant'
 import { groupOf, parseId } from '@verdict/protocol'
 import { checkRule, type ResourceHarness, rulesFor, type SimulatedSession } from '@verdict/testing'
 import { describe, expect, test } from 'vitest'
@@ -74,6 +82,21 @@ function committing(
     async open(options) {
       const branch = await correct.open(options)
       return { ...endsOf(branch), session: branch.session, commit: (note) => commit(branch, note) }
+    },
+  }
+}
+
+/** Changes `lockWaits`. */
+function reporting(
+  correct: Simulated,
+  change: (source: LockWaitSource) => Partial<LockWaitSource>,
+): Partial<Simulated> {
+  return {
+    async start(context) {
+      const facts = await correct.start(context)
+      const source = facts.lockWaits ?? assert.fail()
+      const bound: LockWaitSource = { read: (ms) => source.read(ms), ownerOf: (session) => source.ownerOf?.(session) }
+      return { ...facts, lockWaits: { ...bound, ...change(source) } }
     },
   }
 }
@@ -208,6 +231,30 @@ const defects: readonly {
         const result = await branch.prepare(note)
         if (result.kind === 'busy') await correct.finish(note, 'discarded')
         return result
+      }),
+  },
+  {
+    defect: 'reports a lock wait that has ended',
+    caughtBy: /^lockWaits: a waiter names an open holder/,
+    change: (correct) =>
+      reporting(correct, (source) => {
+        let last: readonly LockWait[] | undefined
+        return {
+          async read(minRunningMs) {
+            if (minRunningMs > 0) return undefined
+            last = (await source.read(0)) ?? last
+            return last
+          },
+        }
+      }),
+  },
+  {
+    defect: 'remembers the owner of a session after its branch has ended',
+    caughtBy: /^lockWaits: a holder of another instance/,
+    change: (correct) =>
+      reporting(correct, (source) => {
+        let last: ReturnType<NonNullable<LockWaitSource['ownerOf']>>
+        return { ownerOf: (session) => (last ??= source.ownerOf?.(session)) }
       }),
   },
   {

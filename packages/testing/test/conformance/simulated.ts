@@ -28,7 +28,7 @@ export const simulatedHarness: ResourceHarness<SimulatedSession> = {
     let life = mortalClock()
     const instance = (role?: string) => {
       instances += 1
-      const options = { clock: life.clock, instance: `instance ${instances}`, capacity: 100 }
+      const options = { clock: life.clock, instance: `instance ${instances}`, capacity: 100, reportsLockWaits: true }
       return simulatedResource(database, role === undefined ? options : { ...options, role })
     }
     return {
