@@ -179,6 +179,9 @@ const instanceFacts = {
     'old',
   ),
 }
+const cycles = fc.array(fc.record({ id: ids, participant: participants, what: labels }), { minLength: 1, maxLength: 3 })
+const blockers = fc.oneof(fc.record({ transaction: ids }), fc.record({ session: labels }))
+const oneOrTwo = <T>(items: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(items, { minLength: 1, maxLength: 2 })
 const troubleCodes = fc.constantFrom('disk-full', 'no-right', 'held', 'unreachable')
 
 const note = some(
@@ -591,6 +594,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       }),
       survey: fc.record({ ageMs: counts, isAnswered: fc.boolean(), known: counts, services: few(knownServices) }),
       activity: activitySummaries,
+      deadlocks: fc.record({ count: counts, cycle: cycles, ageMs: counts }),
       format: formats,
       newestFormat: formats,
       sessions: counts,
@@ -659,6 +663,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     'instances',
     'survey',
     'activity',
+    'deadlocks',
     'catchingUpTo',
   ),
   operate: fc.record({
@@ -923,6 +928,21 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   ),
   hazardNoted: fc.record({ type: of('hazardNoted'), id: ids, kind: reportedHazards, horizon: epochs }),
   commitFound: fc.record({ type: of('commitFound'), id: ids, digest: digests, instance: instances }),
+  lockWaits: some(
+    {
+      type: of('lockWaits'),
+      instance: instances,
+      n: counts,
+      round: counts,
+      waits: few(
+        some({ id: ids, token: tokens(), ageMs: counts, what: labels, blockers: oneOrTwo(blockers) }, 'token'),
+      ),
+      owners: oneOrTwo(fc.record({ session: labels, id: ids })),
+    },
+    'waits',
+    'owners',
+  ),
+  victim: fc.record({ type: of('victim'), id: ids, token: tokens(), cycle: cycles, length: counts, horizon: epochs }),
   instanceReport: some({ type: of('instanceReport'), ...instanceFacts }, ...optionalFacts),
   trouble: fc.record({
     type: of('trouble'),
@@ -949,8 +969,9 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   ),
   recall: some({ type: of('recall'), instance: instances, store: stores, onlyAsks: isTrue }, 'onlyAsks'),
   recalled: some(
-    { type: of('recalled'), group: groupIds, other: stores, isRemembered: isTrue },
+    { type: of('recalled'), group: groupIds, other: stores, isRemembered: isTrue, detectsDeadlocks: isTrue },
     'other',
+    'detectsDeadlocks',
     'isRemembered',
   ),
   inquiryAnswer: fc.record({
@@ -987,7 +1008,18 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     horizon: epochs,
   }),
   announce: some(
-    { type: of('announce'), term: counts, epoch: epochs, horizon: epochs, report: isTrue, search: ids },
+    {
+      type: of('announce'),
+      term: counts,
+      epoch: epochs,
+      horizon: epochs,
+      report: isTrue,
+      search: ids,
+      detectsDeadlocks: isTrue,
+      waits: some({ round: counts, sessions: oneOrTwo(labels) }, 'sessions'),
+    },
+    'detectsDeadlocks',
+    'waits',
     'report',
     'search',
   ),

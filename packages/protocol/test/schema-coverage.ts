@@ -39,7 +39,7 @@ export class SchemaCoverage {
   #visitOptions(options: readonly Schema[], value: unknown, path: string): void {
     for (const option of options) {
       const words = wordsOf(option)
-      const optionPath = `${path}<${words?.join() ?? option._zod.def.type}>`
+      const optionPath = `${path}<${words?.join() ?? nameOf(option)}>`
       const { type, kind = type }: { readonly type?: unknown; readonly kind?: unknown } = Object(value)
       const isCovered = words?.includes(kind) ?? z.safeParse(option, value).success
       this.#note(optionPath, isCovered)
@@ -66,5 +66,10 @@ export class SchemaCoverage {
 function wordsOf(option: Schema): readonly unknown[] | undefined {
   if (!(option instanceof z.ZodObject)) return undefined
   const { type, kind = type } = option.shape
-  return [...(kind instanceof z.ZodEnum ? kind.options : kind.values)]
+  return kind && [...(kind instanceof z.ZodEnum ? kind.options : kind.values)]
+}
+
+/** Names an option that has no such words: an object by its fields, and any other by its type. */
+function nameOf(option: Schema): string {
+  return option instanceof z.ZodObject ? Object.keys(option.shape).join() : option._zod.def.type
 }
