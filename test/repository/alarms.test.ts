@@ -152,6 +152,33 @@ test('the runbook of each alert exists and names the alert', () => {
   for (const { name, runbook } of alarmsOf(rules)) expect(page(runbook).text, runbook).toContain(`\`${name}\``)
 })
 
+/** The pages of findings that no metric shows. Only an operator's command or the log reports them. */
+const withoutAlert = [
+  'docs/operate/backup-and-restore.md',
+  'docs/operate/monitoring.md',
+  'docs/operate/runbooks/nats-unreachable.md',
+  'docs/operate/runbooks/not-decided.md',
+  'docs/operate/runbooks/other-store.md',
+  'docs/operate/security.md',
+]
+
+const manualsIn = (text: string): readonly string[] =>
+  [...text.matchAll(/\bmanual: '([^']+)'/g)].map(([, path = '']) => path)
+
+test('the page of each finding is the runbook of an alert, or is a listed exception', () => {
+  const manuals = new Set(sources('packages/cli/src/findings/*.ts').flatMap(({ text }) => manualsIn(text)))
+  const runbooks = new Set(alarmsOf(rules).map(({ runbook }) => runbook))
+  expect([...manuals].filter((path) => !runbooks.has(path)).toSorted()).toEqual(withoutAlert)
+})
+
+test('each finding about services has a runbook with an alert, unless it reports an unknown state', () => {
+  const functions = page('packages/cli/src/findings/services.ts').text.split(/^(?:export )?function /m)
+  const findings = functions.filter((text) => /\blevel: /.test(text) && !text.startsWith('unknown('))
+  const runbooks = alarmsOf(rules).map(({ runbook }) => runbook)
+  expect(findings.length).toBeGreaterThan(0)
+  for (const text of findings) expect(runbooks, /^\w+/.exec(text)?.[0]).toContain(manualsIn(text)[0])
+})
+
 test('each runbook is in the index and has the same four sections', () => {
   for (const { path, text } of sources('docs/operate/runbooks/*.md')) {
     expect(operations.text).toContain(`](runbooks/${posix.basename(path)})`)

@@ -301,3 +301,174 @@ tests:
             exp_annotations:
               summary: "main keeps dropping messages from payments that it cannot use."
               runbook_url: docs/operate/runbooks/unusable-messages.md
+  - name: a service whose last instance is gone, beside one that has lost one of two
+    interval: 1m
+    input_series:
+      - series: 'verdict_participant_in_doubt{job="orders", instance="a", verdict_participant="orders"}'
+        values: "0x5 stale"
+      - series: 'verdict_participant_in_doubt{job="payments", instance="a", verdict_participant="payments"}'
+        values: "0x5 stale"
+      - series: 'verdict_participant_in_doubt{job="payments", instance="b", verdict_participant="payments"}'
+        values: "0x15"
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: VerdictServiceDown
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: VerdictServiceDown
+        exp_alerts:
+          - exp_labels: { severity: critical, verdict_participant: orders }
+            exp_annotations:
+              summary: "No instance of orders reports metrics. The service has stopped or hangs, or Prometheus cannot reach it."
+              runbook_url: docs/operate/runbooks/service-down.md
+  - name: a database and a NATS permission that fail in different services, until they are repaired
+    interval: 1m
+    input_series:
+      - series: 'verdict_participant_check_failing{job="orders", verdict_participant="orders", verdict_check="database"}'
+        values: "0x4 1x4 0x5"
+      - series: 'verdict_participant_check_failing{job="orders", verdict_participant="orders", verdict_check="nats"}'
+        values: "0x15"
+      - series: 'verdict_participant_check_failing{job="payments", verdict_participant="payments", verdict_check="database"}'
+        values: "0x15"
+      - series: 'verdict_participant_check_failing{job="payments", verdict_participant="payments", verdict_check="nats"}'
+        values: "0x4 1x4 0x5"
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: VerdictDatabaseUnusable
+        exp_alerts:
+          - exp_labels: { severity: critical, job: orders, verdict_participant: orders }
+            exp_annotations:
+              summary: "An instance of orders cannot use its database, or the database does not answer in time."
+              runbook_url: docs/operate/runbooks/database-unusable.md
+      - eval_time: 7m
+        alertname: VerdictServiceCutOff
+        exp_alerts:
+          - exp_labels: { severity: critical, job: payments, verdict_participant: payments }
+            exp_annotations:
+              summary: "An instance of payments has lost its connection to NATS, or lacks a NATS permission."
+              runbook_url: docs/operate/runbooks/service-down.md
+      - eval_time: 11m
+        alertname: VerdictDatabaseUnusable
+        exp_alerts: []
+      - eval_time: 11m
+        alertname: VerdictServiceCutOff
+        exp_alerts: []
+  - name: services whose transactions fail, with a severity that depends on the share
+    interval: 1m
+    input_series:
+      - series: 'verdict_client_results_total{job="checkout", verdict_participant="orders"}'
+        values: "0+90x10 900x10"
+      - series: 'verdict_client_results_total{job="checkout", verdict_participant="orders", error_type="lock-timeout"}'
+        values: "0+10x10 100x10"
+      - series: 'verdict_client_results_total{job="checkout", verdict_participant="payments", error_type="unreachable"}'
+        values: "0+10x10 100x10"
+      - series: 'verdict_client_transaction_duration_count{job="checkout"}'
+        values: "0+110x10 1100x10"
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: VerdictTransactionsFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, verdict_participant: orders }
+            exp_annotations:
+              summary: "10% of the transactions with orders fail for a reason other than a business refusal."
+              runbook_url: docs/operate/runbooks/transactions-failing.md
+          - exp_labels: { severity: critical, verdict_participant: payments }
+            exp_annotations:
+              summary: "100% of the transactions with payments fail for a reason other than a business refusal."
+              runbook_url: docs/operate/runbooks/transactions-failing.md
+      - eval_time: 10m
+        alertname: VerdictClientsFailing
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: VerdictTransactionsFailing
+        exp_alerts: []
+  - name: business refusals, a small share of failures and two failures raise no alarm
+    interval: 1m
+    input_series:
+      - series: 'verdict_client_results_total{job="checkout", verdict_participant="stock"}'
+        values: "0+100x10"
+      - series: 'verdict_client_results_total{job="checkout"}'
+        values: "0+100x10"
+      - series: 'verdict_client_transaction_duration_count{job="checkout", verdict_outcome="aborted", error_type="_OTHER"}'
+        values: "0+200x10"
+      - series: 'verdict_client_results_total{job="checkout", verdict_participant="orders"}'
+        values: "0+96x10"
+      - series: 'verdict_client_results_total{job="checkout", verdict_participant="orders", error_type="operation-failed"}'
+        values: "0+4x10"
+      - series: 'verdict_client_results_total{job="checkout", verdict_participant="payments", error_type="operation-failed"}'
+        values: "0x7 2x2"
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: VerdictTransactionsFailing
+        exp_alerts: []
+      - eval_time: 10m
+        alertname: VerdictClientsFailing
+        exp_alerts: []
+  - name: failures that name no service
+    interval: 1m
+    input_series:
+      - series: 'verdict_client_results_total{job="checkout", error_type="in-doubt"}'
+        values: "0+50x10"
+      - series: 'verdict_client_transaction_duration_count{job="checkout"}'
+        values: "0+100x10"
+      - series: 'verdict_client_results_total{job="billing", error_type="budget-spent"}'
+        values: "0+10x10"
+      - series: 'verdict_client_transaction_duration_count{job="billing"}'
+        values: "0+100x10"
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: VerdictClientsFailing
+        exp_alerts:
+          - exp_labels: { severity: critical, job: checkout }
+            exp_annotations:
+              summary: "50% of the transactions of checkout are in doubt, or fail for a reason that names no service."
+              runbook_url: docs/operate/runbooks/transactions-failing.md
+          - exp_labels: { severity: warning, job: billing }
+            exp_annotations:
+              summary: "10% of the transactions of billing are in doubt, or fail for a reason that names no service."
+              runbook_url: docs/operate/runbooks/transactions-failing.md
+      - eval_time: 10m
+        alertname: VerdictTransactionsFailing
+        exp_alerts: []
+  - name: three processes that each time out once on a lock
+    interval: 1m
+    input_series:
+      - series: 'verdict_client_lock_timeouts_total{job="import", instance="a"}'
+        values: "0x5 1x10"
+      - series: 'verdict_client_lock_timeouts_total{job="import", instance="b"}'
+        values: "0x5 1x10"
+      - series: 'verdict_client_lock_timeouts_total{job="import", instance="c"}'
+        values: "0x7 1x8"
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: VerdictLockTimeouts
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: VerdictLockTimeouts
+        exp_alerts:
+          - exp_labels: { severity: warning, job: import }
+            exp_annotations:
+              summary: "Processes of import keep timing out while they wait for a lock."
+              runbook_url: docs/operate/runbooks/lock-timeouts.md
+      - eval_time: 14m
+        alertname: VerdictLockTimeouts
+        exp_alerts: []
+  - name: a deferred call that keeps failing, until it succeeds
+    interval: 1m
+    input_series:
+      - series: 'verdict_participant_calls_failing_attempts{job="mailer", verdict_participant="mailer"}'
+        values: "0 6 7 8 9 0"
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: VerdictCallRetried
+        exp_alerts: []
+      - eval_time: 3m
+        alertname: VerdictCallRetried
+        exp_alerts:
+          - exp_labels: { severity: warning, job: mailer, verdict_participant: mailer }
+            exp_annotations:
+              summary: "A deferred call of mailer has failed 8 times, and is still being retried."
+              runbook_url: docs/operate/runbooks/call-retried.md
+      - eval_time: 5m
+        alertname: VerdictCallRetried
+        exp_alerts: []

@@ -31,6 +31,81 @@ groups:
           summary: "The leader of {{ $labels.job }} gets no response from {{ $value }} of its replicas. The group may not survive another failure."
           runbook_url: docs/operate/runbooks/replica-silent.md
 
+      # Every running instance reports this metric, even if it is 0. The rule covers every service that reported within the last day.
+      - alert: VerdictServiceDown
+        expr: >-
+          group by (verdict_participant) (last_over_time(verdict_participant_in_doubt[1d]))
+          unless group by (verdict_participant) (verdict_participant_in_doubt)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No instance of {{ $labels.verdict_participant }} reports metrics. The service has stopped or hangs, or Prometheus cannot reach it."
+          runbook_url: docs/operate/runbooks/service-down.md
+
+      - alert: VerdictServiceCutOff
+        expr: max by (job, verdict_participant) (verdict_participant_check_failing{verdict_check="nats"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "An instance of {{ $labels.verdict_participant }} has lost its connection to NATS, or lacks a NATS permission."
+          runbook_url: docs/operate/runbooks/service-down.md
+
+      - alert: VerdictDatabaseUnusable
+        expr: max by (job, verdict_participant) (verdict_participant_check_failing{verdict_check="database"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "An instance of {{ $labels.verdict_participant }} cannot use its database, or the database does not answer in time."
+          runbook_url: docs/operate/runbooks/database-unusable.md
+
+      # The next four rules have the thresholds of `verdict status`. A business refusal has no error type in this metric.
+      - alert: VerdictTransactionsFailing
+        expr: >-
+          (sum by (verdict_participant) (increase(verdict_client_results_total{verdict_participant!="", error_type!=""}[5m])) >= 3)
+          / sum by (verdict_participant) (increase(verdict_client_results_total[5m])) >= 0.05 < 0.25
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the transactions with {{ $labels.verdict_participant }} fail for a reason other than a business refusal."
+          runbook_url: docs/operate/runbooks/transactions-failing.md
+
+      - alert: VerdictTransactionsFailing
+        expr: >-
+          (sum by (verdict_participant) (increase(verdict_client_results_total{verdict_participant!="", error_type!=""}[5m])) >= 3)
+          / sum by (verdict_participant) (increase(verdict_client_results_total[5m])) >= 0.25
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the transactions with {{ $labels.verdict_participant }} fail for a reason other than a business refusal."
+          runbook_url: docs/operate/runbooks/transactions-failing.md
+
+      - alert: VerdictClientsFailing
+        expr: >-
+          (sum by (job) (increase(verdict_client_results_total{verdict_participant="", error_type!=""}[5m])) >= 3)
+          / sum by (job) (increase(verdict_client_transaction_duration_count[5m])) >= 0.05 < 0.25
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the transactions of {{ $labels.job }} are in doubt, or fail for a reason that names no service."
+          runbook_url: docs/operate/runbooks/transactions-failing.md
+
+      - alert: VerdictClientsFailing
+        expr: >-
+          (sum by (job) (increase(verdict_client_results_total{verdict_participant="", error_type!=""}[5m])) >= 3)
+          / sum by (job) (increase(verdict_client_transaction_duration_count[5m])) >= 0.25
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the transactions of {{ $labels.job }} are in doubt, or fail for a reason that names no service."
+          runbook_url: docs/operate/runbooks/transactions-failing.md
+
+      - alert: VerdictLockTimeouts
+        expr: sum by (job) (increase(verdict_client_lock_timeouts_total[5m])) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: "Processes of {{ $labels.job }} keep timing out while they wait for a lock."
+          runbook_url: docs/operate/runbooks/lock-timeouts.md
+
       - alert: VerdictHazard
         expr: sum by (job) (verdict_coordinator_hazards_open) > 0
         labels: { severity: critical }
@@ -67,6 +142,13 @@ groups:
         annotations:
           summary: "Deferred calls of {{ $labels.verdict_participant }} have failed permanently and need an operator (calls: {{ $value }})."
           runbook_url: docs/operate/runbooks/call-failed.md
+
+      - alert: VerdictCallRetried
+        expr: max by (job, verdict_participant) (verdict_participant_calls_failing_attempts) >= 8
+        labels: { severity: warning }
+        annotations:
+          summary: "A deferred call of {{ $labels.verdict_participant }} has failed {{ $value }} times, and is still being retried."
+          runbook_url: docs/operate/runbooks/call-retried.md
 
       - alert: VerdictCallsWait
         expr: max by (job, verdict_participant) (verdict_participant_calls_due_age) > 600

@@ -345,6 +345,26 @@ describe('metrics', () => {
     })
   })
 
+  test('count results after retries by participant, with an error type only for failures', async () => {
+    const peers = newPeers()
+    const locked = { code: 'lock-timeout', message: 'Waited too long.', retryable: true }
+    const reasons = [insufficient, { ...insufficient, code: 'invalid-input' }, locked, locked]
+    peers.participant('payments', (_, nth) => {
+      const reason = reasons[nth]
+      return reason ? { kind: 'refused', reason: { ...reason, participant: 'payments' } } : { value: 'done' }
+    })
+    await peers.run(async (verdict) => {
+      for (const _ of reasons.slice(1)) await expect(debit(verdict)).rejects.toThrow('aborted')
+      await debit(verdict, { retry: 'contention' })
+    })
+    const points = await recorded.points('verdict.client.results')
+    expect(points.map(({ attributes, value }) => [attributes, value])).toEqual([
+      [{ 'verdict.participant': 'payments' }, 3],
+      [{ 'verdict.participant': 'payments', 'error.type': 'lock-timeout' }, 1],
+      [{ 'verdict.participant': 'inventory' }, 1],
+    ])
+  })
+
   test('have the number of open requests', async () => {
     const peers = newPeers()
     const waiting = async (): Promise<unknown> =>

@@ -21,6 +21,8 @@ function instrumentation(): Instrumentation {
     inDoubt: () => ({ count: 0, oldestMs: 0 }),
     troubles: () => 0,
     calls: () => undefined,
+    failingAttempts: () => 0,
+    failingChecks: () => ({}),
   })
 }
 

@@ -279,3 +279,34 @@ test('a thousand ids, and hundreds of codes and unknown operations, make no new 
   const calls = (await recorded.points('rpc.server.call.duration')).map(({ value }) => (value as Histogram).count)
   expect(calls).toEqual([200, 200, 200])
 })
+
+test('collections check the store at most every 30 s, never wait for it, and show a fault until it is repaired', async () => {
+  const env = await set()
+  /** Collects twice, because the second collection has the result of the check that the first has started. */
+  const failingAfter = async (ms: number): Promise<unknown> => {
+    await env.advance(ms)
+    await recorded.metrics()
+    await env.advance(1_100)
+    const points = await recorded.points('verdict.participant.check.failing')
+    return Object.fromEntries(points.map(({ attributes, value }) => [attributes['verdict.check'], value]))
+  }
+  env.store.condition = { findings: [{ severity: 'error', what: 'It is read-only.', cure: 'Make it writable.' }] }
+  expect(await failingAfter(0)).toEqual({ database: 0, nats: 0 })
+  expect(await failingAfter(30_000)).toEqual({ database: 1, nats: 0 })
+  env.store.condition = { findings: [{ severity: 'warning', what: 'It is slow.', cure: 'Tune it.' }] }
+  expect(await failingAfter(30_000)).toEqual({ database: 0, nats: 0 })
+  const release = env.store.hold('examine')
+  expect(await failingAfter(30_000)).toEqual({ database: 1, nats: 0 })
+  release()
+  expect(env.store.log.filter((method) => method === 'examine')).toHaveLength(3)
+})
+
+test.each(['lacking', 'trouble'] as const)('the check of NATS fails while the bus reports `%s`', async (method) => {
+  const env = await set({}, 0)
+  let problem: string | undefined
+  await env.start('payments-1', ({ bus }) => Object.assign(bus, { [method]: () => problem }))
+  for (problem of ['NATS refuses the subject.', undefined]) {
+    const series = [{ ...here, 'verdict.check': 'nats' }, Number(problem !== undefined)]
+    expect(await counted('verdict.participant.check.failing')).toContainEqual(series)
+  }
+})

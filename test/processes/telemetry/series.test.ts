@@ -74,6 +74,39 @@ test('a thousand transactions create the same series as a hundred', { timeout },
   expect(decisions.reduce((sum, { value }) => sum + Number(value), 0)).toBeGreaterThan(100)
 })
 
+test('a client counts the attempts that have waited for a lock in vain, from 0', { timeout }, async () => {
+  using recorded = new Recorded({ spans: false })
+  await using verdict = await startInProcess()
+  await using client = await connect({ world: verdict.world, owner: 'test' })
+  await client.lock('stock')
+  for (const waitMs of [0, 1]) {
+    await expect(client.lock('stock', { waitMs })).rejects.toMatchObject({ code: 'lease-unavailable' })
+    expect(await recorded.points('verdict.client.lock.timeouts')).toMatchObject([{ value: waitMs }])
+  }
+})
+
+test('a gauge shows the failed attempts of a deferred call until it succeeds', { timeout }, async () => {
+  using recorded = new Recorded({ spans: false })
+  await using verdict = await startInProcess()
+  let [isDown, skippedMs] = [true, 0]
+  const send = (): void => {
+    if (isDown) throw new Error('The provider is down.')
+  }
+  const mailer = defineParticipant({ name: 'mailer', resource: memoryResource(), operations: { send } })
+  const { clock } = verdict.world
+  const world = { ...verdict.world, clock: { ...clock, nowMs: () => clock.nowMs() + skippedMs } }
+  await using _mailer = await mailer.serve({ world, onEvent: () => {} })
+  await using client = await connect({ world: verdict.world, owner: 'test' })
+  await client.transaction((tx) => tx.after<typeof mailer>('mailer').send())
+  const attempts = async (): Promise<unknown> => {
+    skippedMs += 30_000 // the pause between two checks
+    return (await recorded.points('verdict.participant.calls.failing.attempts'))[0]?.value
+  }
+  await expect.poll(attempts, { timeout }).toBeGreaterThan(0)
+  isDown = false
+  await expect.poll(attempts, { timeout }).toBe(0)
+})
+
 /** Calls with new names of a participant, an operation and a code. */
 function hostile(client: Verdict, n: number): Promise<unknown> {
   const operation = n % 2 === 0 ? `do-${n}` : `fail-${n}`

@@ -138,7 +138,10 @@ export async function claim(
     if (behind !== undefined) {
       const error = new LeaseUnavailable(...namesOf(key), waitMs, behind)
       // A caller that does not wait expects this result.
-      if (waitMs > 0 && error.lease.kind === 'lock') sessions.context.activity?.lockTimedOut(key, error.message)
+      if (waitMs > 0 && error.lease.kind === 'lock') {
+        sessions.context.instrumentation.metrics.lockTimedOut()
+        sessions.context.activity?.lockTimedOut(key, error.message)
+      }
       throw error
     }
     const message = `The group did not reply, so it is not known whether the ${namesOf(key).join(' ')} is free. It was not acquired. Try again.`

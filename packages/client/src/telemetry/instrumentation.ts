@@ -42,7 +42,7 @@ interface Call {
 export class Instrumentation {
   readonly #clock: Clock
   readonly #tracer: SpanStarter = tracerOf('@verdict/client', version)
-  readonly metrics: ClientMetrics = new ClientMetrics()
+  readonly metrics: ClientMetrics
   /** The call that begins in this event-loop turn. */
   #beginning: Call | undefined
   /** By the number of the request that a call has opened. */
@@ -53,8 +53,9 @@ export class Instrumentation {
   /** Spans of held leases, by key and token. */
   readonly #holds = new Map<string, Span>()
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, countsResults: boolean) {
     this.#clock = clock
+    this.metrics = new ClientMetrics(countsResults)
   }
 
   /** Begins the span of a lease. The returned function ends it, with the error if the lease was lost. */

@@ -1,5 +1,6 @@
 import { type Counter, type Histogram, metrics as instruments, type UpDownCounter } from '@opentelemetry/api'
 import { ProtocolError, reasonCodes } from '@verdict/protocol'
+import { failureCauseOf } from '@verdict/protocol/internal'
 import {
   BoundedLabel,
   codeLabel,
@@ -9,7 +10,8 @@ import {
   otherLabel,
   rpcSystem,
 } from '@verdict/protocol/telemetry'
-import { ClientError, clientErrors } from '../core/errors.ts'
+import { ClientError, clientErrors, isInDoubt, isTransactionAborted } from '../core/errors.ts'
+import type { Receipt } from '../core/receipt.ts'
 import type { SpanResult } from './span-result.ts'
 import { version } from './version.ts'
 
@@ -21,19 +23,48 @@ const ownCodes: ReadonlySet<string> = new Set([...Object.keys(clientErrors), 'in
 export class ClientMetrics {
   readonly #transactions: Histogram
   readonly #calls: Histogram
+  readonly #results: Counter | undefined
+  readonly #lockTimeouts: Counter
   readonly #refusals: Counter
   readonly #unusables: Counter
   readonly #senders = new BoundedLabel()
+  readonly #participants = new BoundedLabel()
   readonly #methods = new BoundedLabel()
   readonly #requestsWaiting: UpDownCounter
 
-  constructor() {
+  /** @param countsResults false for a client whose failures are no failures of the application */
+  constructor(countsResults: boolean) {
     const meter = instruments.getMeter('@verdict/client', version)
     this.#transactions = meter.createHistogram(metrics.clientTransaction.name, metrics.clientTransaction.options)
     this.#calls = meter.createHistogram(metrics.clientCall.name, metrics.clientCall.options)
     this.#refusals = meter.createCounter(metrics.refusals.name, metrics.refusals.options)
     this.#unusables = meter.createCounter(metrics.unusable.name, metrics.unusable.options)
     this.#requestsWaiting = meter.createUpDownCounter(metrics.clientWaiting.name, metrics.clientWaiting.options)
+    if (countsResults) this.#results = meter.createCounter(metrics.clientResults.name, metrics.clientResults.options)
+    this.#lockTimeouts = meter.createCounter(metrics.clientLockTimeouts.name, metrics.clientLockTimeouts.options)
+    this.#lockTimeouts.add(0) // Prometheus sees no increase in the first value of a series
+  }
+
+  /** Counts a transaction that has committed, possibly after retries. */
+  committed({ participants }: Receipt): void {
+    for (const participant of participants)
+      this.#results?.add(1, { [labels.participant]: this.#participants.label(participant) })
+  }
+
+  /** Counts a transaction that has thrown after its last attempt. */
+  threw(error: unknown): void {
+    if (isInDoubt(error)) this.#results?.add(1, { [conventions.errorType]: error.code })
+    if (!isTransactionAborted(error)) return
+    const { participant } = error.reason
+    const cause = failureCauseOf(error.reason)
+    this.#results?.add(1, {
+      ...(participant !== undefined && { [labels.participant]: this.#participants.label(participant) }),
+      ...(cause !== undefined && { [conventions.errorType]: cause.code }),
+    })
+  }
+
+  lockTimedOut(): void {
+    this.#lockTimeouts.add(1)
   }
 
   transaction(durationMs: number, mode: string, { outcome, path, failure }: SpanResult): void {

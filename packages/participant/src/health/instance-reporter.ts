@@ -14,6 +14,9 @@ import { FailingJobs } from './failing-jobs.ts'
 /** How long a report waits for the store, so that a store that hangs does not delay an operator's command. */
 const examineMs = 1_000
 
+/** The shortest time between two examinations for the metrics, because each opens a connection to the store. */
+const metricsPauseMs = 30_000
+
 /** The state of an instance that its report includes. */
 export interface InstanceState {
   /** How many branches are prepared here. */
@@ -30,10 +33,13 @@ export class InstanceReporter {
   #isStopped = false
   /** Several groups may request a report at the same time. */
   #examining: Promise<Examined> | undefined
+  /** The latest check of the store for the metrics. An instance that has started could use its store. */
+  readonly #storeCheck: { atMs: number; isFailing: boolean }
 
   constructor(context: InstanceContext, readState: () => InstanceState) {
     this.#context = context
     this.#readState = readState
+    this.#storeCheck = { atMs: context.world.clock.nowMs(), isFailing: false }
   }
 
   /** Notes a failed attempt of a job. */
@@ -47,6 +53,26 @@ export class InstanceReporter {
   /** Drops the reports that are still waiting for the store. */
   stop(): void {
     this.#isStopped = true
+  }
+
+  /** Returns the latest results for the metrics. A collection never waits for the store: it starts the check whose result a later one gets. */
+  failingChecks(): { readonly database: boolean; readonly nats: boolean } {
+    const { world, isDraining } = this.#context
+    if (world.clock.nowMs() - this.#storeCheck.atMs >= metricsPauseMs && !isDraining()) void this.#checkStore()
+    const trouble = world.bus.lacking?.() ?? world.bus.trouble?.(Infinity)
+    return { database: this.#storeCheck.isFailing, nats: trouble !== undefined }
+  }
+
+  /** The failed attempts of the worst job, as of the latest check. */
+  get failingAttempts(): number {
+    return this.#failingJobs.worst?.tries ?? 0
+  }
+
+  async #checkStore(): Promise<void> {
+    this.#storeCheck.atMs = this.#context.world.clock.nowMs()
+    const { condition, isUnexamined = false } = await this.#examine()
+    this.#storeCheck.isFailing =
+      isUnexamined || (condition?.findings ?? []).some(({ severity }) => severity === 'error')
   }
 
   /** Sends a report to a group. Never rejects. */

@@ -166,6 +166,8 @@ export class Instance {
       inDoubt: () => ({ count: this.#inDoubt.count, oldestMs: this.#inDoubt.oldestMs }),
       troubles: (kind) => this.#context.stuckBranches.count(kind),
       calls: () => this.#outbox.backlog,
+      failingAttempts: () => this.#reporter.failingAttempts,
+      failingChecks: () => this.#reporter.failingChecks(),
     })
     const emit: InstanceContext['emit'] = (event) => {
       count(this.counters, event)

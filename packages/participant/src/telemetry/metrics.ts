@@ -34,6 +34,10 @@ export interface Gauges {
   readonly troubles: (kind: TroubleKind) => number
   /** What the last poll for jobs has found. Undefined if this instance leaves them to others. */
   readonly calls: () => OutboxBacklog | undefined
+  /** The failed attempts of the job that has failed most often and is still being retried, or 0. */
+  readonly failingAttempts: () => number
+  /** Whether each health check fails. */
+  readonly failingChecks: () => Readonly<Record<string, boolean>>
 }
 
 type Ending = Outcome | 'discarded' | 'hazard'
@@ -144,7 +148,7 @@ export class ParticipantMetrics {
   }
 
   /** Registers the gauges. Returns a function that removes them. */
-  #observe({ branches, inDoubt, troubles, calls }: Gauges): () => void {
+  #observe({ branches, inDoubt, troubles, calls, failingAttempts, failingChecks }: Gauges): () => void {
     const gauge = ({ name, options }: MetricDefinition) => this.#meter.createObservableGauge(name, options)
     const sum = ({ name, options }: MetricDefinition) => this.#meter.createObservableUpDownCounter(name, options)
     const observed = [
@@ -167,6 +171,14 @@ export class ParticipantMetrics {
         },
       },
       {
+        instrument: gauge(metrics.participantFailingChecks),
+        read: (result: ObservableResult) => {
+          for (const [check, isFailing] of Object.entries(failingChecks())) {
+            result.observe(Number(isFailing), { ...this.#here, [labels.check]: check })
+          }
+        },
+      },
+      {
         instrument: gauge(metrics.participantInDoubtAge),
         read: (result: ObservableResult) => result.observe(inDoubt().oldestMs / msPerSecond, this.#here),
       },
@@ -176,6 +188,10 @@ export class ParticipantMetrics {
           const found = calls()
           if (found !== undefined) result.observe(found.failed, this.#here)
         },
+      },
+      {
+        instrument: gauge(metrics.participantFailingCall),
+        read: (result: ObservableResult) => result.observe(failingAttempts(), this.#here),
       },
       {
         instrument: gauge(metrics.participantDueCallsAge),

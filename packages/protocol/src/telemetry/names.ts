@@ -71,7 +71,7 @@ export const spanAttributes = {
 
 /** Attributes with few values, for spans and metrics. */
 export const labels = {
-  /** Name of the participant. A coordinator's metrics use the first 100 names, and `_OTHER` for the rest. */
+  /** Name of the participant. The metrics of coordinators and clients use the first 100 names, and `_OTHER` for the rest. */
   participant: 'verdict.participant',
   /** Name of the replica. */
   replica: 'verdict.replica',
@@ -100,6 +100,8 @@ export const labels = {
   sender: 'verdict.sender',
   /** Why something is stuck: `quarantined`, `failing`, `overdue`, `poisoned`. */
   trouble: 'verdict.trouble',
+  /** A health check of an instance: `database` or `nats`. */
+  check: 'verdict.check',
 } as const
 
 /** Spans that are no calls. A call is named by its method, `<service>/<method>`. */
@@ -206,6 +208,8 @@ export type MetricKey =
   | 'clientTransaction'
   | 'clientCall'
   | 'clientWaiting'
+  | 'clientResults'
+  | 'clientLockTimeouts'
   | 'coordinatorCommit'
   | 'coordinatorDecisions'
   | 'coordinatorVotes'
@@ -227,10 +231,12 @@ export type MetricKey =
   | 'participantInDoubt'
   | 'participantInDoubtAge'
   | 'participantTroubled'
+  | 'participantFailingChecks'
   | 'participantFailedCalls'
   | 'participantDueCallsAge'
   | 'participantStrandedCallsAge'
   | 'participantFailedAttempts'
+  | 'participantFailingCall'
   | 'refusals'
   | 'unusable'
 
@@ -244,6 +250,16 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'Duration of calls to operations and to the coordinator group, measured by the caller.',
   ),
   clientWaiting: amount('verdict.client.requests.waiting', '{request}', 'Requests that are waiting for a reply.'),
+  clientResults: amount(
+    'verdict.client.results',
+    '{result}',
+    'Results of transactions after their retries. A commit counts for each of its participants, and an abort for the one that caused it, if any. A business refusal has no error type.',
+  ),
+  clientLockTimeouts: amount(
+    'verdict.client.lock.timeouts',
+    '{attempt}',
+    'Attempts to acquire a lock that waited and timed out.',
+  ),
 
   coordinatorCommit: duration('verdict.coordinator.commit.duration', 'Time from the commit request to the decision.'),
   coordinatorDecisions: amount('verdict.coordinator.decisions', '{transaction}', 'Decisions recorded by this leader.'),
@@ -319,6 +335,11 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
   ),
 
   participantTroubled: amount('verdict.participant.troubles', '{branch}', 'Branches that are stuck at this instance.'),
+  participantFailingChecks: amount(
+    'verdict.participant.check.failing',
+    '1',
+    '1 while this instance cannot use its database, or lacks a connection or a permission in NATS. The database is checked at most every 30 seconds.',
+  ),
 
   participantFailedCalls: amount(
     'verdict.participant.calls.failed',
@@ -339,6 +360,11 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'verdict.participant.calls.failed_attempts',
     '{attempt}',
     'Attempts of deferred calls that failed or were refused. The error type `interrupted` counts attempts that a crash ended.',
+  ),
+  participantFailingCall: amount(
+    'verdict.participant.calls.failing.attempts',
+    '{attempt}',
+    'The highest number of failed attempts that this instance has found among the deferred calls that are still being retried.',
   ),
 
   /** Of every role, each by its own meter. */
