@@ -1,4 +1,4 @@
-import { type Epoch, maxStoreFindings, maxTextLength, type StoreFinding } from '@verdict/protocol'
+import { callsOperation, type Epoch, maxStoreFindings, maxTextLength, type StoreFinding } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
 import { localName } from '../src/context/local-code.ts'
 import { RecentBranches } from '../src/health/recent-branches.ts'
@@ -126,6 +126,13 @@ test('a business refusal, a release by the client and an error in tx.local are n
   const recent = new RecentBranches()
   recent.refused(0, { code: 'operation-failed', message: 'Sold out.', retryable: false, operation: localName })
   expect(recent.read(0)).toEqual({ branches: { total: 1, failed: 0 }, errors: [] })
+})
+
+test('the requests of `verdict call` and the console are not counted', async () => {
+  const env = await TestEnvironment.set()
+  env.release(id, await env.opened('', { operation: callsOperation, args: payloadOf({}) }))
+  await env.advance()
+  expect(await reportOf(env)).toMatchObject({ open: 0, branches: { total: 0 } })
 })
 
 test('an instance reports that it is stopping, and publishes no report once it has stopped', async () => {
