@@ -155,7 +155,7 @@ test('an operator repairs a series of faults by following the console', async ({
   await page.getByLabel('Reason').fill('wrote the order again')
   await page.getByLabel('Reason').press('Enter')
   await page.getByText('Done.').waitFor()
-  await page.getByRole('link', { name: 'Now' }).click()
+  await page.getByRole('link', { name: 'Overview' }).click()
 
   await waitForHeading(/^The payments service cannot finish 1 transaction: its disk is full/)
   await page.getByText('Free up space on the disk of its database.').waitFor()

@@ -1,23 +1,87 @@
+import { spawn } from 'node:child_process'
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, type Verdict } from '@verdict/client'
+import { type LmdbSession, lmdb } from '@verdict/lmdb'
+import { defineParticipant, Refusal } from '@verdict/participant'
 import type { Browser } from 'playwright-core'
-import { Console } from '../../../packages/cli/src/console/console.ts'
-import { situations } from '../../../packages/cli/test/situations.ts'
+import { freePort } from '../../../infra/servers/port.ts'
+import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
 
-/** Makes the picture of docs/operate/monitoring.md: the console while several things are wrong. */
+/** How long orders succeed before the payments fail, and how long they fail. */
+const [healthyMs, faultyMs] = [5 * 60_000, 45_000]
+
+const pauseMs = 150
+
+/** Makes the picture of the README and docs/operate/monitoring.md: the console of `verdict dev` while a shop takes orders and its payments begin to fail. */
 export async function photographConsole(browser: Browser, folder: string): Promise<void> {
-  await using served = await Console.start({
-    name: 'main',
-    watch: { look: () => Promise.resolve(situations['several at once']), follow: () => () => {} },
-    run: () => Promise.reject(new Error('This page runs no command.')),
-    maySendOrders: () => Promise.resolve(true),
-    port: 0,
-    onLink: () => {},
-  })
-  const page = await browser.newPage({ viewport: { width: 880, height: 1060 } })
-  await page.goto(served.link)
-  await page.waitForURL(/\/$/)
+  await using end = new AsyncDisposableStack()
+  const data = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-picture-'))).path
+  const { url: servers, console: link } = await startDev(data, end)
+  for (const name of ['orders', 'payments', 'stock']) end.use(await defineService(name, data).serve({ servers }))
+  const checkout = end.use(await connect({ servers, owner: 'checkout' }))
+  await placeOrders(checkout, healthyMs, 0)
+  await placeOrders(checkout, faultyMs, 0.7)
+  const page = await browser.newPage({ viewport: { width: 1_100, height: 800 } })
+  await page.goto(link)
+  await page.getByRole('heading', { level: 1, name: /payments/ }).waitFor()
   const path = join(folder, 'console.png')
-  await page.screenshot({ path })
+  await page.screenshot({ path, fullPage: true })
   await page.close()
   console.log(path)
+}
+
+async function startDev(folder: string, end: AsyncDisposableStack): Promise<{ url: string; console: string }> {
+  const main = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
+  const options = ['--json', `--port=${await freePort()}`, '--replicas=3', `--folder=${join(folder, 'group')}`]
+  const guard = new Guard('KILL')
+  const child = spawn(process.execPath, [...startOptions, main, 'dev', ...options], {
+    env: cleanEnvironment({}),
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  guard.watch(child)
+  end.defer(async () => {
+    child.kill('SIGTERM')
+    await ended(child)
+    guard.release()
+  })
+  const [line] = await lineOf(child.stdout, /^\{.*"console".*\}$/, 'verdict dev')
+  return JSON.parse(line) as { url: string; console: string }
+}
+
+function defineService(name: string, folder: string) {
+  return defineParticipant({
+    name,
+    resource: lmdb({ path: join(folder, name), durability: 'weak' }),
+    operations: {
+      read: (key: string, { store }: LmdbSession) => store.get(key),
+      write: (key: string, { store }: LmdbSession) => store.put(key, true),
+      reserve: async (key: string, { store }: LmdbSession) => {
+        if (Math.random() < 0.1) throw new Refusal('sold-out', 'The item is sold out.')
+        await store.put(key, true)
+      },
+      charge: async ({ key, fails }: { key: string; fails: boolean }, { store }: LmdbSession) => {
+        if (fails) throw new Error('The card gateway returned 503 Service Unavailable.')
+        await store.put(key, true)
+      },
+    },
+  })
+}
+
+/** Runs transactions that read, that write in one service, and that write in three. */
+async function placeOrders(checkout: Verdict, forMs: number, failureShare: number): Promise<void> {
+  for (const endMs = Date.now() + forMs; Date.now() < endMs; await sleep(pauseMs)) {
+    const [key, kind] = [String(Date.now()), Math.random()]
+    const placed = checkout.transaction(async (tx) => {
+      const on = (name: string) => tx.on<ReturnType<typeof defineService>>(name)
+      if (kind < 0.15) return await on('stock').read(key)
+      await on('orders').write(key)
+      if (kind < 0.4) return undefined
+      await on('stock').reserve(key)
+      return await on('payments').charge({ key, fails: Math.random() < failureShare })
+    })
+    await placed.catch(() => {}) // the console shows the aborts
+  }
 }

@@ -7,15 +7,18 @@ import { join } from 'node:path'
 import { messageOf } from '@verdict/protocol/internal'
 import type { DoctorReport } from '../commands/doctor.ts'
 import type { Subject } from '../findings/finding.ts'
+import type { Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
 import { pictureStyle } from '../picture/style.ts'
 import { escapeLines } from '../terminal/control-characters.ts'
 import { LiveStreams, type Observer } from './live-streams.ts'
-import { nowPage } from './now-page.ts'
+import { locksPage, writeLocks } from './locks-page.ts'
 import { runOrder, writeResult } from './orders.ts'
+import { overviewPage } from './overview-page.ts'
 import { type Page, writePage, writeText } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
 import { searchPage } from './search-page.ts'
+import { writeService, writeServices } from './services-page.ts'
 import { type DecidedTransaction, subjectPage } from './subject-pages.ts'
 
 /** If this port is in use and no other was specified, the system picks one. */
@@ -100,7 +103,8 @@ export class Console implements AsyncDisposable {
       return send(response, 401, 'text/plain', 'Open the most recent link that `verdict console` printed.')
     const file = Object.entries(this.#files).find(([name]) => name === path)?.[1]
     if (file !== undefined) return send(response, 200, file.type, file.text)
-    if (path === '/' || path === '/live') return this.#now(response, path === '/live')
+    if (path === '/live') return this.#streams.open(response, (observed) => this.#livePart(url, observed).text)
+    if (path === '/' || path === '/locks') return this.#observedPage(response, path)
     if (path === '/checks') return this.#checks(response)
     if (path === '/search') return this.#search(response, url.searchParams.get('q') ?? '')
     const kind = subjectKinds.find((each) => path === `/${each}`)
@@ -109,10 +113,18 @@ export class Console implements AsyncDisposable {
     return this.#subject(response, subject, request.method === 'POST' ? await readForm(request) : undefined, mayAct)
   }
 
-  async #now(response: ServerResponse, isLive: boolean): Promise<void> {
-    const { name, watch } = this.#options
-    if (isLive) return this.#streams.open(response, (observed) => nowPage(name, observed).main.text)
-    return send(response, 200, 'text/html', writePage(nowPage(name, await watch.look())))
+  /** The part of a page that the browser keeps up to date. Without a query it is the overview. */
+  #livePart({ searchParams }: URL, observed: Observation): Markup {
+    const service = searchParams.get('service')
+    if (service !== null) return writeService(observed, service)
+    if (searchParams.has('services')) return writeServices(observed)
+    return searchParams.has('locks') ? writeLocks(observed) : overviewPage(this.#options.name, observed).main
+  }
+
+  async #observedPage(response: ServerResponse, path: '/' | '/locks'): Promise<void> {
+    const observed = await this.#options.watch.look()
+    const page = path === '/' ? overviewPage(this.#options.name, observed) : locksPage(observed)
+    return send(response, 200, 'text/html', writePage(page))
   }
 
   async #checks(response: ServerResponse): Promise<void> {
@@ -201,7 +213,11 @@ async function checksPage(run: RunCommand, group: string): Promise<Page> {
   const result = await run('doctor', '--json', `--group=${group}`)
   const body =
     result.out === '' ? markup`<p>${reasonOf(result)}</p>` : writeReport(JSON.parse(result.out) as DoctorReport)
-  return { title: 'Checks', at: '/checks', main: markup`<main class="subject"><h1>Checks</h1>${body}</main>` }
+  return {
+    title: 'Health checks',
+    at: '/checks',
+    main: markup`<main class="subject"><h1>Health checks</h1>${body}</main>`,
+  }
 }
 
 const levels = { act: 'Action needed', wait: 'Can wait' } as const

@@ -74,8 +74,8 @@ export class GroupWatch {
     this.#disconnected = why
   }
 
-  /** A command has changed deferred calls, services or locks, so the next observation requests them again. */
-  callsChanged(): void {
+  /** Drops the cached deferred calls, services and locks after a command has changed them, so that the next observation requests them again. */
+  invalidate(): void {
     this.#details = undefined
     this.#callsAtMs = -Infinity
     this.#last = undefined

@@ -17,7 +17,7 @@ const retryMs = 2_000
 /** Bytes that may wait for a window. Beyond it the window hangs, or its tunnel is cut. */
 const maxUnsentBytes = 512 * 1024
 
-/** Sends the main part of a page to all open windows, whenever it has changed. */
+/** Sends the live part of a page to all open windows, whenever it has changed. */
 export class LiveStreams {
   readonly #watch: Observer
   readonly #streams: ServerResponse[] = []

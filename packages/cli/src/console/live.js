@@ -1,9 +1,9 @@
-// Keeps the page up to date: the server sends its main part whenever that has changed.
+// Keeps the page up to date: the server sends its live part whenever that has changed.
 
 /** After so long without a message the page counts as old. A stream that gave way to another window is back before. */
 const staleMs = 8_000
 
-const main = document.querySelector('main')
+const live = document.querySelector('[data-live]')
 const lost = document.querySelector('#lost')
 const spoken = document.querySelector('#spoken')
 follow()
@@ -20,18 +20,18 @@ function follow() {
     events?.close()
     clearTimeout(alarm)
     if (document.hidden) return
-    events = new EventSource('live')
+    events = new EventSource(live?.dataset.live ? `live?${live.dataset.live}` : 'live')
     events.addEventListener('beat', () => {
       resetAlarm()
       lost.hidden = true
     })
     events.onmessage = ({ data }) => {
-      if (main.dataset.live === undefined) return // a static page, which only shows whether the console still runs
-      const next = new DOMParser().parseFromString(data, 'text/html').querySelector('main')
-      document.title = `${next.dataset.title} – Verdict`
+      if (live === null) return // a static page, which only shows whether the console still runs
+      const next = new DOMParser().parseFromString(data, 'text/html').querySelector('[data-live]')
+      if (next.dataset.title !== undefined) document.title = `${next.dataset.title} – Verdict`
       // A screen reader reads out another fact, but not each new number in the same one.
-      if (next.dataset.key !== main.dataset.key) spoken.textContent = next.dataset.title
-      morph(main, next)
+      if (next.dataset.key !== live.dataset.key) spoken.textContent = next.dataset.title
+      morph(live, next)
     }
     resetAlarm()
   }

@@ -14,7 +14,18 @@ interface Order {
   readonly isRecorded: boolean
 }
 
-export type OrderName = 'resolve' | 'retry' | 'abort' | 'moved' | 'try-failed' | 'try' | 'stop' | 'undo' | 'discard'
+export type OrderName =
+  | 'resolve'
+  | 'retry'
+  | 'abort'
+  | 'moved'
+  | 'try-failed'
+  | 'try'
+  | 'stop'
+  | 'undo'
+  | 'discard'
+  | 'retire'
+  | 'restore'
 
 /** The commands of the pages. None takes options that the page does not show. */
 const orders: Readonly<Record<OrderName, Order>> = {
@@ -85,6 +96,21 @@ const orders: Readonly<Record<OrderName, Order>> = {
     title: 'Discard',
     effect: 'Gives up the call without running its compensation. Your name and reason are stored with the call.',
     isRecorded: true,
+  },
+  retire: {
+    kind: 'service',
+    words: ['service', 'retire'],
+    title: 'Retire this service',
+    effect:
+      'Marks the service as permanently removed, so that health checks no longer expect it to run. It changes no data, and does not stop the service.',
+    isRecorded: true,
+  },
+  restore: {
+    kind: 'service',
+    words: ['service', 'restore'],
+    title: 'Restore this service',
+    effect: 'Makes health checks expect the service to run again. It does not start the service.',
+    isRecorded: false,
   },
 }
 

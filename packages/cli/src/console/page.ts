@@ -3,18 +3,19 @@ import { type Markup, markup } from '../markup.ts'
 
 /** The menu items, by path. */
 const menuItems = {
-  '/': 'Now',
-  '/checks': 'Checks',
+  '/': 'Overview',
+  '/service': 'Services',
   '/transaction': 'Transactions',
-  '/calls': 'Calls',
-  '/store': 'Stores',
+  '/calls': 'Deferred calls',
+  '/locks': 'Locks',
+  '/checks': 'Health checks',
 } as const
 
 export interface Page {
   readonly title: string
   /** The menu item that the page belongs to. */
   readonly at: keyof typeof menuItems
-  /** A `main` element. With `data-live` the browser keeps it up to date. */
+  /** A `main` element. The browser keeps the element with `data-live` up to date, and sends the value of that attribute as the query of `/live`. */
   readonly main: Markup
 }
 
@@ -37,7 +38,8 @@ export function writePage({ title, at, main }: Page): string {
 <html lang="en"><head><meta charset="utf-8"><title>${title} – Verdict</title>
 <meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,"><link rel="stylesheet" href="console.css"><script type="module" src="live.js"></script></head>
-<body><header><b>Verdict</b><nav aria-label="Pages">${links}</nav></header>
+<body><header><b>Verdict</b><nav aria-label="Pages">${links}</nav>
+<form action="search" role="search" aria-label="All transactions"><input type="search" name="q" required aria-label="Transaction id or label" placeholder="Transaction id or label" spellcheck="false"><button>Search</button></form></header>
 <p id="lost" role="alert" hidden>The console has stopped, or the connection to it was lost. This page is out of date. Start <code>verdict console</code> again, and open its link.</p>
 <p id="spoken" role="status" class="unseen"></p>
 ${main}</body></html>`.text

@@ -52,7 +52,7 @@ export async function startConsole(options: StartOptions): Promise<ConnectedCons
   }
   const runForPage: RunCommand = async (...args) => {
     const result = await run(...args)
-    if (['call', 'service', 'lock'].includes(args[0] ?? '') && args[1] !== 'list') watch.callsChanged()
+    if (['call', 'service', 'lock'].includes(args[0] ?? '') && args[1] !== 'list') watch.invalidate()
     return result
   }
   const served = await Console.start({

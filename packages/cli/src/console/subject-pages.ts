@@ -3,14 +3,17 @@ import type { ShownStore } from '../commands/store.ts'
 import { describeOnePhase, type RecordedTransaction, type ShownTransaction } from '../commands/transaction.ts'
 import type { Subject } from '../findings/finding.ts'
 import { callsOf, leaderReport, type Observation } from '../findings/observation.ts'
+import { servicesOf } from '../findings/services.ts'
 import { type Markup, markup } from '../markup.ts'
 import { lanesOf, type Picture, textOf } from '../picture/picture.ts'
 import { drawSvg } from '../picture/svg.ts'
 import { describeAge } from '../terminal/age.ts'
+import { writeFacts, writeTable } from './elements.ts'
 import { type OrderName, writeOrder } from './orders.ts'
 import { type Page, pathOf } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
 import { withClientReport } from './search-page.ts'
+import { writeService, writeServices } from './services-page.ts'
 
 /** A transaction with its outcome, as the event `decided` of a coordinator has it. */
 export interface DecidedTransaction {
@@ -36,7 +39,9 @@ export interface SubjectOptions {
 export async function subjectPage({ kind, name }: Subject, options: SubjectOptions): Promise<Page> {
   const { title, at, write, writeAll } = subjects[kind]
   const body = name === '' ? await writeAll(options) : await write(name, options)
-  const search = markup`<form class="search" role="search"><label>${title.label} <input name="name" required value="${name}" spellcheck="false"></label><button>Show</button></form>`
+  const search =
+    title.label !== undefined &&
+    markup`<form class="search" role="search"><label>${title.label} <input name="name" required value="${name}" spellcheck="false"></label><button>Show</button></form>`
   const heading = name === '' ? title.page : title.of(name)
   return {
     title: heading,
@@ -46,9 +51,9 @@ export async function subjectPage({ kind, name }: Subject, options: SubjectOptio
 }
 
 interface SubjectKind {
-  readonly title: { readonly page: string; readonly label: string; readonly of: (name: string) => string }
+  readonly title: { readonly page: string; readonly label?: string; readonly of: (name: string) => string }
   readonly at: Page['at']
-  readonly write: (name: string, options: SubjectOptions) => Promise<Markup>
+  readonly write: (name: string, options: SubjectOptions) => Markup | Promise<Markup>
   /** What is known of all of them. */
   readonly writeAll: (options: SubjectOptions) => Markup | Promise<Markup>
 }
@@ -61,22 +66,22 @@ const subjects: Readonly<Record<Subject['kind'], SubjectKind>> = {
     writeAll: writeOldest,
   },
   calls: {
-    title: { page: 'Deferred calls', label: 'Service name', of: (name) => `Calls from ${name}` },
+    title: { page: 'Deferred calls', label: 'Service name', of: (name) => `Deferred calls of ${name}` },
     at: '/calls',
     write: writeCalls,
     writeAll: writeServicesWithCalls,
   },
   store: {
-    title: { page: 'Stores', label: 'Service name', of: (name) => `The store of ${name}` },
-    at: '/store',
+    title: { page: 'Databases', label: 'Service name', of: (name) => `Database of ${name}` },
+    at: '/service',
     write: writeStore,
     writeAll: writeInstances,
   },
   service: {
-    title: { page: 'Services', label: 'Service name', of: (name) => `The ${name} service` },
-    at: '/store',
-    write: writeStore,
-    writeAll: writeInstances,
+    title: { page: 'Services', of: (name) => `Service ${name}` },
+    at: '/service',
+    write: writeServiceWithCommands,
+    writeAll: ({ observed }) => writeServices(observed),
   },
 }
 
@@ -104,7 +109,7 @@ function writeOldest({ observed, latest }: SubjectOptions): Markup {
   const rows = [...decided, ...voting]
   const done = latest.map(({ id, outcome }) => [outcome, link(id)])
   return markup`<p class="counts">${underway.toLocaleString('en')} in progress · ${unsettled.toLocaleString('en')} decided, not yet applied everywhere</p>
-${rows.length > 0 && writeTable(['Age', 'Outcome', 'Waiting for', 'About', 'Transaction'], rows)}
+${rows.length > 0 && writeTable(['Age', 'Outcome', 'Waiting for', 'Label', 'Transaction'], rows)}
 ${latest.length > 0 && markup`<h2>Recently decided</h2>${writeTable(['Outcome', 'Transaction'], done)}`}`
 }
 
@@ -121,20 +126,26 @@ function writeServicesWithCalls({ observed }: SubjectOptions): Markup {
 
 /** The stores that services use now. The group remembers the one of each. */
 function writeInstances({ observed: { instances = [] } }: SubjectOptions): Markup {
-  if (instances.length === 0) return markup`<p>No service is running, or none has reported which store it uses.</p>`
+  if (instances.length === 0) return markup`<p>No service is running, or none has reported which database it uses.</p>`
   const rows = instances
     .toSorted((one, other) => one.participant.localeCompare(other.participant))
-    .map(({ participant, version, store = 'not known', prepared }) => [
+    .map(({ participant, version, store = 'Unknown', prepared }) => [
       markup`<a href="${pathOf({ kind: 'store', name: participant })}">${participant}</a>`,
       version,
       prepared.toLocaleString('en'),
       store,
     ])
-  return writeTable(['Service', 'Release', 'Prepared', 'Store'], rows)
+  return writeTable(['Service', 'Version', 'Prepared', 'Database'], rows)
 }
 
 /** Shown instead of the commands. */
 const noCommands: Markup = markup`<p class="effect">Commands are unavailable, because the login of this console lacks operator permissions or the group has no leader.</p>`
+
+function writeServiceWithCommands(name: string, { observed, maySendOrders }: SubjectOptions): Markup {
+  const service = servicesOf(observed)?.find(({ participant }) => participant === name)
+  const command = maySendOrders ? writeOrder(service?.isRetired ? 'restore' : 'retire') : noCommands
+  return markup`${writeService(observed, name)}${service && markup`<h2>Commands</h2>${command}`}`
+}
 
 async function writeTransaction(id: string, { run, maySendOrders }: SubjectOptions): Promise<Markup> {
   const found = await run('txn', 'show', '--json', '--', id)
@@ -158,7 +169,7 @@ async function writePicture(id: string, run: RunCommand): Promise<Markup | undef
   const { out } = await run('txn', 'show', '--picture', '--json', '--', id)
   if (out === '') return undefined
   const picture = JSON.parse(out) as Picture
-  return markup`<h2>What happened</h2><div class="wide">${drawSvg(picture)}</div>
+  return markup`<h2>Timeline</h2><div class="wide">${drawSvg(picture)}</div>
 <details><summary>As a table</summary>${writeEvents(picture)}</details>`
 }
 
@@ -169,7 +180,7 @@ function writeEvents({ events }: Picture): Markup {
     const [from = '', to = ''] = lanesOf(event)
     return [(event.at - begin).toFixed(1), from, to, textOf(event)]
   })
-  return writeTable(['ms', 'Who', 'To', 'What'], rows)
+  return writeTable(['ms', 'From', 'To', 'Event'], rows)
 }
 
 function writeRecord({
@@ -197,7 +208,7 @@ function writeRecord({
   ])
   return markup`${writeFacts({
     Id: id,
-    About: about ?? undefined,
+    Label: about ?? undefined,
     Outcome: outcome,
     Decided: describeOnePhase({ branches, ...(onePhase && { onePhase }) }) ?? decidedAt,
     By: by,
@@ -243,19 +254,7 @@ async function writeStore(participant: string, { run, group, maySendOrders }: Su
   if (found.out === '') return markup`<p>${reasonOf(found)}</p>`
   const { store, left } = JSON.parse(found.out) as ShownStore
   return markup`${writeFacts({
-    Store: store,
+    Database: store,
     Moved: left === null ? 'No' : `Recorded by ${left.by} at ${left.at}: ${left.because}`,
   })}${left === null && markup`<h2>Commands</h2>${writeOrder('moved')}`}`
-}
-
-function writeFacts(facts: Readonly<Record<string, string | undefined>>): Markup {
-  const rows = Object.entries(facts).map(
-    ([name, value]) => value !== undefined && markup`<div><dt>${name}</dt><dd>${value}</dd></div>`,
-  )
-  return markup`<dl>${rows}</dl>`
-}
-
-function writeTable(titles: readonly string[], rows: readonly (readonly (string | Markup)[])[]): Markup {
-  return markup`<div class="wide"><table><thead><tr>${titles.map((title) => markup`<th scope="col">${title}</th>`)}</tr></thead>
-<tbody>${rows.map((cells) => markup`<tr>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`)}</tbody></table></div>`
 }

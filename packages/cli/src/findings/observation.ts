@@ -24,6 +24,8 @@ export interface Observation {
   readonly activity?: ActivitySummary
   /** Locks of the group, with their holders and waiters. */
   readonly locks?: readonly Viewed[]
+  /** The group has more locks than were read. */
+  readonly hasMoreLocks?: true
 }
 
 /** What a connection shows of the NATS server. */

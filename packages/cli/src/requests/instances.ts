@@ -3,7 +3,7 @@ import type { Observation } from '../findings/observation.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { requestStatus } from './group.ts'
 import type { GroupClient } from './group-client.ts'
-import { readKeys } from './keys.ts'
+import { listKeys, readKey } from './keys.ts'
 
 /** Pause between two requests while instances are answering. */
 const pauseMs = 100
@@ -15,12 +15,12 @@ const replyMs = 1_200
 const longestMs = 9_000
 
 /** The maximum number of locks that are checked. */
-const maxLocks = 500
+export const maxLocks = 500
 
 type Services = Pick<Observation, 'instances' | 'survey' | 'activity'>
 
 /** What a diagnosis needs besides the status of the replicas. */
-export type LeaderDetails = Services & Pick<Observation, 'locks' | 'nats'>
+export type LeaderDetails = Services & Pick<Observation, 'locks' | 'hasMoreLocks' | 'nats'>
 
 /**
  * Requests the services and locks from the leader. Whatever it does not report is absent, and then counts as unknown.
@@ -32,8 +32,15 @@ export async function requestDetails(
   isFresh = false,
 ): Promise<LeaderDetails> {
   const services = await requestServices(client, group, replica, isFresh).catch(unanswered)
-  const locks = await readKeys(client, group, 'lock', undefined, maxLocks).catch(unanswered)
-  return { ...services, ...(locks && { locks }), ...natsFacts(client) }
+  const locks = await requestLocks(client, group).catch(unanswered)
+  return { ...services, ...locks, ...natsFacts(client) }
+}
+
+async function requestLocks(client: GroupClient, group: GroupId): Promise<LeaderDetails> {
+  const keys = await listKeys(client, group, 'lock', maxLocks + 1)
+  const viewed = await Promise.all(keys.slice(0, maxLocks).map((key) => readKey(client, group, key)))
+  const locks = viewed.filter(({ occupants }) => occupants.length > 0)
+  return { locks, ...(keys.length > maxLocks && { hasMoreLocks: true }) }
 }
 
 /** What the connection shows of the NATS server. */

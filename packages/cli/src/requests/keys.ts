@@ -45,7 +45,6 @@ export async function waitForChange(
 
 /**
  * Reads all keys of a kind that hold something, or the one that is named.
- * @param limit the maximum number of keys
  * @throws CommandError
  */
 export async function readKeys(
@@ -53,14 +52,22 @@ export async function readKeys(
   group: GroupId,
   kind: KeyKind,
   name: string | undefined,
-  limit: number = Infinity,
 ): Promise<readonly Viewed[]> {
-  const keys = name === undefined ? await listKeys(client, group, kind, limit) : [typedKey(kind, name)]
+  const keys = name === undefined ? await listKeys(client, group, kind, Infinity) : [typedKey(kind, name)]
   const viewed = await Promise.all(keys.map((key) => readKey(client, group, key)))
   return viewed.filter(({ occupants }) => occupants.length > 0)
 }
 
-async function listKeys(client: GroupClient, group: GroupId, kind: KeyKind, limit: number): Promise<readonly Key[]> {
+/**
+ * Lists the first `limit` keys of a kind.
+ * @throws CommandError
+ */
+export async function listKeys(
+  client: GroupClient,
+  group: GroupId,
+  kind: KeyKind,
+  limit: number,
+): Promise<readonly Key[]> {
   const keys: Key[] = []
   for (;;) {
     const after = keys.at(-1)

@@ -1,0 +1,59 @@
+import type { StatusReport } from '@verdict/protocol'
+import { diagnose } from '../findings/diagnose.ts'
+import { count, type Finding } from '../findings/finding.ts'
+import { leaderReport, type Observation, type ObservedReplica } from '../findings/observation.ts'
+import { type Markup, markup } from '../markup.ts'
+import { writeActivity } from './activity-view.ts'
+import { age } from './elements.ts'
+import { labelOf, writeCollapsed, writeDetails } from './finding-view.ts'
+import type { Page } from './page.ts'
+import { writeServiceRow } from './services-page.ts'
+
+/** The home page, which shows the current problems and what to do about them, then the recent transactions, the services and the replicas. */
+export function overviewPage(name: string, observed: Observation): Page {
+  const [first, ...others] = diagnose(observed)
+  const main = markup`<main data-live data-level="${first.level}" data-key="${first.key}" data-title="${first.summary}">
+<section aria-labelledby="first"><p class="since">${describeSince(first, observed.atMs)}</p>
+<h1 id="first">${first.summary}</h1>${writeDetails(first)}</section>
+${others.length > 0 && markup`<section aria-labelledby="also"><h2 id="also">Other findings</h2>${others.slice(0, maxRows).map(writeCollapsed)}</section>`}
+${writeActivity(observed)}${writeServiceRow(observed)}${writeGroup(name, observed)}</main>`
+  return { title: first.summary, at: '/', main }
+}
+
+/** Most rows of a list. */
+const maxRows = 50
+
+function describeSince(finding: Finding, atMs: number): string {
+  const { sinceMs } = finding
+  if (sinceMs === undefined) return `${labelOf(finding)} · ${clockTime(atMs)}`
+  return `${labelOf(finding)} since ${clockTime(atMs - sinceMs)} · ${age(sinceMs)}`
+}
+
+/** Hours and minutes where the console runs. */
+function clockTime(ms: number): string {
+  return new Date(ms).toTimeString().slice(0, 5)
+}
+
+function writeGroup(name: string, observed: Observation): Markup {
+  const leader = leaderReport(observed)
+  return markup`<section aria-labelledby="group"><h2 id="group">Coordinator group ${name}</h2>
+<ul class="replicas">${observed.replicas.map((each) => writeReplica(each, observed.unreachable === undefined))}</ul>${leader && markup`<p class="counts">${describeCounts(leader)}</p>`}</section>`
+}
+
+function describeCounts({ underway, unsettled, hazardous }: StatusReport): string {
+  const numbers = [underway, unsettled].map((each) => each.toLocaleString('en'))
+  return `${numbers[0]} in progress · ${numbers[1]} decided, not yet applied everywhere · ${count(hazardous, 'hazard')}`
+}
+
+const roles = {
+  leader: 'Leader',
+  follower: 'Follower',
+  candidate: 'Candidate',
+  'pre-candidate': 'Candidate',
+} as const
+
+function writeReplica({ replica, isLearner, report, silentMs }: ObservedReplica, wasQueried: boolean): Markup {
+  const silent = silentMs === undefined ? (wasQueried ? 'No answer' : 'Unknown') : `No answer for ${age(silentMs)}`
+  const state = report === undefined ? silent : isLearner ? 'Learner (no vote)' : roles[report.role]
+  return markup`<li data-role="${report?.role ?? 'silent'}"><b>${replica}</b> <span>${state}</span></li>`
+}
