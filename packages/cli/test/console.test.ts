@@ -4,6 +4,7 @@ import { participantName } from '@verdict/protocol'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Console, refusalOf, Session } from '../src/console/console.ts'
 import type { Observation } from '../src/findings/observation.ts'
+import { busySituation } from './busy-situation.ts'
 import { logIn } from './console-login.ts'
 import { FakeGroup, type FakeGroupOptions } from './fake-group.ts'
 import { controls, examples, randomMessage } from './random-text.ts'
@@ -111,7 +112,7 @@ test('the cookie alone reads pages, but neither reveals the secret path nor runs
   const headers = { cookie, origin, 'sec-fetch-site': 'same-origin' }
   const secretPath = urlOf('/').pathname.slice(1, -1)
   for (const prefix of ['', '/other', `/${cookie.split('=')[1]}`]) {
-    const paths = ['/', '/checks', '/live.js', page]
+    const paths = ['/', '/checks', '/live.js', '/calls', '/store', '/service', '/locks', page]
     const reads: Response[] = []
     for (const path of paths) reads.push(await fetch(`${origin}${prefix}${path}`, { headers }))
     const sent = await fetch(`${origin}${prefix}${page}`, { method: 'POST', headers, body: new URLSearchParams(form) })
@@ -135,6 +136,14 @@ test('the transaction page offers commands only if the login has operator permis
   const looked = (await mayNot?.request(page))?.text
   expect(looked).toContain('the login of this console lacks operator permissions')
   expect(looked).not.toContain('<form method="post">')
+})
+
+test('the page of a service offers to retire or restore it, if the login has operator permissions', async () => {
+  const [may, mayNot] = await Promise.all([true, false].map((each) => browse({}, each, busySituation())))
+  expect((await may?.request('/service?name=payments'))?.text).toContain('name="order" value="retire"')
+  expect((await may?.request('/service?name=coupons'))?.text).toContain('name="order" value="restore"')
+  expect((await may?.request('/service?name=other'))?.text).not.toContain('<form method="post">')
+  expect((await mayNot?.request('/service?name=payments'))?.text).not.toContain('<form method="post">')
 })
 
 test('a transaction has a picture, if the leader has notes of it', async () => {

@@ -13,6 +13,7 @@ import type { RunCommand } from '../../../packages/cli/src/console/run-command.t
 import { diagnose } from '../../../packages/cli/src/findings/diagnose.ts'
 import type { Observation } from '../../../packages/cli/src/findings/observation.ts'
 import { GroupClient } from '../../../packages/cli/src/requests/group-client.ts'
+import { busySituation, heldLock } from '../../../packages/cli/test/busy-situation.ts'
 import { FakeGroup } from '../../../packages/cli/test/fake-group.ts'
 import { recorded } from '../../../packages/cli/test/samples.ts'
 import { situations } from '../../../packages/cli/test/situations.ts'
@@ -155,6 +156,45 @@ test('a hazard is resolved from the page, which first shows the transaction and 
   await page.getByRole('status').getByText('Done.').waitFor()
   const reasons = ['--participant=orders', '--by=alice', '--because=<b>by hand</b>', '--yes']
   expect(orders).toEqual([['txn', 'resolve', ...reasons, '--', recorded.id]])
+})
+
+test('the pages of a service and of the locks stay up to date, and keep what is typed', async () => {
+  const busy = busySituation()
+  group.now = busy
+  const orders: (readonly string[])[] = []
+  const run: RunCommand = async (...args) => {
+    orders.push(args)
+    return { code: 0, out: '', err: '' }
+  }
+  const page = await open(await serve(group, run))
+  await page.getByRole('link', { name: 'payments Unhealthy' }).click()
+  await page.getByText('Retire this service').first().click()
+  await page.getByLabel('Your name').fill('alice')
+  await page.getByLabel('Reason').fill('replaced')
+  group.now = { ...busy, instances: busy.instances.map((each) => ({ ...each, process: 'host-b:9' })) }
+  await page.getByText('host-b:9').first().waitFor()
+  await page.getByLabel('Reason').press('Enter')
+  await page.getByRole('status').getByText('Done.').waitFor()
+  expect(orders).toEqual([
+    ['service', 'retire', '--group=main', '--by=alice', '--because=replaced', '--yes', '--', 'payments'],
+  ])
+  await page.getByRole('link', { name: 'Locks' }).click()
+  await waitForHeading(page, 'Locks')
+  group.now = { ...busy, locks: [heldLock('invoices', 1)] }
+  await page.getByRole('cell', { name: 'invoices' }).waitFor()
+  expect(await page.title()).toBe('Locks – Verdict')
+})
+
+test('every page fits a phone even with long names, and has the search box', async () => {
+  group.now = busySituation('x'.repeat(120))
+  const page = await open(await serve())
+  await page.setViewportSize({ width: 390, height: 800 })
+  const home = page.url()
+  for (const path of ['', 'service', 'service?name=payments', 'locks']) {
+    await page.goto(home + path)
+    expect(await page.evaluate('document.documentElement.scrollWidth'), path).toBe(390)
+    expect(await page.getByRole('searchbox', { name: 'Transaction id or label' }).count()).toBe(1)
+  }
 })
 
 test('another server on the same host does not receive the secret path, and the page still reloads', async () => {
