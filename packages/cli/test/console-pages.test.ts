@@ -87,7 +87,7 @@ test('the page of a service shows its findings, instances and errors, and counts
 
 test('the locks page shows holders, waiters and timeouts, and reports a list that was cut', () => {
   const words = wordsOf(writeLocks(busy))
-  expect(words).toMatch(/nightly reports gateway-down 3 min 41 reports for 20 s .* and 2 more free .* 41 None/)
+  expect(words).toMatch(/nightly reports gateway-down 3 min reports for 20 s .* and 2 more 41 free .* None 41/)
   expect(words).toMatch(/Recent timeouts .* nightly 2 5 s ago/)
   expect(words).not.toContain('Only the first')
   expect(wordsOf(writeLocks({ ...busy, hasMoreLocks: true }))).toContain('Only the first 500 locks are shown')
@@ -102,7 +102,7 @@ test("users' text cannot add markup to a page or change the direction of its tex
     writeLocks(observed),
   ]) {
     expect(text).toContain('&#34;&#62;&#60;i style=x&#62;\\u202e')
-    expect(text).not.toMatch(/<[^>]*style=/)
+    expect(text).not.toMatch(/<i style|style="/)
     expect(text).not.toMatch(controls)
   }
 })

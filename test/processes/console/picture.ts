@@ -11,7 +11,7 @@ import { freePort } from '../../../infra/servers/port.ts'
 import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
 
 /** How long orders succeed before the payments fail, and how long they fail. */
-const [healthyMs, faultyMs] = [5 * 60_000, 45_000]
+const [healthyMs, faultyMs] = [12 * 60_000, 45_000]
 
 const pauseMs = 150
 

@@ -103,7 +103,7 @@ function writeCard(card: Card, { periodMs, periods, total }: ActivitySummary): M
       .map(({ code, count }) => markup`<li class="reason"><bdi>${code}</bdi> <span>${amount(count)}</span></li>`),
   ])
   const headline = kind === 'lines' ? total.p50Ms : card.measures.reduce((sum, { read }) => sum + (read(total) ?? 0), 0)
-  return markup`<div><h3>${title}</h3><p class="total">${format(headline)}</p>${chart}<ul class="legend">${legend}</ul></div>`
+  return markup`<div><h3>${title}</h3><p class="total">${format(headline)}${kind === 'lines' && markup` <small>p50</small>`}</p>${chart}<ul class="legend">${legend}</ul></div>`
 }
 
 function milliseconds(value: number | undefined): string {

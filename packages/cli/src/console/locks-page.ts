@@ -45,15 +45,15 @@ function writeHeld({ locks = [], hasMoreLocks }: Observation): Markup {
           name,
           markup`${holder.owner}<small>${holder.process}</small>${at === maxClaims - 1 && writeRest(holders)}`,
           ageOf(holder),
-          String(holder.mark),
           at === 0 ? writeWaiters(waiters) : '',
+          String(holder.mark),
         ]),
     )
   const cut =
     hasMoreLocks &&
     markup`<p class="counts">Only the first ${maxLocks} locks are shown. <code>verdict lock list</code> prints all of them.</p>`
   if (rows.length === 0) return cut ?? markup`<p>No lock is held.</p>`
-  return markup`${cut}${writeTable(['Lock', 'Holder', 'Age', 'Token', 'Waiters'], rows)}`
+  return markup`${cut}${writeTable(['Lock', 'Holder', 'Age', 'Waiters', 'Token'], rows)}`
 }
 
 function writeWaiters(waiters: readonly Claim[]): Markup | string {

@@ -88,7 +88,7 @@ export function writeServices(observed: Observation): Markup {
 }
 
 function describeFailures(recent: ServiceStatus['branches'] | undefined): string | undefined {
-  return recent ? `${amount(recent.failed)} of the last ${amount(recent.total)}` : undefined
+  return recent?.total ? `${amount(recent.failed)} of the last ${amount(recent.total)}` : undefined
 }
 
 /** Writes everything that is known of one service. */
