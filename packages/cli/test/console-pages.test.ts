@@ -7,7 +7,7 @@ import { writeService, writeServices } from '../src/console/services-page.ts'
 import type { Markup } from '../src/markup.ts'
 import { busySituation } from './busy-situation.ts'
 import { controls } from './random-text.ts'
-import { situations } from './situations.ts'
+import { runningServices, situations } from './situations.ts'
 
 const busy = busySituation()
 
@@ -83,6 +83,12 @@ test('the page of a service shows its findings, instances and errors, and counts
   expect(words).toMatch(/Recent errors .* 10 2 s ago/)
   expect(wordsOf(writeService(busy, 'coupons'))).not.toContain('Findings')
   expect(wordsOf(writeService(busy, 'other'))).toContain('has not listed a service with this name')
+})
+
+test('the page of a service shows the transactions that wait for it', () => {
+  const observed = { ...situations['200,000 in doubt'], ...runningServices }
+  expect(wordsOf(writeService(observed, 'payments'))).toContain('200,000 transactions wait for it')
+  expect(wordsOf(writeService(observed, 'orders'))).not.toContain('Findings')
 })
 
 test('the locks page shows holders, waiters and timeouts, and reports a list that was cut', () => {

@@ -16,7 +16,7 @@ import { GroupClient } from '../../../packages/cli/src/requests/group-client.ts'
 import { busySituation, heldLock } from '../../../packages/cli/test/busy-situation.ts'
 import { FakeGroup } from '../../../packages/cli/test/fake-group.ts'
 import { recorded } from '../../../packages/cli/test/samples.ts'
-import { situations } from '../../../packages/cli/test/situations.ts'
+import { runningServices, situations } from '../../../packages/cli/test/situations.ts'
 import { MemoryBus } from '../../../packages/testing/src/memory-bus.ts'
 import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
 import { startChromium } from './chromium.ts'
@@ -116,7 +116,7 @@ test('a screen reader finds names and roles, and announces a new finding but not
     const [payments] = first?.report?.awaited ?? []
     if (first?.report === undefined || payments === undefined) return expect.fail('payments is not waited for')
     const report = { ...first.report, unsettled, awaited: [{ ...payments, count: unsettled }] }
-    return { ...situations.well, replicas: [{ ...first, report }, ...others] }
+    return { ...situations.well, ...runningServices, replicas: [{ ...first, report }, ...others] }
   }
   const page = await open(await serve())
   const spoken = page.locator('[role=status]')
@@ -226,7 +226,7 @@ test('names and reasons that look like markup are escaped', async () => {
 })
 
 test('200,000 transactions in doubt give one finding and a small page', async () => {
-  group.now = situations['200,000 in doubt']
+  group.now = { ...situations['200,000 in doubt'], ...runningServices }
   const page = await open(await serve())
   await waitForHeading(page, /200,000 transactions wait for it/)
   expect((await page.content()).length).toBeLessThan(20_000)

@@ -23,7 +23,7 @@ export async function searchPage(text: string, run: RunCommand, group: string): 
 }
 
 function writeMatches(result: SearchResult): Markup {
-  const titles = ['About', 'Outcome', 'Time', 'Transaction'].map((title) => markup`<th scope="col">${title}</th>`)
+  const titles = ['Label', 'Outcome', 'Time', 'Transaction'].map((title) => markup`<th scope="col">${title}</th>`)
   const rows = result.transactions.map(
     (match) =>
       markup`<tr><td><bdi>${match.about ?? ''}</bdi></td><td>${describeOutcome(match)}</td><td>${match.at ?? ''}</td><td><a href="${pathOf({ kind: 'transaction', name: match.id })}">${match.id}</a></td></tr>`,
@@ -37,6 +37,6 @@ export async function withClientReport(id: string, run: RunCommand, explanation:
   const { out } = await run('txn', 'search', '--json', '--', id)
   const [match] = out === '' ? [] : (JSON.parse(out) as SearchResult).transactions
   if (match?.source !== 'client') return explanation
-  return markup`<dl><div><dt>About</dt><dd>${match.about ?? ''}</dd></div><div><dt>Outcome</dt><dd>${describeOutcome(match)}</dd></div><div><dt>Reported</dt><dd>${match.at ?? ''}</dd></div></dl>
+  return markup`<dl><div><dt>Label</dt><dd>${match.about ?? ''}</dd></div><div><dt>Outcome</dt><dd>${describeOutcome(match)}</dd></div><div><dt>Reported</dt><dd>${match.at ?? ''}</dd></div></dl>
 ${match.outcome === 'in-doubt' ? explanation : markup`<details><summary>The group has no record of this transaction</summary>${explanation}</details>`}`
 }

@@ -116,9 +116,10 @@ function writeKnown(observed: Observation, service: ObservedService): Markup {
 ${instances.length > 0 && markup`<section id="instances">${writeInstances(instances)}${writeOutbox(service)}${writeErrors(instances)}</section>`}`
 }
 
-/** The findings about the service's health, and those whose command concerns its database or its deferred calls. */
+/** The findings about the service's health and backlogs, and those whose command concerns its database or its deferred calls. */
 function findingsAbout(observed: Observation, service: ObservedService): readonly Finding[] {
-  const keys = new Set(findingsOfService(service).map(({ key }) => key))
+  const backlogs = ['waiting', 'late calls'].map((kind) => `${kind} ${service.participant}`)
+  const keys = new Set([...findingsOfService(service).map(({ key }) => key), ...backlogs])
   return diagnose(observed).filter(({ key, command }) => keys.has(key) || command?.about?.name === service.participant)
 }
 
