@@ -199,7 +199,7 @@ class Server implements PostgresServer {
     this.#child = child
     this.#guard.watch(child)
     if (!child.stderr) throw new Error('unreachable: the server was started without a pipe for its log')
-    await lineOf(child.stderr, /database system is ready to accept connections/, 'PostgreSQL')
+    await lineOf(child.stderr, /database system is ready to accept (read.only )?connections/, 'PostgreSQL')
   }
 
   async kill(): Promise<void> {

@@ -45,6 +45,17 @@ function repeat(times: number, act: (number: number) => void): void {
 }
 
 describe('ActivityReporter', () => {
+  test.each([
+    ['The budget of 50 ms (budgetMs) was spent before payments.debit answered. Increase budgetMs.', 'payments'],
+    ['The budget of 50 ms (budgetMs) was spent before orders.place, payments.debit answered.', 'payments'],
+    ['The budget of 50 ms (budgetMs) was spent before the transaction callback had returned.', undefined],
+    ['Not all have voted within the budget of 50 ms (budgetMs): payments did not answer.', 'payments'],
+    ['Not all have voted within the budget (budgetMs): orders did not answer; payments did not answer.', undefined],
+  ])('attributes "%s" to %s', (message, participant) => {
+    const report = reportOf((reporter) => reporter.threw(aborted('budget-spent', { message }), undefined))
+    expect(report?.aborts.map((abort) => abort.participant)).toEqual([participant])
+  })
+
   test('counts each kind of result, and labels the transactions that the log may not have', () => {
     const report = reportOf((reporter) => {
       for (const path of ['logged', 'lone', 'read-only'] as const) reporter.committed(receipt(path), 2, path)

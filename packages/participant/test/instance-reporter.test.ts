@@ -147,3 +147,18 @@ test('an instance reports that it is stopping, and publishes no report once it h
   await reportOf(env)
   expect(env.sent('instanceReport')).toHaveLength(1)
 })
+
+test('a slow store is reported with the result of its previous examination, until that is old', async () => {
+  const env = await TestEnvironment.set()
+  const isUnexaminedAfter = async (pauseMs: number): Promise<boolean> => {
+    await env.advance(pauseMs)
+    announce(env, { report: true })
+    await env.advance(1_100)
+    return env.sent('instanceReport').at(-1)?.isUnexamined ?? false
+  }
+  expect(await isUnexaminedAfter(0)).toBe(false)
+  const release = env.store.hold('examine')
+  expect([await isUnexaminedAfter(3_900), await isUnexaminedAfter(3_900)]).toEqual([false, true])
+  expect(env.sent('instanceReport')).toHaveLength(3)
+  release()
+})

@@ -1,4 +1,3 @@
-import { type ChildProcess, spawn } from 'node:child_process'
 import { appendFileSync, mkdtempDisposableSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,13 +10,13 @@ import { afterAll, expect, test } from 'vitest'
 import { z } from 'zod'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
-import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import type { GroupUsers } from '../../../packages/cli/src/commands/permissions.ts'
 import type { RecordedTransaction } from '../../../packages/cli/src/commands/transaction.ts'
 import { type Ended, ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { SmallDisk } from '../raft/small-disk.ts'
 import { startChromium } from './chromium.ts'
+import { startConsole } from './console-process.ts'
+import { configurationOf } from './nats-users.ts'
 
 const end = new AsyncDisposableStack()
 afterAll(() => end.disposeAsync())
@@ -98,7 +97,7 @@ test('an operator repairs a series of faults by following the console', async ({
   }
   const [database, link, , , third] = await Promise.all([
     startPostgres().then((server) => end.use(server)),
-    startConsole(ops),
+    startConsole(end, ops),
     ...['n1', 'n2', 'n3'].map(startReplica),
   ])
   await query(database, 'create table placed_order (id text primary key, cents int)')
@@ -126,7 +125,12 @@ test('an operator repairs a series of faults by following the console', async ({
   const [held] = await query(database, 'select gid from pg_prepared_xacts')
   await query(database, `rollback prepared '${String(held?.['gid'])}'`)
   end.use(await defineOrders(database.url).serve({ servers: login('orders'), settings }))
-  await nats.reconfigure(configurationOf(founded, (user, subject) => user === 'main-n2' && subject.includes('.raft.')))
+  await nats.reconfigure(
+    configurationOf(
+      founded,
+      (user, subject, use) => user === 'main-n2' && use === 'publish' && subject.includes('.raft.'),
+    ),
+  )
   await third?.discard()
   rmSync(join(folder.path, 'n3'), { recursive: true })
 
@@ -192,17 +196,6 @@ test('an operator repairs a series of faults by following the console', async ({
   ])
 })
 
-/** Users with the permissions that a command has printed, apart from those that are withdrawn. */
-function configurationOf({ out }: Ended, isWithdrawn = (_user: string, _subject: string): boolean => false): string {
-  const { users } = JSON.parse(out) as GroupUsers
-  const known = users.map(({ user, publish, subscribe }) => ({
-    user,
-    password: 'secret',
-    permissions: { publish: publish.filter((subject) => !isWithdrawn(user, subject)), subscribe },
-  }))
-  return `authorization: ${JSON.stringify({ users: known })}`
-}
-
 /** Sells something, and returns the id of the transaction. */
 async function sell(checkout: Verdict, given: Sale): Promise<string> {
   const { receipt } = await checkout.transaction(
@@ -221,25 +214,6 @@ function fillDisk(file: string): void {
   } catch (error) {
     expect(error).toMatchObject({ code: 'ENOSPC' })
   }
-}
-
-/** Starts `verdict console` as a process, and returns its link. */
-async function startConsole(environment: Readonly<Record<string, string>>): Promise<string> {
-  const main = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
-  const guard = new Guard('KILL')
-  const child: ChildProcess = spawn(process.execPath, [...startOptions, main, 'console', '--json'], {
-    env: cleanEnvironment(environment),
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
-  guard.watch(child)
-  end.defer(async () => {
-    child.kill('SIGTERM')
-    await ended(child)
-    guard.release()
-  })
-  if (child.stdout === null) return expect.fail('the output of the console is a pipe')
-  const [line] = await lineOf(child.stdout, /^\{.*\}$/, 'verdict console')
-  return (JSON.parse(line) as { readonly link: string }).link
 }
 
 function namesAfter(option = ''): string {

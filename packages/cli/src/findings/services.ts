@@ -280,7 +280,9 @@ function failing(service: ObservedService): readonly Finding[] {
       recovery: cause.retryable ? 'Transactions succeed again once the cause has ended.' : 'None.',
       action:
         remedies[cause.code]?.(participant) ??
-        `Fix this error. The log of ${participant} has the details. If it is an expected result, such as "sold out", throw a Refusal instead.`,
+        (cause.code === reasonCodes.resourceRefused && cause.retryable
+          ? `Check the database of ${participant}. If you have already repaired it, this finding ends within 30 s.`
+          : `Fix this error. The log of ${participant} has the details. If it is an expected result, such as "sold out", throw a Refusal instead.`),
       manual: 'docs/operate/runbooks/transactions-failing.md',
     },
   ]

@@ -1,4 +1,11 @@
-import { cutText, type Key, type ParticipantName, type Reason, type TransactionId } from '@verdict/protocol'
+import {
+  cutText,
+  type Key,
+  type ParticipantName,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+} from '@verdict/protocol'
 import {
   type AbortCount,
   type ActivityReport,
@@ -101,8 +108,8 @@ export class ActivityReporter {
   #aborted(reason: Reason): void {
     const { aborts } = this.#current()
     const cause = failureCauseOf(reason)
-    const key = `${reason.participant} ${reason.code} ${cause === undefined}`
-    const participant = reason.participant as ParticipantName | undefined
+    const participant = (reason.participant ?? lateParticipant(reason)) as ParticipantName | undefined
+    const key = `${participant} ${reason.code} ${cause === undefined}`
     const count = (aborts.get(key)?.count ?? 0) + 1
     const abort = { code: reason.code, count, ...(participant && { participant }), ...(cause && { cause }) }
     // Applications choose the codes of refusals, so half of the list is reserved for failures.
@@ -124,4 +131,16 @@ export class ActivityReporter {
     }
     return this.#tally
   }
+}
+
+/** Messages of a spent budget, with the participant whose vote alone was missing, or that got the latest of the unanswered calls. */
+const lateMessages = [
+  /^Not all have voted[^:]*: ([\w-]+) [^;]*$/,
+  /was spent before (?:\S+, )*([\w-]+)\.\S+ answered\./,
+]
+
+/** The participant that a transaction was waiting for when its time ran out. Such a reason names it only in the message. */
+function lateParticipant({ code, message }: Reason): string | undefined {
+  if (code !== reasonCodes.budgetSpent) return undefined
+  return lateMessages.map((pattern) => pattern.exec(message)?.[1]).find((name) => name !== undefined)
 }

@@ -17,6 +17,9 @@ const examineMs = 1_000
 /** The shortest time between two examinations for the metrics, because each opens a connection to the store. */
 const metricsPauseMs = 30_000
 
+/** If an examination is late, the result of the previous one is reported for this long. The leader asks every 5 s. */
+const lateResultMs = 7_000
+
 /** The state of an instance that its report includes. */
 export interface InstanceState {
   /** How many branches are prepared here. */
@@ -35,6 +38,8 @@ export class InstanceReporter {
   #examining: Promise<Examined> | undefined
   /** The latest check of the store for the metrics. An instance that has started could use its store. */
   readonly #storeCheck: { atMs: number; isFailing: boolean }
+  /** Without it, a database that is merely distant or busy would always count as not answering. */
+  #previous: { readonly examined: Examined; readonly atMs: number } | undefined
 
   constructor(context: InstanceContext, readState: () => InstanceState) {
     this.#context = context
@@ -110,7 +115,10 @@ export class InstanceReporter {
     const examine = async (): Promise<StoreCondition> =>
       resource.examine ? await resource.examine() : await resource.floors().then(() => ({ findings: [] }))
     this.#examining ??= Promise.all([examine(), this.#checkJobs()])
-      .then(([condition]) => ({ condition: fitting(condition) }))
+      .then(([condition]) => {
+        this.#previous = { examined: { condition: fitting(condition) }, atMs: world.clock.nowMs() }
+        return this.#previous.examined
+      })
       .catch((error: unknown) => {
         emit({ kind: 'failed', what: 'examining the store', error })
         return unexamined('The store could not be examined.', 'See the log of the service for the cause.')
@@ -120,12 +128,8 @@ export class InstanceReporter {
       })
     const { promise: late, resolve } = Promise.withResolvers<Examined>()
     const timer = world.clock.after(examineMs, () => {
-      resolve(
-        unexamined(
-          'The store has not answered within a second.',
-          'Check that it is running, and whether it is overloaded.',
-        ),
-      )
+      const { examined = noAnswer, atMs = -Infinity } = this.#previous ?? {}
+      resolve(world.clock.nowMs() - atMs < lateResultMs ? examined : noAnswer)
     })
     const examined = await Promise.race([this.#examining, late])
     timer.cancel()
@@ -144,6 +148,11 @@ type Examined = Pick<InstanceFacts, 'condition' | 'isUnexamined'>
 function unexamined(what: string, cure: string): Examined {
   return { condition: { findings: [{ severity: 'warning', what, cure }] }, isUnexamined: true }
 }
+
+const noAnswer = unexamined(
+  'The store has not answered within a second.',
+  'Check that it is running, and whether it is overloaded.',
+)
 
 /** The condition with as many findings, and as much text, as a message takes. */
 function fitting({ findings, old, ...left }: StoreCondition): StoreCondition {

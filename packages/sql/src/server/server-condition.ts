@@ -1,3 +1,4 @@
+import { ResourceUnfitError } from '@verdict/participant'
 import {
   type GroupId,
   groupOf,
@@ -25,7 +26,10 @@ export async function examineOn<Connection extends { end(): Promise<void> }>(
     return await examine(connection)
   } catch (error) {
     if (!isStoreError(error)) throw error
-    const cure = 'Check that the server is running and that the service can reach it.'
+    const cure =
+      error instanceof ResourceUnfitError
+        ? 'The server is running, but is not suitable. Make the change that this message describes.'
+        : 'Check that the server is running and that the service can reach it.'
     return { findings: [{ severity: 'error', what: reasonOf(error).message, cure }] }
   } finally {
     await connection?.end()
