@@ -1,4 +1,4 @@
-import { type Epoch, maxStoreFindings, maxTextLength, type StoreFinding } from '@verdict/protocol'
+import { callsOperation, type Epoch, maxStoreFindings, maxTextLength, type StoreFinding } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
 import { localName } from '../src/context/local-code.ts'
 import { RecentBranches } from '../src/health/recent-branches.ts'
@@ -128,6 +128,13 @@ test('a business refusal, a release by the client and an error in tx.local are n
   expect(recent.read(0)).toEqual({ branches: { total: 1, failed: 0 }, errors: [] })
 })
 
+test('the requests of `verdict call` and the console are not counted', async () => {
+  const env = await TestEnvironment.set()
+  env.release(id, await env.opened('', { operation: callsOperation, args: payloadOf({}) }))
+  await env.advance()
+  expect(await reportOf(env)).toMatchObject({ open: 0, branches: { total: 0 } })
+})
+
 test('an instance reports that it is stopping, and publishes no report once it has stopped', async () => {
   const env = await TestEnvironment.set({ drainMs: 200 })
   await env.opened()
@@ -139,4 +146,19 @@ test('an instance reports that it is stopping, and publishes no report once it h
   await stopped
   await reportOf(env)
   expect(env.sent('instanceReport')).toHaveLength(1)
+})
+
+test('a slow store is reported with the result of its previous examination, until that is old', async () => {
+  const env = await TestEnvironment.set()
+  const isUnexaminedAfter = async (pauseMs: number): Promise<boolean> => {
+    await env.advance(pauseMs)
+    announce(env, { report: true })
+    await env.advance(1_100)
+    return env.sent('instanceReport').at(-1)?.isUnexamined ?? false
+  }
+  expect(await isUnexaminedAfter(0)).toBe(false)
+  const release = env.store.hold('examine')
+  expect([await isUnexaminedAfter(3_900), await isUnexaminedAfter(3_900)]).toEqual([false, true])
+  expect(env.sent('instanceReport')).toHaveLength(3)
+  release()
 })
