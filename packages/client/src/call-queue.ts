@@ -42,7 +42,7 @@ export interface QueuedCall {
   /** The operation, if its input is already encoded. */
   readonly encoded?: Operation
   /** The instance in this process, if no other instance can run the call. */
-  readonly here?: InstanceId
+  readonly here?: InstanceId | undefined
   /** For a call that holds a branch open: resolves when the operation has begun. */
   readonly begun?: Promise<unknown>
   /** In a relayed call, the participant whose operation has asked for it. */
@@ -280,6 +280,11 @@ export class CallQueue {
   async #send({ participant, here, begun, caller }: QueuedCall, invocation: Invocation): Promise<CallOutcome> {
     const { operation } = invocation
     const { context, plan, nonce, branches, requests } = this.#state
+    if (plan.only?.includes(participant) === false)
+      throw new ClientError(
+        'bad-option',
+        `${participant} is not part of this snapshot. Add it to the list that you pass to snapshot.`,
+      )
     // The callback may use this database directly later, which it can do only if the branch is in this process.
     const own = branches.byParticipant.has(participant) ? undefined : context.ambientInstance(participant)
     const { branch, n } = beginCall(branches, participant, here ?? own?.instance)

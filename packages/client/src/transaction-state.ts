@@ -3,6 +3,7 @@ import {
   describeError,
   makeToken,
   type Nonce,
+  type ParticipantName,
   type Payload,
   type Reason,
   reasonCodes,
@@ -32,6 +33,8 @@ export interface TransactionPlan {
   readonly endsAtMs: number
   readonly costs: CostCounter
   readonly metadata?: Payload | undefined
+  /** The participants of a snapshot, which may call no others. */
+  readonly only?: readonly ParticipantName[]
 }
 
 /** Advice for a callback that has caught the error of a call. */

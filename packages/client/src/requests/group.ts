@@ -75,6 +75,8 @@ export interface ClientContext {
   readonly activity?: ActivityReporter | undefined
   /** The instance of a participant that this process serves, if the service's own database objects take part there by themselves. */
   readonly ambientInstance: (participant: ParticipantName) => LocalInstance | undefined
+  /** The same for any participant that this process serves. */
+  readonly localInstance: (participant: ParticipantName) => LocalInstance | undefined
 }
 
 /** The group that decides a client's transactions: its id, which is learnt once, and its epoch, which is updated with each reply. */

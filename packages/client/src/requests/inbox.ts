@@ -225,6 +225,8 @@ function isAnswer(message: { readonly type: string }): message is Answer {
     'acted',
     'awaited',
     'viewed',
+    'held',
+    'lifted',
     'failure',
   ]
   return answers.includes(message.type)

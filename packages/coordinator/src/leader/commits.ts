@@ -46,6 +46,7 @@ import { epochOf, horizonOf, retainedSinceField } from '../core/machine/retentio
 import { RecentResults } from '../core/recent-results.ts'
 import type { CoordinatorSettings } from '../core/settings.ts'
 import { joinWaiters, type Results, type Waiter, wholeResults } from '../core/waiter.ts'
+import type { Barriers } from '../snapshots/barriers.ts'
 import type { Coordination } from './coordination.ts'
 import type { Deliveries } from './deliveries.ts'
 import { earlierTries, type InstanceRouter } from './instance-router.ts'
@@ -60,6 +61,7 @@ export class Commits {
   readonly #instances: InstanceRouter
   readonly #coordination: Coordination
   readonly #deliveries: Deliveries
+  readonly #barriers: Pick<Barriers, 'pass'>
   /** A third of the retention at most: after a longer time the record could be deleted before the transaction is decided (rule R11). */
   readonly #maxBudgetMs: number
   readonly #pending = new Map<TransactionId, PendingCommit>()
@@ -72,12 +74,19 @@ export class Commits {
   readonly #readOnly: RecentResults<Digest>
   readonly #decodeErrors = new DecodeErrors<ParticipantName>()
 
-  constructor(context: LeaderContext, instances: InstanceRouter, coordination: Coordination, deliveries: Deliveries) {
+  constructor(
+    context: LeaderContext,
+    instances: InstanceRouter,
+    coordination: Coordination,
+    deliveries: Deliveries,
+    barriers: Pick<Barriers, 'pass'>,
+  ) {
     const { clock, settings, retentionMs } = context
     this.#context = context
     this.#instances = instances
     this.#coordination = coordination
     this.#deliveries = deliveries
+    this.#barriers = barriers
     this.#maxBudgetMs = Math.min(maxBudgetMs, Math.floor(retentionMs / budgetsPerRetention))
     this.#voteQuota = new VoteQuota(settings)
     this.#shares = {
@@ -394,9 +403,11 @@ export class Commits {
 
   #propose(id: TransactionId, pending: PendingCommit, decision: Decision): void {
     pending.collectedAtMs = this.#context.clock.nowMs()
-    this.decide(decision, pending.commit.sealed?.logOperations).then(
-      (applied) => this.#context.stuck.isolateResult(id, () => this.#applied(id, pending, applied)),
-      (error: Error) => this.#context.stuck.isolateResult(id, () => this.#undecided(id, pending, error)),
+    this.#barriers.pass(decision, () =>
+      this.decide(decision, pending.commit.sealed?.logOperations).then(
+        (applied) => this.#context.stuck.isolateResult(id, () => this.#applied(id, pending, applied)),
+        (error: Error) => this.#context.stuck.isolateResult(id, () => this.#undecided(id, pending, error)),
+      ),
     )
   }
 

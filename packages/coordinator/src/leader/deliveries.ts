@@ -129,6 +129,20 @@ export class Deliveries {
     })
   }
 
+  /**
+   * One of these participants that has not acknowledged a commit which was decided before this time. It may miss one, because only outcomes in memory are
+   * checked. That is safe, since a snapshot is verified by the branches that are still prepared.
+   */
+  lagging(participants: ReadonlySet<ParticipantName>, beforeWallMs: number): ParticipantName | undefined {
+    for (const { delivery } of this.#pending.values()) {
+      const { record, recipients, settled } = delivery
+      if (settled || record.outcome !== 'committed' || record.decidedAtMs >= beforeWallMs) continue
+      const found = recipients.find((one) => !one.acknowledged && !one.hazardous && participants.has(one.participant))
+      if (found !== undefined) return found.participant
+    }
+    return [...participants].find((participant) => this.#backlog.isCrowded(participant))
+  }
+
   /** Begins to send an outcome. `results` came with the votes. `isUnhurried` means that no client waits until it is applied. */
   begin(record: StoredRecord, results?: Results, isUnhurried = false): void {
     if (record.settled || record.restored || this.#context.isStopped) return

@@ -20,6 +20,7 @@ import { unusableMessage } from '../core/observer-event.ts'
 import { DeadlockDetector } from '../deadlocks/detector.ts'
 import { InstanceReports } from '../health/instance-reports.ts'
 import { searchPage } from '../health/search.ts'
+import { Barriers } from '../snapshots/barriers.ts'
 import { welcomeOf } from '../welcome.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { CallOrders } from './call-orders.ts'
@@ -64,6 +65,7 @@ export class Leader {
   readonly deadlocks: DeadlockDetector
   readonly #context: LeaderContext
   readonly #acknowledgements: Acknowledgements
+  readonly #barriers: Barriers
   readonly #inquiries: Inquiries
   readonly #operatorCommands: OperatorCommands
   readonly #callOrders: CallOrders
@@ -83,7 +85,8 @@ export class Leader {
     this.#instances = new InstanceRouter(context)
     this.#coordination = new Coordination(context, (record) => this.deliveries.waitingFor([record]).flat())
     this.deliveries = new Deliveries(context, this.#instances, this.#coordination)
-    this.commits = new Commits(context, this.#instances, this.#coordination, this.deliveries)
+    this.#barriers = new Barriers(context, this.deliveries)
+    this.commits = new Commits(context, this.#instances, this.#coordination, this.deliveries, this.#barriers)
     this.#acknowledgements = new Acknowledgements(context, this.deliveries)
     this.#inquiries = new Inquiries(context, this.commits, this.#acknowledgements, this.unaccounted)
     this.#operatorCommands = new OperatorCommands(context, this.commits, this.deliveries, this.unaccounted)
@@ -118,6 +121,7 @@ export class Leader {
     for (const subscription of this.#subscriptions) subscription.unsubscribe()
     this.#epochs.stop()
     this.deadlocks.stop()
+    this.#barriers.stop()
     this.#coordination.stop()
     // First, since it records why open spans end. The replies of the others only make clients retry.
     this.#context.instrumentation.deposed()
@@ -219,6 +223,10 @@ export class Leader {
           else this.commits.abort(message, replyTo, payload.length)
         })
         break
+      case 'hold':
+      case 'lift':
+        this.#barriers.take(message, owner, subject, replyTo)
+        break
       case 'enter':
       case 'stay':
       case 'act':
@@ -251,6 +259,7 @@ export class Leader {
       case 'ack':
         this.stuck.ended(message.id, participant)
         this.stuck.isolate(message.id, () => this.#acknowledgements.acknowledged(participant, message))
+        this.#barriers.acknowledged()
         break
       case 'hazard':
         this.stuck.isolate(message.id, () => this.#acknowledgements.hazard(participant, message))

@@ -13,6 +13,8 @@ export interface Run {
   /** Aborted when the call's time limit passes, or the branch ends. */
   readonly signal: AbortSignal
   readonly branch: BranchHandle
+  /** Verdict's own work, which runs instead of the operation. */
+  readonly instead?: (() => Promise<unknown>) | undefined
   /** Set if the operation runs as a job. Its fields are added to the operation's context. */
   readonly job?: JobContext
   /** The group whose transaction has deferred the call, if it is a deferred one. */

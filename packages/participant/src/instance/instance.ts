@@ -14,7 +14,7 @@ import {
   subjects,
   type TransactionId,
 } from '@verdict/protocol'
-import { httpOperation } from '@verdict/protocol/internal'
+import { httpOperation, snapshotOperation } from '@verdict/protocol/internal'
 import { type BusMessage, FairQueue, type Subscription, type Timer, type World } from '@verdict/runtime'
 import { localName } from '../context/local-code.ts'
 import type { AnyOperation } from '../contract/operation.ts'
@@ -159,6 +159,7 @@ export class Instance {
         [localName]: local,
         [deferOperation]: true,
         [receiveOperation]: true,
+        [snapshotOperation]: true,
         ...(options.access.routes && { [httpOperation]: true }),
       },
       clock: world.clock,

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { maxTextLength } from '../model/limits.ts'
 import { boundedText, label, type Members, type MessageSchema, objectOf } from '../model/schema.ts'
+import { type Held, type Hold, held, hold, type Lift, type Lifted, lift, lifted } from './barrier.ts'
 import { type Call, type CallResult, call, callResult, type Release, release } from './call.ts'
 import { type Abort, abort, type Commit, commit, type Decided, decided } from './commit.ts'
 import { type CallEnded, callEnded, type EndCall, endCall } from './end-call.ts'
@@ -150,6 +151,10 @@ const clientMessages: Members<Request | Answer> = [
   surveyed,
   dismiss,
   dismissed,
+  hold,
+  held,
+  lift,
+  lifted,
   failure,
 ]
 
@@ -226,6 +231,8 @@ export type Request =
   | View
   | Survey
   | Dismiss
+  | Hold
+  | Lift
 
 /** Replies to requests. */
 export type Answer =
@@ -249,6 +256,8 @@ export type Answer =
   | Viewed
   | Surveyed
   | Dismissed
+  | Held
+  | Lifted
   | Failure
 
 /** Messages from a group to participants. */

@@ -1,0 +1,164 @@
+import { type GroupId, groupOf, type ParticipantName, type Token, type TransactionId } from '@verdict/protocol'
+import {
+  type Lift,
+  type Lifted,
+  maxBarrierMs,
+  maxPreparedPerSnapshot,
+  type SnapshotStep,
+} from '@verdict/protocol/internal'
+import { ClientError } from '../core/errors.ts'
+import { persistentTiming } from '../core/resend.ts'
+import type { ClientContext, Group } from '../requests/group.ts'
+import { requestFromLeader } from '../requests/leader-request.ts'
+import { request } from '../requests/request.ts'
+import type { Snapshot, SnapshotPlan } from './snapshot-api.ts'
+
+// One attempt to open a snapshot. docs/internals/snapshots.md explains why each step is needed, and why their order matters.
+
+/** The leader drops a queued request that is not repeated. */
+const holdTiming = persistentTiming(300, 300)
+
+/** After this time the barrier and the gates have ended, so it is useless to wait for a step. */
+const stepsMs = 3 * maxBarrierMs
+
+/** The local snapshots of an attempt are not known to be consistent. Another attempt may succeed. */
+export class Spoiled extends Error {}
+
+/** One attempt, which has its own id and branches. */
+export interface Attempt {
+  readonly context: ClientContext
+  readonly group: Group
+  readonly plan: SnapshotPlan
+  readonly id: TransactionId
+  /** Ends the requests of the attempt when it has failed. */
+  readonly signal: AbortSignal
+  readonly call: (participant: ParticipantName, step: SnapshotStep) => Promise<unknown>
+  /** Called with what the attempt is waiting for, for the error if time runs out. */
+  readonly onWaiting: (why: string) => void
+}
+
+export interface OpenSnapshot extends Pick<Snapshot, 'marks'> {
+  readonly heldMs: number
+}
+
+interface Facts {
+  readonly groups: readonly GroupId[]
+  readonly marks: Snapshot['marks'][string]
+}
+
+/**
+ * Pins a snapshot in each branch that has joined, and verifies that they show one moment.
+ * @throws Spoiled, TransactionAborted if a step fails, ClientError if no attempt can succeed
+ */
+export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
+  const { context, group, plan, id } = attempt
+  let isLifted = false
+  try {
+    const token = await hold(attempt)
+    const endsAtMs = context.world.clock.nowMs() + stepsMs
+    const lists = await everywhere<readonly TransactionId[]>(attempt, 'close', endsAtMs)
+    await everywhere(attempt, 'pin', endsAtMs)
+    const prepared = [...new Set(lists.flat())].filter((each) => groupOf(each) === group.id)
+    if (prepared.length > maxPreparedPerSnapshot)
+      throw new Spoiled(`more than ${maxPreparedPerSnapshot} transactions were prepared (not configurable).`)
+    isLifted = true
+    const [answer, facts] = await Promise.all([
+      lift(attempt, { type: 'lift', id, token, prepared }),
+      everywhere<Facts>(attempt, 'reopen', context.world.clock.nowMs() + stepsMs),
+    ])
+    if (answer.kind === 'ended')
+      throw new Spoiled(`its steps took longer than ${maxBarrierMs} ms, or the leader changed.`)
+    if (answer.kind === 'unapplied') {
+      const holder = plan.participants[lists.findIndex((list) => list.includes(answer.transaction))]
+      throw new Spoiled(`${holder} has not applied the transaction ${answer.transaction}, which may be committed.`)
+    }
+    const marks = plan.participants.map((participant, at) => {
+      refuseOtherGroups(attempt, participant, [...(lists[at] ?? []).map(groupOf), ...(facts[at]?.groups ?? [])])
+      return [participant, facts[at]?.marks ?? {}] as const
+    })
+    return { heldMs: answer.heldMs, marks: Object.fromEntries(marks) }
+  } finally {
+    // Without this, writers would wait until the barrier ends by itself.
+    if (!isLifted) lift({ ...attempt, signal: undefined }, { type: 'lift', id, prepared: [] }).catch(() => undefined)
+  }
+}
+
+/** Runs a step at all participants. */
+export async function everywhere<T>(
+  { context, plan, call, onWaiting }: Attempt,
+  step: SnapshotStep,
+  endsAtMs?: number,
+): Promise<readonly T[]> {
+  const { clock } = context.world
+  const missing = new Set(plan.participants)
+  const describe = (): string => `${[...missing].join(', ')} did not answer in time.`
+  const late = Promise.withResolvers<never>()
+  const timer =
+    endsAtMs === undefined
+      ? undefined
+      : clock.after(endsAtMs - clock.nowMs(), () => late.reject(new Spoiled(describe())))
+  const replies = plan.participants.map(async (participant) => {
+    const value = await call(participant, step)
+    missing.delete(participant)
+    if (missing.size > 0) onWaiting(describe())
+    return value as T
+  })
+  onWaiting(describe())
+  return await Promise.race([Promise.all(replies), late.promise]).finally(() => timer?.cancel())
+}
+
+/** Waits until the leader has raised a barrier for this snapshot. */
+async function hold({ context, group, plan, id, signal, onWaiting }: Attempt): Promise<Token> {
+  const { world, inbox, subjects, owner } = context
+  onWaiting(`the group ${group.id} has no leader, or it did not answer.`)
+  const response = await request<Token | Error>(world, inbox, {
+    subject: subjects.group(group.id, owner),
+    message: () => ({ type: 'hold', id, participants: plan.participants }),
+    from: group.isMember,
+    read: (reply) => {
+      if (reply.type === 'failure') return { kind: 'answer', value: refusedByLeader(reply) }
+      if (reply.type !== 'held' || reply.id !== id) return undefined
+      if (reply.answer.kind === 'held') return { kind: 'answer', value: reply.answer.token }
+      onWaiting(`${reply.answer.why}.`)
+      return { kind: 'noted' }
+    },
+    timing: holdTiming,
+    deadlineMs: Infinity,
+    signal,
+  })
+  if (response.kind !== 'answered') throw new Spoiled('the leader did not answer.')
+  if (response.value instanceof Error) throw response.value
+  return response.value
+}
+
+function refusedByLeader({ code, message }: { readonly code: string; readonly message: string }): ClientError {
+  if (code === 'overloaded') return new ClientError(code, message)
+  return new ClientError(
+    'snapshot-refused',
+    `The leader refused the snapshot. Its replicas must run release 0.4 or later. ${message}`,
+  )
+}
+
+async function lift(
+  { context, group, signal }: Pick<Attempt, 'context' | 'group'> & { readonly signal: AbortSignal | undefined },
+  message: Lift,
+): Promise<Lifted['answer']> {
+  const response = await requestFromLeader(context, group, {
+    message,
+    read: (reply) => (reply.type === 'lifted' && reply.id === message.id ? reply.answer : undefined),
+    deadlineMs: context.world.clock.nowMs() + stepsMs,
+    signal,
+  })
+  if (response.kind !== 'answered') throw new Spoiled('the leader did not confirm the barrier.')
+  return response.value
+}
+
+/** The commits of another group pass the barrier. */
+function refuseOtherGroups({ group, plan }: Attempt, participant: ParticipantName, groups: readonly GroupId[]): void {
+  const other = groups.find((each) => each !== group.id && !plan.ignoreGroups.includes(each))
+  if (other === undefined) return
+  throw new ClientError(
+    'snapshot-refused',
+    `${participant} has transactions of another coordinator group, which a snapshot through ${group.id} could show in part. If that group no longer exists, or none of its transactions spans two of these participants, pass ignoreGroups: ['${other}'].`,
+  )
+}

@@ -1,0 +1,130 @@
+import { type Payload, reasonCodes } from '@verdict/protocol'
+import { maxBarrierMs, snapshotOperation } from '@verdict/protocol/internal'
+import { backoffMs } from '@verdict/runtime/internal'
+import { pause } from '../abort-signal.ts'
+import { CostCounter } from '../core/cost.ts'
+import { ClientError, isTransactionAborted, type TransactionAborted } from '../core/errors.ts'
+import { InteractiveTransaction } from '../interactive-transaction.ts'
+import type { ClientContext, Group } from '../requests/group.ts'
+import { TransactionState } from '../transaction-state.ts'
+import { type Attempt, everywhere, openSnapshot, Spoiled } from './open-snapshot.ts'
+import type { Snapshot, SnapshotPlan, SnapshotResult } from './snapshot-api.ts'
+
+/** The first and the longest pause between two attempts. */
+const [pauseMs, maxPauseMs] = [20, 1_000]
+
+const neverCommitted =
+  'A snapshot is never committed, so its callback can use neither after nor afterCommit. Use a transaction instead.'
+
+interface Run<T> extends SnapshotPlan {
+  readonly work: (snapshot: Snapshot) => Promise<T> | T
+  readonly metadata: Payload | undefined
+}
+
+/** How far a snapshot has come. */
+interface Progress {
+  /** `joining`: the branches are being opened. `pinning`: the barrier and the gates are in use. `reading`: the callback has begun. */
+  stage: 'joining' | 'pinning' | 'reading'
+  /** What the current attempt is waiting for. */
+  waiting?: string
+  /** Why the attempt before has failed. */
+  failure?: string
+}
+
+/** The client's part of snapshots. A snapshot is an interactive transaction that is never committed. */
+export class Snapshots {
+  readonly #context: ClientContext
+  readonly #group: Group
+  /** Resolves when the snapshots that were requested so far are open, or have failed. */
+  #lastOpening: Promise<unknown> = Promise.resolve()
+
+  constructor(context: ClientContext, group: Group) {
+    this.#context = context
+    this.#group = group
+  }
+
+  /**
+   * Opens snapshots until they are known to be consistent, and then runs the callback once.
+   * @throws ClientError if no snapshot could be opened, TransactionAborted if the callback or one of its calls failed
+   */
+  async run<T>(run: Run<T>): Promise<SnapshotResult<T>> {
+    const { clock, random } = this.#context.world
+    const progress: Progress = { stage: 'joining' }
+    for (let attempts = 1; ; attempts += 1) {
+      await this.#group.refreshEpoch()
+      try {
+        return { ...(await this.#attempt(run, progress)), attempts }
+      } catch (error) {
+        if (progress.stage === 'reading' || run.signal?.aborted || !isTransactionAborted(error)) throw error
+        progress.failure = failureOf(error, progress, run)
+        const waitMs = backoffMs(pauseMs, attempts - 1, maxPauseMs) * (0.5 + random.fraction())
+        if (clock.nowMs() + waitMs + maxBarrierMs >= run.endsAtMs) {
+          const limit = `${Math.round(run.endsAtMs - run.begunAtMs)} ms (budgetMs)`
+          throw new ClientError(
+            'snapshot-unavailable',
+            `No snapshot of ${run.participants.join(', ')} could be opened within ${limit}: ${progress.failure}`,
+          )
+        }
+        await pause(clock, waitMs, run.signal)
+      }
+    }
+  }
+
+  async #attempt<T>(run: Run<T>, progress: Progress): Promise<Omit<SnapshotResult<T>, 'attempts'>> {
+    const [context, group] = [this.#context, this.#group]
+    const { participants, begunAtMs, endsAtMs, metadata, signal, work } = run
+    const id = group.newId('once')
+    const costs = new CostCounter(() => context.world.clock.nowMs())
+    const state = new TransactionState(context, { id, begunAtMs, endsAtMs, costs, metadata, only: participants })
+    const tx = new InteractiveTransaction(state, group, [])
+    const attempt: Attempt = {
+      ...{ context, group, plan: run, id, signal: state.requests.signal },
+      // Only a branch in this process can run the caller's own code later.
+      call: (participant, input) =>
+        tx.callReserved({ participant, name: snapshotOperation, input, here: context.localInstance(participant)?.instance }),
+      onWaiting: (why) => {
+        progress.waiting = why
+      },
+    }
+    // A client opens one snapshot at a time, because one that waits for its turn would occupy a branch in each participant.
+    const [turn, opened] = [this.#lastOpening, Promise.withResolvers<void>()]
+    this.#lastOpening = turn.then(() => opened.promise)
+    Object.assign(progress, { stage: 'joining', waiting: 'this client was opening other snapshots.' })
+    try {
+      const result = await tx.run(async () => {
+        await turn
+        // Nothing is held until every participant has a branch, so one that is down costs writers nothing.
+        await everywhere(attempt, 'join')
+        progress.stage = 'pinning'
+        const { marks, heldMs } = await openSnapshot(attempt)
+        state.checkNotAborted()
+        opened.resolve()
+        progress.stage = 'reading'
+        return { heldMs, value: await work({ marks, on: tx.on.bind(tx), local: tx.local.bind(tx) }) }
+      }, signal)
+      const isWaitingForCommit = !state.callbacks.isEmpty || state.branches.lastCall !== undefined
+      const aborted = tx.giveUp(isWaitingForCommit ? new ClientError('bad-option', neverCommitted) : undefined)
+      if (isWaitingForCommit) throw aborted
+      return result
+    } finally {
+      opened.resolve()
+    }
+  }
+}
+
+/**
+ * Describes why an attempt could not be opened.
+ * @throws ClientError if another attempt is useless
+ */
+function failureOf({ cause, reason }: TransactionAborted, progress: Progress, { participants }: SnapshotPlan): string {
+  const { code, message, retryable, participant } = reason
+  if (cause instanceof ClientError) throw cause
+  if (cause instanceof Spoiled) return cause.message
+  if (code === reasonCodes.budgetSpent) return progress.failure ?? progress.waiting ?? message
+  const why = participant === undefined ? message : `${participant} failed (${code}). ${message}`
+  // After all have joined, any error may come from a gate that has timed out and ended its session.
+  if (progress.stage === 'pinning' || (retryable && code !== reasonCodes.unknownOperation)) return why
+  const isOlder = code === reasonCodes.unknownOperation
+  const refusal = isOlder ? `an instance of ${participant} runs a release of Verdict before 0.4. Upgrade it.` : why
+  throw new ClientError('snapshot-refused', `No snapshot of ${participants.join(', ')} can be taken: ${refusal}`)
+}

@@ -1,0 +1,64 @@
+import {
+  decodePayload,
+  type Operation,
+  type ParticipantName,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+} from '@verdict/protocol'
+import { maxBarrierMs, maxPreparedPerParticipant, snapshotOperation, snapshotSteps } from '@verdict/protocol/internal'
+import { type OpenBranch, type Resource, ResourceRefusal } from '../contract/resource.ts'
+import type { BranchSnapshot } from '../contract/snapshot.ts'
+
+/** The reason of an operation that defers a call or registers a callback in a snapshot. */
+export const neverCommitted: Reason = {
+  code: reasonCodes.resourceRefused,
+  message:
+    'A snapshot is never committed, so an operation in it can use neither after nor afterCommit. Use a transaction instead.',
+  retryable: false,
+}
+
+/** The participant's part of snapshots: a branch whose first calls are the steps that open a snapshot. */
+export class SnapshotBranch {
+  readonly #participant: ParticipantName
+  readonly #resource: Resource<object>
+  readonly #snapshot: BranchSnapshot | undefined
+
+  constructor(participant: ParticipantName, resource: Resource<object>, branch: OpenBranch<object>) {
+    this.#participant = participant
+    this.#resource = resource
+    this.#snapshot = branch.snapshot?.()
+  }
+
+  /** Returns the work that runs instead of call `n`, or undefined once the snapshot is open. A failed call ends the branch, so no step is skipped. */
+  stepFor(n: number, { name, args }: Operation): (() => Promise<unknown>) | undefined {
+    const step = snapshotSteps[n - 1]
+    if (step === undefined) return undefined
+    return async () => {
+      if (name !== snapshotOperation || decodePayload(args, 'The step of a snapshot') !== step)
+        throw refusal(reasonCodes.invalidInput, `Call ${n} of a snapshot must be the step ${step}.`, false)
+      if (this.#snapshot === undefined)
+        throw refusal(
+          reasonCodes.resourceRefused,
+          `The resource of ${this.#participant} does not support snapshots.`,
+          false,
+        )
+      return step === 'close' ? await this.#close(this.#snapshot) : await this.#snapshot[step]()
+    }
+  }
+
+  /** Closes the gate, and lists the prepared branches. The list is read before the pin, so a decided commit is either in the list or in the snapshot. */
+  async #close(snapshot: BranchSnapshot): Promise<readonly TransactionId[]> {
+    const [prepared] = await Promise.all([
+      this.#resource.inDoubt(0, maxPreparedPerParticipant + 1),
+      snapshot.close(maxBarrierMs),
+    ])
+    if (prepared.length <= maxPreparedPerParticipant) return prepared.map(({ id }) => id)
+    const message = `${this.#participant} has more than ${maxPreparedPerParticipant} prepared branches, which is the limit for a snapshot (not configurable).`
+    throw refusal(reasonCodes.overloaded, message, true)
+  }
+}
+
+function refusal(code: string, message: string, retryable: boolean): ResourceRefusal {
+  return new ResourceRefusal({ code, message, retryable })
+}

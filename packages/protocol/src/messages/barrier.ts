@@ -1,0 +1,100 @@
+import { z } from 'zod'
+import { note } from '../model/decision-record.ts'
+import { id, type TransactionId } from '../model/id.ts'
+import { maxBranches } from '../model/limits.ts'
+import { type ParticipantName, participant, type Token, token } from '../model/names.ts'
+import { index, type Kind, listOf, type MessageSchema, objectOf } from '../model/schema.ts'
+
+/** The reserved operation that opens a snapshot. Its input is one of `snapshotSteps`. Releases before 0.4 refuse it. */
+export const snapshotOperation = '(snapshot)'
+
+/** The first four calls of a snapshot's branch. A step is sent only when all participants have completed the one before. */
+export const snapshotSteps = ['join', 'close', 'pin', 'reopen'] as const
+
+export type SnapshotStep = (typeof snapshotSteps)[number]
+
+/** How long a barrier, and each step behind a closed gate, may take. It bounds the delay of writers, and no safety rule depends on it. */
+export const maxBarrierMs = 250
+
+/** Prepared branches of one participant of a snapshot. Their ids fit into the value of a call. */
+export const maxPreparedPerParticipant = 512
+
+/** Prepared transactions of all participants of a snapshot. Their ids fit into one message. */
+export const maxPreparedPerSnapshot = 4_096
+
+/**
+ * Asks the leader to raise a barrier: to propose no commit that has a prepared branch at these participants. The client repeats it while it waits for its turn.
+ * @since 0.4
+ */
+export interface Hold {
+  readonly type: 'hold'
+  /** The id of the snapshot's branches. */
+  readonly id: TransactionId
+  readonly participants: readonly ParticipantName[]
+}
+
+/** The reply to `hold`. */
+export interface Held {
+  readonly type: 'held'
+  readonly id: TransactionId
+  readonly answer: /** The barrier is raised, and earlier commits are acknowledged. The token names this barrier. */
+    | { readonly kind: 'held'; readonly token: Token }
+    /** The request is queued, and another reply follows. */
+    | { readonly kind: 'queued'; readonly why: string }
+}
+
+/**
+ * Ends a barrier, and asks whether it has held. Without a token it only withdraws the request.
+ * @since 0.4
+ */
+export interface Lift {
+  readonly type: 'lift'
+  readonly id: TransactionId
+  readonly token?: Token
+  /** The prepared branches that the participants listed after `held` and before they pinned their snapshots. */
+  readonly prepared: readonly TransactionId[]
+}
+
+/** The reply to `lift`. */
+export interface Lifted {
+  readonly type: 'lifted'
+  readonly id: TransactionId
+  readonly answer: /** No logged transaction became visible between the lists and the request. */
+    | { readonly kind: 'confirmed'; readonly heldMs: number }
+    /** The barrier had ended before the request. */
+    | { readonly kind: 'ended' }
+    /** A listed branch may belong to a commit that another participant has applied. */
+    | { readonly kind: 'unapplied'; readonly transaction: TransactionId }
+}
+
+export const hold: MessageSchema<Hold> = objectOf<Hold>()({
+  type: z.literal('hold'),
+  id,
+  participants: listOf(participant, 1, maxBranches),
+})
+
+export const held: MessageSchema<Held> = objectOf<Held>()({
+  type: z.literal('held'),
+  id,
+  answer: z.discriminatedUnion('kind', [
+    objectOf<Kind<Held['answer'], 'held'>>()({ kind: z.literal('held'), token }),
+    objectOf<Kind<Held['answer'], 'queued'>>()({ kind: z.literal('queued'), why: note }),
+  ]),
+})
+
+export const lift: MessageSchema<Lift> = objectOf<Lift>()({
+  type: z.literal('lift'),
+  id,
+  token: z.exactOptional(token),
+  prepared: listOf(id, 0, maxPreparedPerSnapshot),
+})
+
+export const lifted: MessageSchema<Lifted> = objectOf<Lifted>()({
+  type: z.literal('lifted'),
+  id,
+  answer: z.discriminatedUnion('kind', [
+    objectOf<Kind<Lifted['answer'], 'confirmed'>>()({ kind: z.literal('confirmed'), heldMs: index }),
+    objectOf<Kind<Lifted['answer'], 'ended'>>()({ kind: z.literal('ended') }),
+    objectOf<Kind<Lifted['answer'], 'unapplied'>>()({ kind: z.literal('unapplied'), transaction: id }),
+  ]),
+})
