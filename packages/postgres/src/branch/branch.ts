@@ -2,6 +2,7 @@
 // trip. server/durability.ts checks that the server flushes it, and end-prepared.ts applies the outcome.
 import type {
   BranchNote,
+  BranchSnapshot,
   CallTry,
   CommitNote,
   CommitResult,
@@ -44,6 +45,7 @@ import { type BranchStart, beginBranch, type RowKind, rowOf } from '../journal/j
 import { deleteCall, insertCalls } from '../outbox/jobs.ts'
 import { takeCalls } from '../outbox/relay.ts'
 import { needsTwoPhases } from '../server/unprepared.ts'
+import { PostgresSnapshot } from '../snapshots/snapshot.ts'
 import { operations } from '../tracing.ts'
 import { poolOf } from './branch-pool.ts'
 import { makeGid } from './gid.ts'
@@ -116,6 +118,10 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
 
   get hasWritten(): boolean {
     return this.#sql.wrote || this.#sql.hasEffects
+  }
+
+  snapshot(): BranchSnapshot {
+    return new PostgresSnapshot(this.#connection, this.#sql, this.#context)
   }
 
   async endReadOnly(): Promise<ReadOnlyResult> {

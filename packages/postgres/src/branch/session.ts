@@ -94,6 +94,12 @@ const startTimeoutMs = 2_000 // Prisma's engine is loaded in a tenth of that, on
 
 const internalNames = /^verdict_/ // of Verdict's statements on the same connection
 
+const writeInSnapshot =
+  'A snapshot is read-only, and takes no row locks. Use a transaction to write. To read, remove the lock (FOR UPDATE, FOR SHARE), because the rows of a snapshot never change.'
+
+/** Returns the result of a statement that was just sent, or throws if it must not be used. */
+type VerifyResult = <T>(answer: Promise<T>) => Promise<T>
+
 /** The session of one branch. It forwards statements, and records what `prepare` has to know about them. */
 export class BranchSession implements Sql, ClientSession {
   readonly #connection: Connection
@@ -118,6 +124,8 @@ export class BranchSession implements Sql, ClientSession {
   #hasSnapshot = false
   #failure: Error | undefined
   #cause: Error | undefined
+  /** Set if the branch is a snapshot. */
+  #verify: VerifyResult | undefined
 
   constructor(
     connection: Connection,
@@ -137,6 +145,7 @@ export class BranchSession implements Sql, ClientSession {
     this.#inner = new Subtransactions(
       {
         isFresh: () => !this.#hasSnapshot && this.#running === 0,
+        isSnapshot: () => this.#verify !== undefined,
         isIntact: () => this.#failure === undefined && this.#running === 0,
         send: (text) => unseen(() => this.#send({ text }, text)),
       },
@@ -158,6 +167,16 @@ export class BranchSession implements Sql, ClientSession {
   /** Whether a statement may have taken a snapshot, after which the isolation level cannot change. */
   get hasSnapshot(): boolean {
     return this.#hasSnapshot
+  }
+
+  /** The transaction has become a snapshot across participants. Each result now has to pass `verify`. */
+  enterSnapshot(verify: VerifyResult): void {
+    this.#hasSnapshot = true
+    this.#verify = verify
+  }
+
+  get hasEnded(): boolean {
+    return this.#ended
   }
 
   /** Whether a statement may have had effects without a row that must last until the outcome. */
@@ -408,7 +427,8 @@ export class BranchSession implements Sql, ClientSession {
     send: () => Promise<QueryResult<object>>,
   ): Promise<QueryResult<object>> {
     const control = transactionCommand(text)
-    const setsIsolation = this.#savepoints.isInTransaction(client) && choosesIsolation(text)
+    const setsIsolation =
+      (this.#verify !== undefined || this.#savepoints.isInTransaction(client)) && choosesIsolation(text)
     // The branch handles these commands itself, and would lose the rest of the text.
     if (client && (control !== undefined || setsIsolation) && hasSeveralStatements(text)) {
       throw new BranchMisuseError(severalStatements)
@@ -454,7 +474,7 @@ export class BranchSession implements Sql, ClientSession {
     this.#tag?.end()
     try {
       const answer = 'oids' in statement ? this.#connection.extended(statement) : this.#connection.execute(statement)
-      return this.#note(await answer, text)
+      return this.#note(await (this.#verify?.<QueryResult<object>>(answer) ?? answer), text)
     } catch (error) {
       if (isStoreError(error)) {
         const afterMs = Math.round(timers.nowMs() - sentAtMs)
@@ -464,7 +484,9 @@ export class BranchSession implements Sql, ClientSession {
         else this.#cause = error
         const holders = await this.#lockMonitor.holdersBehind(error)
         const cause = isServerError(error) ? causeOf(error, text, statement.values?.length ?? 0) : undefined
-        attachContext(error, { message: error.message, statement: labelOf(text), afterMs, holders, cause })
+        const isWrite = this.#verify !== undefined && sqlState(error) === sqlStates.readOnlyTransaction
+        const context = { message: error.message, statement: labelOf(text), afterMs, holders }
+        attachContext(error, { ...context, cause: isWrite ? writeInSnapshot : cause })
       }
       throw error
     } finally {

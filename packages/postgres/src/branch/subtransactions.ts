@@ -21,6 +21,8 @@ const readOnly = /\bread\s+only\b/i
 export interface OuterTransaction {
   /** Whether the isolation can still be chosen, since no statement has read anything. */
   isFresh(): boolean
+  /** Whether the branch is a snapshot, whose isolation is fixed. */
+  isSnapshot(): boolean
   /** Whether all statements so far have succeeded. */
   isIntact(): boolean
   send(text: string): Promise<QueryResult<object>>
@@ -102,7 +104,7 @@ export class Subtransactions {
    */
   async isolate(text: string): Promise<void> {
     const requested = levelIn.exec(text)?.[1]?.toLowerCase().replaceAll(/\s+/g, ' ')
-    if (requested === undefined) return
+    if (requested === undefined || this.#outer.isSnapshot()) return
     const { rows } = await this.#outer.send('show transaction_isolation')
     const [found = ''] = rows.flatMap((row) => Object.values(row).map(String))
     if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(requested)) return

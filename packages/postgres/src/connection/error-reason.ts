@@ -23,6 +23,7 @@ export const sqlStates = {
   deadlockDetected: '40P01',
   serializationFailure: '40001',
   failedTransaction: '25P02',
+  idleInTransaction: '25P03',
   readOnlyTransaction: '25006',
   divisionByZero: '22012',
   noFreeSlot: '53200',

@@ -1,6 +1,7 @@
 import type { Epoch, GroupId, ParticipantName, TransactionId } from '@verdict/protocol'
 import type { DeletePage, PassedRow, StoreRequest } from '@verdict/sql'
 import type { Connection, Statement } from '../connection/connection.ts'
+import { gateLock, passGate } from '../snapshots/gate.ts'
 
 // Floors, and the deletion of rows below them (rule R12).
 // A trigger checks the floor after a row is in its index, so that no version of Verdict can write a row without the check. The trigger
@@ -20,6 +21,9 @@ function passed(participant: string, id: string): string {
  *
  * The floor is read by a separate statement, whose plan the session keeps. PostgreSQL before 18 would plan a call of `verdict.is_expired`
  * again in each transaction, for a fifth of a branch's total cost.
+ *
+ * One-phase commits pass the gate of snapshots here, so that those of earlier releases do, too. Release 0.3.0 replaces a function that does not call
+ * `current_query()`.
  */
 export const checkFloor: string = `create or replace function verdict.check_floor() returns trigger language plpgsql volatile as $body$
     begin
@@ -33,14 +37,18 @@ export const checkFloor: string = `create or replace function verdict.check_floo
       elsif exists (${passed('new.participant', 'new.id')}) then
         raise exception 'the epoch of % is at or below the floor', new.id using errcode = 'VF001';
       end if;
+      if new.mode = 'lone' then
+        ${passGate};
+      end if;
       return null;
     end
   $body$`
 
-/** Whether the trigger's function is an earlier one, which blocks logical replication or is slower, and this role may replace it. */
+/** Whether the trigger's function is an earlier one, which lacks the gate of snapshots, and this role may replace it. */
 export const hasEarlierCheck: Statement = {
-  text: `select from pg_proc where oid = to_regprocedure('verdict.check_floor()') and prosrc not like '%current_query()%'
+  text: `select from pg_proc where oid = to_regprocedure('verdict.check_floor()') and strpos(prosrc, $1) = 0
     and pg_has_role(proowner, 'usage') and has_schema_privilege(pronamespace, 'create')`,
+  values: [gateLock],
 }
 
 export const floorTable: string = `create table verdict.floor (

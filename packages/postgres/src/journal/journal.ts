@@ -25,7 +25,7 @@ export interface BranchStart {
  * operation ended the transaction, or changed the role, unnoticed.
  */
 export function beginBranch(
-  { role, isolation }: Connection,
+  { role, isolation }: Pick<Connection, 'role' | 'isolation'>,
   { lockTimeoutMs, silenceMs, readOnly }: BranchStart,
 ): readonly string[] {
   const tag = `'${role.replaceAll("'", "''")}'`

@@ -34,21 +34,23 @@ export async function migrate(connection: Connection, wasUsed: () => Promise<boo
     if (found.dropped.length > 0) warnOfLoss(droppedTables(found.dropped))
     if (found.version !== newest || found.needsRepair)
       await bringUpToDate(connection, found) // otherwise no right to create anything is needed
-    else {
-      if (found.mayAddTables) await addTables(connection)
-      if ((await connection.query(hasEarlierCheck)).rowCount === 1) await replaceCheck(connection)
-    }
+    else if (found.mayAddTables) await addTables(connection)
+    if ((await connection.query(hasEarlierCheck)).rowCount === 1) await replaceCheck(connection)
   } catch (cause) {
     if (sqlState(cause) !== sqlStates.insufficientPrivilege) throw cause
     throw new ResourceUnfitError(whatToRun(connection.role, found, connectionMessage(cause)), { cause })
   }
 }
 
+/** The command that prints the SQL for an administrator, quoted for a message. */
+export function schemaCommand(from: number, role: string): string {
+  const word = /^[\w-]+$/.test(role) ? role : `'${role.replaceAll("'", "'\\''")}'`
+  return `\`verdict postgres schema ${from === 0 ? '' : `--from ${from} `}--role ${word}\``
+}
+
 /** The advice for a role without the right to create tables: which command prints the SQL for an administrator. */
 function whatToRun(role: string, found: Found | undefined, why: string): string {
-  const word = /^[\w-]+$/.test(role) ? role : `'${role.replaceAll("'", "'\\''")}'`
-  const print = (from: number): string =>
-    `\`verdict postgres schema ${from === 0 ? '' : `--from ${from} `}--role ${word}\` prints`
+  const print = (from: number): string => `${schemaCommand(from, role)} prints`
   if (found === undefined)
     return `The role ${role} may not use the tables of Verdict (${why}). Have their owner run the SQL that ${print(newest)}.`
   if (found.needsRepair)

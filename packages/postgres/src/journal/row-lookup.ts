@@ -17,7 +17,7 @@ function selectPrepared(prefix: string): Statement {
 const selectInDoubt = `
   select gid from pg_prepared_xacts
   where database = current_database() and starts_with(gid, $1)
-    and prepared not between clock_timestamp() - $2 * interval '1 millisecond' and clock_timestamp()
+    and ($2::float8 = 0 or prepared not between clock_timestamp() - $2 * interval '1 millisecond' and clock_timestamp())
   order by prepared limit $3`
 
 interface Listed {
@@ -58,7 +58,7 @@ export async function lookUp(connection: Connection, participant: ParticipantNam
 
 /**
  * The prepared branches of at least this age by the server's clock, the oldest first. Those from the future count as old: the clock was set
- * back, and they must not wait until it has caught up.
+ * back, and they must not wait until it has caught up. With an age of 0 the clock is ignored, because a snapshot relies on a complete list.
  */
 export async function listInDoubt(
   connection: Connection,
