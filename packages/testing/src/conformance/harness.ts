@@ -74,3 +74,4 @@ export type Capability =
   | 'unfit'
   | 'calls'
   | 'lockWaits'
+  | 'snapshots'

@@ -14,6 +14,7 @@ import { prepareRules } from './prepare-rules.ts'
 import { queueRules } from './queue-rules.ts'
 import type { Rule } from './rule.ts'
 import { scheduleRules } from './schedule-rules.ts'
+import { snapshotRules } from './snapshot-rules.ts'
 import { StoreFixture } from './store-fixture.ts'
 
 /** All rules of the contract that can be checked from outside. */
@@ -32,6 +33,7 @@ export const resourceRules: readonly Rule[] = [
   ...lookRules,
   ...journalCleanupRules,
   ...lockWaitRules,
+  ...snapshotRules,
 ]
 
 /** The two functions that the conformance suite needs from a test runner, such as vitest or node:test. */

@@ -2,6 +2,7 @@ import { type CallRow, LockTimeoutError, movedRows, outlastsVote } from '@verdic
 import type { Collected, ScheduleChange } from '@verdict/participant'
 import { type CallKey, type GroupId, idsUpTo, type ParticipantName, type TransactionId } from '@verdict/protocol'
 import type { Server, Transaction } from './server.ts'
+import type { SessionSnapshot } from './snapshot.ts'
 import { SimulatedSqlError, sqlStates } from './sql-error.ts'
 import {
   type BranchName,
@@ -24,6 +25,7 @@ export class Backend {
   #transaction: Transaction | undefined
   #lockTimeoutMs = 0
   #readOnly = false
+  #snapshot: SessionSnapshot | undefined
   #tail: Promise<unknown> = Promise.resolve()
 
   /** `fails` decides by chance whether a statement has a serialization failure. */
@@ -55,13 +57,28 @@ export class Backend {
     this.#lockTimeoutMs = lockTimeoutMs
   }
 
+  /** Makes the local transaction a snapshot, which only reads. */
+  beginSnapshot(participant: ParticipantName): void {
+    this.#readOnly = true
+    this.#snapshot = this.server.newSnapshot(participant)
+  }
+
+  /** Runs a step of the snapshot as a statement. */
+  inSnapshot<T>(step: (snapshot: SessionSnapshot) => Promise<T> | T): Promise<T> {
+    return this.#statement(async () => {
+      if (!this.#snapshot) throw new Error('broken invariant: a step of a snapshot that has not joined')
+      return step(this.#snapshot)
+    })
+  }
+
   /** Reads without a lock, as a plain `select` does. */
   peek(key: string): Promise<SimulatedValue | undefined> {
     return this.#statement(async (transaction) => this.#valueOf(transaction, key))
   }
 
-  /** Reads under a shared lock, as `select … for share` does. */
+  /** Reads under a shared lock, as `select … for share` does. A snapshot needs no lock. */
   get(key: string): Promise<SimulatedValue | undefined> {
+    if (this.#snapshot) return this.peek(key)
     return this.#statement(async (transaction) => {
       await this.#lock(transaction, dataKey(key), 'shared')
       return this.#valueOf(transaction, key)
@@ -71,6 +88,7 @@ export class Backend {
   /** Reads under an exclusive lock, as `select … for update` does. */
   getForUpdate(key: string): Promise<SimulatedValue | undefined> {
     return this.#statement(async (transaction) => {
+      if (this.#snapshot) throw new SimulatedSqlError(sqlStates.readOnlyTransaction, 'cannot lock a row in a snapshot')
       await this.#lock(transaction, dataKey(key), 'exclusive')
       return this.#valueOf(transaction, key)
     })
@@ -175,6 +193,7 @@ export class Backend {
 
   /** Rolls back the local transaction, if there is one. */
   rollback(): void {
+    this.#snapshot?.openGate()
     if (this.#transaction) this.server.locks.release(this.#transaction)
     this.#transaction = undefined
   }
@@ -227,7 +246,7 @@ export class Backend {
   }
 
   #valueOf({ writes }: Transaction, key: string): SimulatedValue | undefined {
-    return writes.get(key) ?? this.server.tables.values.get(key)
+    return writes.get(key) ?? (this.#snapshot?.values ?? this.server.tables.values).get(key)
   }
 
   #checkWritable(): void {

@@ -9,6 +9,7 @@ import {
 } from '@verdict/lmdb/internal'
 import {
   type BranchNote,
+  type BranchSnapshot,
   type CallTry,
   type CommitNote,
   type CommitResult,
@@ -81,6 +82,16 @@ export class SimulatedBranch implements OpenBranch<SimulatedSession> {
 
   get hasWritten(): boolean {
     return this.#hasWritten
+  }
+
+  snapshot(): BranchSnapshot {
+    const connection = this.#connection
+    return {
+      join: () => connection.request((backend) => backend.beginSnapshot(this.#participant)),
+      close: (withinMs) => connection.request((backend) => backend.inSnapshot((snapshot) => snapshot.close(withinMs))),
+      pin: () => connection.request((backend) => backend.inSnapshot((snapshot) => snapshot.pin())),
+      reopen: () => connection.request((backend) => backend.inSnapshot((snapshot) => snapshot.reopen())),
+    }
   }
 
   async endReadOnly(): Promise<ReadOnlyResult> {

@@ -3,6 +3,7 @@ import type { ScheduleRow } from '@verdict/participant'
 import type { Epoch, GroupId, ParticipantName, TransactionId } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
 import type { WriteAheadLog } from './log.ts'
+import { Gate, SessionSnapshot } from './snapshot.ts'
 import { SimulatedSqlError, sqlStates } from './sql-error.ts'
 import {
   type BranchName,
@@ -62,6 +63,7 @@ export class Server {
   readonly #clock: Clock
   readonly #maxPrepared: number
   readonly #prepared = new Map<string, PreparedEntry>()
+  readonly #gates = new Map<ParticipantName, Gate>()
   #isUp = true
 
   constructor(log: WriteAheadLog, options: ServerOptions) {
@@ -140,10 +142,18 @@ export class Server {
   /** COMMIT of a local transaction. Other sessions see it once it is durable. */
   async commit(transaction: Transaction): Promise<'committed' | 'rolled-back'> {
     const { writes, notices, calls, schedules, row, failed } = transaction
+    const gate = !failed && row?.mode === 'lone' ? this.#gateOf(row.participant) : undefined
+    const closed = gate?.acquire(transaction, true)
+    if (closed) await closed
     if (!failed && (writes.size + notices.length + calls.size + schedules.size > 0 || row))
       await this.#appendAndApply({ kind: 'commit', writes, notices, calls, schedules, ...(row && { row }) })
+    gate?.release(transaction)
     this.locks.release(transaction)
     return failed ? 'rolled-back' : 'committed'
+  }
+
+  newSnapshot(participant: ParticipantName): SessionSnapshot {
+    return new SessionSnapshot(participant, this.tables, this.#gateOf(participant), this.#clock)
   }
 
   /** Raises the floor of a group. False if it is already as high. */
@@ -175,6 +185,12 @@ export class Server {
   nameOf(transaction: Transaction): BranchName | undefined {
     for (const entry of this.#prepared.values()) if (entry.transaction === transaction) return entry.prepared.name
     return undefined
+  }
+
+  #gateOf(participant: ParticipantName): Gate {
+    const gate = this.#gates.get(participant) ?? new Gate()
+    this.#gates.set(participant, gate)
+    return gate
   }
 
   async #appendAndApply(record: LogRecord): Promise<void> {

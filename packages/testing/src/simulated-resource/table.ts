@@ -3,7 +3,7 @@ import type { Backend } from './backend.ts'
 import type { Connection } from './connection.ts'
 import type { SimulatedValue } from './tables.ts'
 
-/** The simulated table as one branch sees it. Every method except `peek` locks its row until the branch ends. */
+/** The simulated table as one branch sees it. Every method except `peek` locks its row until the branch ends. In a snapshot only `peek` and `get` can read, and neither locks. */
 export interface SimulatedTable {
   /** Reads a value without a lock: another transaction may change it before it is used. */
   peek(key: string): Promise<SimulatedValue | undefined>
