@@ -39,6 +39,20 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     expect(await branch.prepare(makeNote())).toEqual({ kind: 'read-only' })
   })
 
+  test('reads one moment in a snapshot, also in its own transactions, and cannot write there', async () => {
+    const steps = branch.snapshot?.()
+    await steps?.join()
+    await steps?.close(20_000)
+    await steps?.pin()
+    await steps?.reopen()
+    const pinned = await shop.entries()
+    await testDb.sql('update account set cents = 1')
+    expect(await shop.inside((inner) => inner.entries(), 'repeatable read')).toEqual(pinned)
+    const error = await shop.inside((inner) => inner.take('a1')).catch((thrown: unknown) => thrown)
+    expect(resource.explain(error, branch.session)?.message).toContain('A snapshot is read-only')
+    expect(await shop.entries()).toEqual(pinned)
+  })
+
   test('writes in the branch, and the write is visible only there', async () => {
     await shop.take('a1')
     await branch.session.sql.query("update account set cents = cents - 1 where id = 'a1'")

@@ -1,0 +1,299 @@
+import type { BranchSnapshot, CommitResult, OpenBranch, Resource, SnapshotFacts } from '@verdict/participant'
+import { type Epoch, groupOf, participantName, type TransactionId } from '@verdict/protocol'
+import pg from 'pg'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
+import { noPgBouncer, pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
+import { schemaSql } from '../src/index.ts'
+import type { PostgresSession } from '../src/resource.ts'
+import { debit, makeNote, TestDatabase, until } from './test-database.ts'
+import { Wire } from './wire.ts'
+
+type Store = Resource<PostgresSession>
+type Branch = OpenBranch<PostgresSession>
+
+/** A limit that no step reaches, however slow the machine is. */
+const longMs = 20_000
+
+let testDb: TestDatabase
+let admin: pg.Client
+/** Its role has only the privileges that `verdict postgres schema` grants. */
+let store: Store
+const branches: Branch[] = []
+
+const urlOf = (role: string, url = testDb.server.url): string => url.replace('postgres@', `${role}@`)
+
+beforeAll(async () => {
+  testDb = await TestDatabase.make()
+  admin = new pg.Client(testDb.server.url)
+  await admin.connect()
+  await admin.query(`create role clerk login; grant select, update on account to clerk; ${schemaSql({ role: 'clerk' })}`)
+  store = await testDb.start({ connectionString: urlOf('clerk') })
+})
+afterAll(async () => {
+  await admin.end()
+  await testDb[Symbol.asyncDispose]()
+})
+beforeEach(() => admin.query('update account set cents = 100'))
+afterEach(() => Promise.all(branches.splice(0).map((branch) => branch.rollback())))
+
+async function joined(on = store, budgetMs = longMs): Promise<{ branch: Branch; steps: BranchSnapshot }> {
+  const branch = await on.open({ lockTimeoutMs: 300, budgetMs, id: makeNote().id })
+  branches.push(branch)
+  const steps = branch.snapshot?.()
+  if (steps === undefined) throw new Error('the resource has no snapshots')
+  await steps.join()
+  return { branch, steps }
+}
+
+async function snapshot(on = store): Promise<SnapshotFacts & { branch: Branch }> {
+  const { branch, steps } = await joined(on)
+  await steps.close(longMs)
+  await steps.pin()
+  return { branch, ...(await steps.reopen()) }
+}
+
+async function centsIn({ session }: Branch, id = 'a1'): Promise<number | undefined> {
+  return (await session.sql.query<{ cents: number }>('select cents from account where id = $1', [id])).rows[0]?.cents
+}
+
+/** Takes one cent from an account, and commits in one phase. */
+async function commitOne(on = store, note = makeNote(), lockTimeoutMs = longMs): Promise<CommitResult> {
+  const branch = await on.open({ lockTimeoutMs })
+  await debit(branch, 'a1')
+  return branch.commit({ ...note, rowAlways: false })
+}
+
+const finds = async (text: string): Promise<boolean> => (await admin.query(text)).rowCount !== 0
+
+function untilWaiting(forMs = 0): Promise<void> {
+  const text = `select from pg_locks where locktype = 'advisory' and waitstart < clock_timestamp() - interval '${forMs} ms'`
+  return until(() => finds(text), 'a session waits at the gate', 5_000)
+}
+
+test('a snapshot shows what was committed before the pin, and nothing later', async () => {
+  const { branch, steps } = await joined()
+  const [early, late] = [await testDb.prepared(store, 'a1'), await testDb.prepared(store, 'a2')]
+  await steps.close(longMs)
+  expect((await store.inDoubt(0, 10)).map(({ id }) => id)).toEqual([early.id, late.id])
+  expect(await store.finish(early, 'committed')).toBe('done')
+  await steps.pin()
+  expect(await store.finish(late, 'committed')).toBe('done')
+  await steps.reopen()
+  await commitOne()
+  expect([await centsIn(branch), await centsIn(branch, 'a2')]).toEqual([99, 100])
+})
+
+test('a one-phase commit waits at the closed gate, also for longer than its lock timeout', async () => {
+  const { branch, steps } = await joined()
+  await steps.close(longMs)
+  const committing = commitOne(store, makeNote(), 50)
+  await untilWaiting(200)
+  await steps.pin()
+  await steps.reopen()
+  expect(await committing).toEqual({ kind: 'committed' })
+  expect([await centsIn(branch), await testDb.cents('a1')]).toEqual([100, 99])
+})
+
+test('the gate closes only after the one-phase commits in progress, whichever release writes their rows', async () => {
+  const [impatient, patient] = [await joined(), await joined()]
+  await admin.query(`begin; update account set cents = 7 where id = 'a1';
+    insert into verdict.branch (participant, id, digest, token, mode, state, xid)
+    values ('payments', '${makeNote().id}', 'd', 't', 'lone', 'committed', pg_current_xact_id())`)
+  const refusal = await impatient.steps.close(1).then(() => 'closed', (error: unknown) => error)
+  const closing = patient.steps.close(longMs)
+  await untilWaiting().finally(() => admin.query('commit'))
+  await closing
+  await patient.steps.pin()
+  await patient.steps.reopen()
+  expect(await centsIn(patient.branch)).toBe(7)
+  expect(refusal).toMatchObject({ reason: { retryable: true, message: expect.stringContaining('one-phase commit') } })
+})
+
+test.each(['close', 'pin'])('the gate of an instance that hangs after %s opens, and that spoils the attempt', async (last) => {
+  const { steps } = await joined()
+  await steps.close(250)
+  if (last === 'pin') await steps.pin().catch(() => undefined) // on a slow machine the gate has opened by now
+  expect(await commitOne()).toEqual({ kind: 'committed' })
+  const rest = last === 'pin' ? steps.reopen() : steps.pin().then(() => steps.reopen())
+  await expect(rest).rejects.toThrow()
+})
+
+test('an attempt is spoiled if its session has lost the gate', async () => {
+  const { branch, steps } = await joined()
+  await steps.close(longMs)
+  await steps.pin()
+  await branch.session.sql.query('select pg_advisory_unlock_all()') // as in a session that a proxy has replaced
+  await expect(steps.reopen()).rejects.toMatchObject({ reason: { retryable: true } })
+})
+
+test('a rollback opens the gate, and leaves no setting in the session', async () => {
+  const single = await testDb.start({ capacity: 1 })
+  const { branch, steps } = await joined(single)
+  await steps.close(longMs)
+  await branch.rollback()
+  await expect(steps.pin()).rejects.toThrow('The branch ended')
+  expect(await commitOne()).toEqual({ kind: 'committed' })
+  const next = await single.open({ lockTimeoutMs: 300 })
+  const { rows } = await next.session.sql.query(`select setting from pg_settings where name ~ '^idle_.*session_timeout'`)
+  expect(rows).toEqual([{ setting: '0' }, { setting: '0' }])
+  await next.rollback()
+  await single.stop()
+})
+
+test('an open snapshot may be idle for its whole budget', async () => {
+  const { branch, steps } = await joined(store, 600_000)
+  await steps.close(longMs)
+  await steps.pin()
+  await steps.reopen()
+  const text = `select setting::int >= 600000 as "isLong" from pg_settings where name = 'idle_in_transaction_session_timeout'`
+  expect((await branch.session.sql.query(text)).rows).toEqual([{ isLong: true }])
+})
+
+test('two participants in one database close their gates together, while a commit waits at one', async () => {
+  const other = await testDb.start({}, participantName('orders'))
+  const both = [await joined(), await joined(other)] as const
+  await both[0].steps.close(longMs)
+  const committing = commitOne()
+  await untilWaiting()
+  await both[1].steps.close(longMs)
+  for (const { steps } of both) await steps.pin()
+  for (const { steps } of both) await steps.reopen()
+  expect(await committing).toEqual({ kind: 'committed' })
+  await other.stop()
+})
+
+test('the gate neither waits for a vacuum of the journal, nor delays a floor', async () => {
+  await admin.query('begin; lock verdict.floor, verdict.branch in share update exclusive mode')
+  try {
+    await (await joined()).steps.close(longMs)
+    expect(await store.raiseFloor(groupOf(makeNote().id), 1 as Epoch)).toBe('raised')
+  } finally {
+    await admin.query('rollback')
+  }
+})
+
+test.each(['repeatable read', 'serializable'])('snapshots and the gate work for a role whose default is %s', async (level) => {
+  const options = encodeURIComponent(`-c default_transaction_isolation=${level.replace(' ', '\\ ')}`)
+  const isolated = await testDb.start({ connectionString: `${urlOf('clerk')}?options=${options}` })
+  const { branch, steps } = await joined(isolated)
+  await steps.close(longMs)
+  const committing = commitOne(isolated)
+  await untilWaiting()
+  await admin.query(`update account set cents = 5 where id = 'a2'`)
+  await steps.pin()
+  await steps.reopen()
+  expect(await committing).toEqual({ kind: 'committed' })
+  expect([await centsIn(branch), await centsIn(branch, 'a2')]).toEqual([100, 5])
+  await isolated.stop()
+})
+
+test('a snapshot names the groups with a committed row of its participant', async () => {
+  const audit = await testDb.start({}, participantName('audit'))
+  const idIn = (group: string): TransactionId => makeNote().id.replace('main', group) as TransactionId
+  const ids = ['a', 'a-b', 'a2', 'zoo'].map(idIn)
+  for (const id of ids) await commitOne(audit, makeNote({ id }))
+  await commitOne(store, makeNote({ id: idIn('neighbour') }))
+  await audit.tombstone(idIn('aborted'), makeNote().digest)
+  expect((await snapshot(audit)).groups.toSorted()).toEqual(ids.map(groupOf).toSorted())
+  await audit.stop()
+})
+
+test('another session can import the snapshot by its mark', async () => {
+  const { marks } = await snapshot()
+  await commitOne()
+  await admin.query(`begin isolation level repeatable read; set transaction snapshot '${marks['snapshot']}'`)
+  const { rows } = await admin.query(`select cents, $1 < pg_current_wal_lsn() as "isEarlier" from account where id = 'a1'`, [marks['lsn']])
+  await admin.query('rollback')
+  expect(rows).toEqual([{ cents: 100, isEarlier: true }])
+})
+
+test('a server that refuses its log position gives a snapshot without that mark', async () => {
+  await using wire = await Wire.to(testDb.server.port)
+  const resource = await testDb.start({ connectionString: wire.url })
+  wire.spoil('pg_current_wal_insert_lsn')
+  const { branch, marks } = await snapshot(resource)
+  expect([Object.keys(marks), await centsIn(branch)]).toEqual([['snapshot'], 100])
+  await resource.stop()
+})
+
+test.each([
+  'update account set cents = 0',
+  'select from account for update',
+  'select from account for key share',
+  'create temporary table copy ()',
+])('a snapshot refuses %s, and says what to do', async (text) => {
+  const { session } = (await snapshot()).branch
+  const error = await session.sql.query(text).catch((thrown: unknown) => thrown)
+  expect(store.explain(error, session)).toMatchObject({
+    retryable: false,
+    message: expect.stringContaining('A snapshot is read-only, and takes no row locks. Use a transaction'),
+  })
+})
+
+test.each([
+  ['commit'],
+  ['rollback'],
+  ['commit and chain'],
+  ['select 1; commit'],
+  ['do $$ begin commit; end $$'],
+  ['select 1 / 0'],
+  ['select 1 / 0', 'rollback to verdict_snapshot'],
+  ['reset all'],
+  ['set transaction read write'],
+  [`set transaction_isolation = 'read committed'`],
+  ['reset transaction_isolation'],
+  [`select set_config('transaction_' || 'isolation', null, true)`],
+  ['savepoint s', 'do $$ begin reset transaction_isolation; perform from account; raise division_by_zero; end $$', 'rollback to s'],
+])('no later moment is read after %s %s', async (...texts) => {
+  const { branch } = await snapshot()
+  await commitOne()
+  for (const text of texts) await branch.session.sql.query(text).catch(() => undefined)
+  expect([100, 'refused']).toContain(await centsIn(branch).catch(() => 'refused'))
+})
+
+test('a read that is sent right behind a reset of the isolation is refused', async () => {
+  const { branch } = await snapshot()
+  await commitOne()
+  const results = await Promise.allSettled([branch.session.sql.query('reset transaction_isolation'), centsIn(branch)])
+  expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+})
+
+test('a snapshot goes on after a choice of isolation, and after an error in a savepoint', async () => {
+  const { branch } = await snapshot()
+  const { sql } = branch.session
+  await commitOne()
+  for (const level of ['read committed', 'serializable']) await sql.query(`set transaction isolation level ${level}`)
+  await sql.query('savepoint s')
+  await expect(sql.query('select 1 / 0')).rejects.toThrow('division by zero')
+  await sql.query('rollback to s')
+  expect(await centsIn(branch)).toBe(100)
+})
+
+test('a trigger without the gate refuses snapshots until its owner replaces it, and 0.3.0 leaves the new one', async () => {
+  const refused = { reason: { retryable: false, message: expect.stringContaining('postgres schema --from 3 --role clerk') } }
+  await admin.query(`create or replace function verdict.check_floor() returns trigger language plpgsql as
+    $$ begin perform current_query(); return null; end $$`)
+  await expect(joined()).rejects.toMatchObject(refused)
+  await (await testDb.start()).stop()
+  await joined()
+  // The test by which 0.3.0 finds a function that it replaces.
+  expect(await finds(`select from pg_proc where proname = 'check_floor' and prosrc not like '%current_query()%'`)).toBe(false)
+  await admin.query('alter table verdict.branch disable trigger check_floor')
+  await expect(joined()).rejects.toMatchObject(refused)
+  await admin.query('alter table verdict.branch enable always trigger check_floor')
+})
+
+const pgBouncer = pgBouncerProgram()
+
+test.skipIf(pgBouncer === undefined)(pgBouncer ? 'the gate closes and times out through PgBouncer' : noPgBouncer, async () => {
+  if (pgBouncer === undefined) return
+  await using proxy = await startPgBouncer(pgBouncer, { server: testDb.server.url, mode: 'session', settings: {} })
+  const proxied = await testDb.start({ connectionString: proxy.url, proxy: 'session', capacity: 4 })
+  const { branch } = await snapshot(proxied)
+  const { steps } = await joined(proxied)
+  await steps.close(250)
+  expect(await commitOne(proxied)).toEqual({ kind: 'committed' })
+  await expect(steps.pin().then(() => steps.reopen())).rejects.toThrow()
+  expect(await centsIn(branch)).toBe(100)
+  await proxied.stop()
+})
