@@ -11,6 +11,7 @@ import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
+import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
@@ -29,7 +30,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   functions: ownBranchMutants,
   chains: chainMutants,
   http: httpMutants,
-  tables: [...lostTableMutants, ...outboxTableMutants, ...mysqlOutboxMutants],
+  tables: [...lostTableMutants, ...outboxTableMutants, ...mysqlOutboxMutants, ...postgresSnapshotMutants],
 }
 
 /** A sample has one mutant for each so many of a list, and at least one. */

@@ -26,7 +26,9 @@ beforeAll(async () => {
   testDb = await TestDatabase.make()
   admin = new pg.Client(testDb.server.url)
   await admin.connect()
-  await admin.query(`create role clerk login; grant select, update on account to clerk; ${schemaSql({ role: 'clerk' })}`)
+  await admin.query(
+    `create role clerk login; grant select, update on account to clerk; ${schemaSql({ role: 'clerk' })}`,
+  )
   store = await testDb.start({ connectionString: urlOf('clerk') })
 })
 afterAll(async () => {
@@ -99,7 +101,10 @@ test('the gate closes only after the one-phase commits in progress, whichever re
   await admin.query(`begin; update account set cents = 7 where id = 'a1';
     insert into verdict.branch (participant, id, digest, token, mode, state, xid)
     values ('payments', '${makeNote().id}', 'd', 't', 'lone', 'committed', pg_current_xact_id())`)
-  const refusal = await impatient.steps.close(1).then(() => 'closed', (error: unknown) => error)
+  const refusal = await impatient.steps.close(1).then(
+    () => 'closed',
+    (error: unknown) => error,
+  )
   const closing = patient.steps.close(longMs)
   await untilWaiting().finally(() => admin.query('commit'))
   await closing
@@ -109,14 +114,17 @@ test('the gate closes only after the one-phase commits in progress, whichever re
   expect(refusal).toMatchObject({ reason: { retryable: true, message: expect.stringContaining('one-phase commit') } })
 })
 
-test.each(['close', 'pin'])('the gate of an instance that hangs after %s opens, and that spoils the attempt', async (last) => {
-  const { steps } = await joined()
-  await steps.close(250)
-  if (last === 'pin') await steps.pin().catch(() => undefined) // on a slow machine the gate has opened by now
-  expect(await commitOne()).toEqual({ kind: 'committed' })
-  const rest = last === 'pin' ? steps.reopen() : steps.pin().then(() => steps.reopen())
-  await expect(rest).rejects.toThrow()
-})
+test.each(['close', 'pin'])(
+  'the gate of an instance that hangs after %s opens, and that spoils the attempt',
+  async (last) => {
+    const { steps } = await joined()
+    await steps.close(250)
+    if (last === 'pin') await steps.pin().catch(() => undefined) // on a slow machine the gate has opened by now
+    expect(await commitOne()).toEqual({ kind: 'committed' })
+    const rest = last === 'pin' ? steps.reopen() : steps.pin().then(() => steps.reopen())
+    await expect(rest).rejects.toThrow()
+  },
+)
 
 test('an attempt is spoiled if its session has lost the gate', async () => {
   const { branch, steps } = await joined()
@@ -134,7 +142,9 @@ test('a rollback opens the gate, and leaves no setting in the session', async ()
   await expect(steps.pin()).rejects.toThrow('The branch ended')
   expect(await commitOne()).toEqual({ kind: 'committed' })
   const next = await single.open({ lockTimeoutMs: 300 })
-  const { rows } = await next.session.sql.query(`select setting from pg_settings where name ~ '^idle_.*session_timeout'`)
+  const { rows } = await next.session.sql.query(
+    `select setting from pg_settings where name ~ '^idle_.*session_timeout'`,
+  )
   expect(rows).toEqual([{ setting: '0' }, { setting: '0' }])
   await next.rollback()
   await single.stop()
@@ -172,20 +182,23 @@ test('the gate neither waits for a vacuum of the journal, nor delays a floor', a
   }
 })
 
-test.each(['repeatable read', 'serializable'])('snapshots and the gate work for a role whose default is %s', async (level) => {
-  const options = encodeURIComponent(`-c default_transaction_isolation=${level.replace(' ', '\\ ')}`)
-  const isolated = await testDb.start({ connectionString: `${urlOf('clerk')}?options=${options}` })
-  const { branch, steps } = await joined(isolated)
-  await steps.close(longMs)
-  const committing = commitOne(isolated)
-  await untilWaiting()
-  await admin.query(`update account set cents = 5 where id = 'a2'`)
-  await steps.pin()
-  await steps.reopen()
-  expect(await committing).toEqual({ kind: 'committed' })
-  expect([await centsIn(branch), await centsIn(branch, 'a2')]).toEqual([100, 5])
-  await isolated.stop()
-})
+test.each(['repeatable read', 'serializable'])(
+  'snapshots and the gate work for a role whose default is %s',
+  async (level) => {
+    const options = encodeURIComponent(`-c default_transaction_isolation=${level.replace(' ', '\\ ')}`)
+    const isolated = await testDb.start({ connectionString: `${urlOf('clerk')}?options=${options}` })
+    const { branch, steps } = await joined(isolated)
+    await steps.close(longMs)
+    const committing = commitOne(isolated)
+    await untilWaiting()
+    await admin.query(`update account set cents = 5 where id = 'a2'`)
+    await steps.pin()
+    await steps.reopen()
+    expect(await committing).toEqual({ kind: 'committed' })
+    expect([await centsIn(branch), await centsIn(branch, 'a2')]).toEqual([100, 5])
+    await isolated.stop()
+  },
+)
 
 test('a snapshot names the groups with a committed row of its participant', async () => {
   const audit = await testDb.start({}, participantName('audit'))
@@ -202,7 +215,10 @@ test('another session can import the snapshot by its mark', async () => {
   const { marks } = await snapshot()
   await commitOne()
   await admin.query(`begin isolation level repeatable read; set transaction snapshot '${marks['snapshot']}'`)
-  const { rows } = await admin.query(`select cents, $1 < pg_current_wal_lsn() as "isEarlier" from account where id = 'a1'`, [marks['lsn']])
+  const { rows } = await admin.query(
+    `select cents, $1 < pg_current_wal_lsn() as "isEarlier" from account where id = 'a1'`,
+    [marks['lsn']],
+  )
   await admin.query('rollback')
   expect(rows).toEqual([{ cents: 100, isEarlier: true }])
 })
@@ -243,8 +259,12 @@ test.each([
   [`set transaction_isolation = 'read committed'`],
   ['reset transaction_isolation'],
   [`select set_config('transaction_' || 'isolation', null, true)`],
-  ['savepoint s', 'do $$ begin reset transaction_isolation; perform from account; raise division_by_zero; end $$', 'rollback to s'],
-])('no later moment is read after %s %s', async (...texts) => {
+  [
+    'savepoint s',
+    'do $$ begin reset transaction_isolation; perform from account; raise division_by_zero; end $$',
+    'rollback to s',
+  ],
+])('no later moment is read after %s', async (...texts) => {
   const { branch } = await snapshot()
   await commitOne()
   for (const text of texts) await branch.session.sql.query(text).catch(() => undefined)
@@ -256,6 +276,16 @@ test('a read that is sent right behind a reset of the isolation is refused', asy
   await commitOne()
   const results = await Promise.allSettled([branch.session.sql.query('reset transaction_isolation'), centsIn(branch)])
   expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+})
+
+test('a snapshot refuses to read after a statement has ended its transaction unnoticed', async () => {
+  await using wire = await Wire.to(testDb.server.port)
+  const resource = await testDb.start({ connectionString: wire.url })
+  const { branch } = await snapshot(resource)
+  wire.spoil('select 4711', 'commit')
+  await expect(branch.session.sql.query('select 4711')).rejects.toThrow('A statement ended the snapshot')
+  await expect(centsIn(branch)).rejects.toThrow('A statement ended the snapshot')
+  await resource.stop()
 })
 
 test('a snapshot goes on after a choice of isolation, and after an error in a savepoint', async () => {
@@ -270,14 +300,18 @@ test('a snapshot goes on after a choice of isolation, and after an error in a sa
 })
 
 test('a trigger without the gate refuses snapshots until its owner replaces it, and 0.3.0 leaves the new one', async () => {
-  const refused = { reason: { retryable: false, message: expect.stringContaining('postgres schema --from 3 --role clerk') } }
+  const refused = {
+    reason: { retryable: false, message: expect.stringContaining('postgres schema --from 3 --role clerk') },
+  }
   await admin.query(`create or replace function verdict.check_floor() returns trigger language plpgsql as
     $$ begin perform current_query(); return null; end $$`)
   await expect(joined()).rejects.toMatchObject(refused)
   await (await testDb.start()).stop()
   await joined()
   // The test by which 0.3.0 finds a function that it replaces.
-  expect(await finds(`select from pg_proc where proname = 'check_floor' and prosrc not like '%current_query()%'`)).toBe(false)
+  expect(await finds(`select from pg_proc where proname = 'check_floor' and prosrc not like '%current_query()%'`)).toBe(
+    false,
+  )
   await admin.query('alter table verdict.branch disable trigger check_floor')
   await expect(joined()).rejects.toMatchObject(refused)
   await admin.query('alter table verdict.branch enable always trigger check_floor')
@@ -285,15 +319,18 @@ test('a trigger without the gate refuses snapshots until its owner replaces it, 
 
 const pgBouncer = pgBouncerProgram()
 
-test.skipIf(pgBouncer === undefined)(pgBouncer ? 'the gate closes and times out through PgBouncer' : noPgBouncer, async () => {
-  if (pgBouncer === undefined) return
-  await using proxy = await startPgBouncer(pgBouncer, { server: testDb.server.url, mode: 'session', settings: {} })
-  const proxied = await testDb.start({ connectionString: proxy.url, proxy: 'session', capacity: 4 })
-  const { branch } = await snapshot(proxied)
-  const { steps } = await joined(proxied)
-  await steps.close(250)
-  expect(await commitOne(proxied)).toEqual({ kind: 'committed' })
-  await expect(steps.pin().then(() => steps.reopen())).rejects.toThrow()
-  expect(await centsIn(branch)).toBe(100)
-  await proxied.stop()
-})
+test.skipIf(pgBouncer === undefined)(
+  pgBouncer ? 'the gate closes and times out through PgBouncer' : noPgBouncer,
+  async () => {
+    if (pgBouncer === undefined) return
+    await using proxy = await startPgBouncer(pgBouncer, { server: testDb.server.url, mode: 'session', settings: {} })
+    const proxied = await testDb.start({ connectionString: proxy.url, proxy: 'session', capacity: 4 })
+    const { branch } = await snapshot(proxied)
+    const { steps } = await joined(proxied)
+    await steps.close(250)
+    expect(await commitOne(proxied)).toEqual({ kind: 'committed' })
+    await expect(steps.pin().then(() => steps.reopen())).rejects.toThrow()
+    expect(await centsIn(branch)).toBe(100)
+    await proxied.stop()
+  },
+)

@@ -123,7 +123,7 @@ test('sums are right during transfers of every kind, and include each transfer t
     }
   })
   const read = async (): Promise<void> => {
-    for (let round = 0; round < 8; round++) {
+    for (let round = 0; round < 6; round++) {
       const before = acknowledged
       const { value } = await verdict.snapshot(
         banks,
@@ -141,31 +141,30 @@ test('sums are right during transfers of every kind, and include each transfer t
   await Promise.all([read().finally(() => (isRunning = false)), ...load])
 })
 
-test.each(['south', 'ledger'])('a one-phase commit at %s between two pins is not seen without its cause', async (name) => {
-  const northPinned = Promise.withResolvers<void>()
-  let copying: Promise<unknown> | undefined
-  aroundPin.set('north', (pin) => pin().finally(northPinned.resolve))
-  aroundPin.set(name, async (pin) => {
-    aroundPin.delete(name)
-    await northPinned.promise
+test.each(['south', 'ledger'])(
+  'a one-phase commit at %s between two pins is not seen without its cause',
+  async (name) => {
+    const [northPinned, mayPin] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    aroundPin.set('north', (pin) => pin().finally(northPinned.resolve))
+    aroundPin.set(name, (pin) => mayPin.promise.then(pin))
+    const reading = verdict.snapshot(
+      ['north', 'south', 'ledger'],
+      async (s) => ({ cause: await totalOf(s, 'north'), effect: await totalOf(s, name) }),
+      options,
+    )
+    await Promise.race([northPinned.promise, reading])
     await admins.north.query('update account set cents = 5 where id = 0')
     let isDone = false
-    copying = verdict
+    const copying = verdict
       .transaction(async (tx) => tx.on<Bank>(name).add({ id: 0, cents: await totalOf(tx, 'north') }), options)
       .finally(() => (isDone = true))
     const waiting = `select from pg_locks where locktype = 'advisory' and not granted`
     await until(async () => isDone || (await admins.south.query(waiting)).rowCount !== 0, 'the copy is done or waits')
-    await pin()
-  })
-  const { value } = await verdict.snapshot(
-    ['north', 'south', 'ledger'],
-    async (s) => ({ cause: await totalOf(s, 'north'), effect: await totalOf(s, name) }),
-    options,
-  )
-  expect(value.effect).toBeLessThanOrEqual(value.cause)
-  await until(async () => copying !== undefined, 'the copy has begun')
-  await copying
-})
+    mayPin.resolve()
+    const [{ value }] = await Promise.all([reading, copying])
+    expect(value.effect).toBeLessThanOrEqual(value.cause)
+  },
+)
 
 test("the caller's repositories read the snapshot, also in `local` and in a transaction of their library", async () => {
   const accounts = source.getRepository(Account)

@@ -101,7 +101,7 @@ export class PostgresSnapshot implements BranchSnapshot {
         ...beginBranch({ role, isolation: 'repeatable read' }, { lockTimeoutMs, silenceMs: undefined, readOnly: true }),
         'select', // the first query takes the snapshot
       ]),
-    ])
+    ]).catch(this.#explainTimeout)
     if (!(position instanceof Error)) this.#lsn = position.rows[0]?.lsn
   }
 
@@ -113,9 +113,7 @@ export class PostgresSnapshot implements BranchSnapshot {
       connection.script([`set local idle_in_transaction_session_timeout = ${silenceMs ?? 'default'}`]),
       connection.query<Facts>({ text: selectFacts, values: [participant] }),
       connection.script(['savepoint verdict_snapshot']), // so that a failed statement does not bring the gate's timeout back
-    ]).catch((error: unknown) => {
-      throw connection.lost || sqlState(error) === sqlStates.idleInTransaction ? gateOpened() : error
-    })
+    ]).catch(this.#explainTimeout)
     if (unlocked.rows[0]?.wasHeld !== true) throw gateOpened()
     const [facts] = rows
     if (facts === undefined) throw new Error('broken invariant: the facts of a snapshot are one row')
@@ -138,6 +136,10 @@ export class PostgresSnapshot implements BranchSnapshot {
     if (read instanceof Error) throw read
     if (!(await isIntact)) throw new BranchMisuseError(leftSnapshot)
     return result
+  }
+
+  readonly #explainTimeout = (error: unknown): never => {
+    throw this.#connection.lost || sqlState(error) === sqlStates.idleInTransaction ? gateOpened() : error
   }
 
   /** The connection, unless it may belong to another branch by now. */
