@@ -106,7 +106,11 @@ test('the gate closes only after the one-phase commits in progress, whichever re
     (error: unknown) => error,
   )
   const closing = patient.steps.close(longMs)
-  await untilWaiting().finally(() => admin.query('commit'))
+  try {
+    await untilWaiting()
+  } finally {
+    await admin.query('commit')
+  }
   await closing
   await patient.steps.pin()
   await patient.steps.reopen()
