@@ -147,6 +147,7 @@ describe('a message', () => {
             expect(error).toBeInstanceOf(WireError)
           }
           if (wrong === 'no such thing' && freeTexts.includes(field)) continue
+          if (wrong === -1 && field === 'sentMs') continue // a clock's reading may be negative
           refusalOf({ ...message, [field]: wrong })
         }
       }),

@@ -872,6 +872,22 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   surveyed: fc.record({ type: of('surveyed'), places: fc.array(keys, { maxLength: 3 }) }),
   dismiss: fc.record({ type: of('dismiss'), place: keys, token: counts, by: operator.by, because }),
   dismissed: fc.record({ type: of('dismissed'), wasThere: fc.boolean() }),
+  hold: fc.record({ type: of('hold'), id: ids, participants: fc.array(participants, { minLength: 1, maxLength: 3 }) }),
+  held: fc.record({
+    type: of('held'),
+    id: ids,
+    answer: fc.oneof(fc.record({ kind: of('held'), token: tokens() }), fc.record({ kind: of('queued'), why: because })),
+  }),
+  lift: some({ type: of('lift'), id: ids, token: tokens(), prepared: few(ids) }, 'token'),
+  lifted: fc.record({
+    type: of('lifted'),
+    id: ids,
+    answer: fc.oneof(
+      fc.record({ kind: of('confirmed'), heldMs: counts }),
+      fc.record({ kind: of('ended') }),
+      fc.record({ kind: of('unapplied'), transaction: ids }),
+    ),
+  }),
   failure: fc.record({ type: of('failure'), code: of('malformed-message'), message: fc.string() }),
   prepare: also(
     fc.oneof(

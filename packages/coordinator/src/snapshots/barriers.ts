@@ -3,6 +3,7 @@ import {
   groupOf,
   makeToken,
   type OwnerName,
+  ownerOf,
   type ParticipantName,
   parseId,
   type ReplyAddress,
@@ -65,7 +66,7 @@ export class Barriers {
   /** Handles a request of a client. */
   take(message: Hold | Lift, owner: OwnerName, subject: string, replyTo: ReplyAddress): void {
     const { group, clock, publisher, refuse } = this.#context
-    if (parseId(message.id).owner !== owner || groupOf(message.id) !== group) {
+    if (ownerOf(message.id) !== owner || groupOf(message.id) !== group) {
       refuse(subject, replyTo, `the snapshot ${message.id} does not belong to ${owner} in this group`)
     } else if (message.type === 'lift') this.#lift(message, replyTo)
     else {

@@ -33,7 +33,10 @@ export interface Hold {
   readonly participants: readonly ParticipantName[]
 }
 
-/** The reply to `hold`. */
+/**
+ * The reply to `hold`.
+ * @since 0.4
+ */
 export interface Held {
   readonly type: 'held'
   readonly id: TransactionId
@@ -55,7 +58,10 @@ export interface Lift {
   readonly prepared: readonly TransactionId[]
 }
 
-/** The reply to `lift`. */
+/**
+ * The reply to `lift`.
+ * @since 0.4
+ */
 export interface Lifted {
   readonly type: 'lifted'
   readonly id: TransactionId
