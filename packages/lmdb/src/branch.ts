@@ -1,5 +1,6 @@
 import {
   type BranchNote,
+  type BranchSnapshot,
   type CommitNote,
   type CommitResult,
   type NewCall,
@@ -11,10 +12,12 @@ import {
   type TakeOptions,
 } from '@verdict/participant'
 import { type CallKey, type PassedCall, type Reason, reasonCodes } from '@verdict/protocol'
+import type { Reader } from './environment.ts'
 import { LmdbBrokenError, reasonFor } from './errors.ts'
 import type { Journal } from './journal.ts'
 import { type LockTable, outlastsVote } from './locks.ts'
 import type { CallOrigin } from './outbox/job-rows.ts'
+import { LmdbSnapshot, type SnapshotContext } from './snapshots/snapshot.ts'
 import type { LmdbStore, Transaction } from './transaction.ts'
 
 /** The session that operations of an LMDB participant receive. */
@@ -37,15 +40,32 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
   readonly #locks: LockTable<Transaction>
   readonly #onEnd: () => void
   readonly #work: SessionWork
+  readonly #snapshots: SnapshotContext
+  #snapshot: LmdbSnapshot | undefined
   #isOpen = true
 
-  constructor(transaction: Transaction, journal: Journal, locks: LockTable<Transaction>, onEnd: () => void) {
+  constructor(transaction: Transaction, journal: Journal, locks: LockTable<Transaction>, snapshots: SnapshotContext, onEnd: () => void) {
     this.#work = new SessionWork(transaction.id)
-    this.session = { store: trackedStore(transaction, this.#work) }
+    this.session = { store: trackedStore(() => this.#snapshot ?? transaction, this.#work) }
     this.#transaction = transaction
     this.#journal = journal
     this.#locks = locks
-    this.#onEnd = onEnd
+    this.#snapshots = snapshots
+    this.#onEnd = () => {
+      this.#snapshot?.end()
+      onEnd()
+    }
+  }
+
+  snapshot(): BranchSnapshot {
+    this.#snapshot ??= new LmdbSnapshot(this.#snapshots)
+    if (!this.#isOpen) this.#snapshot.end()
+    return this.#snapshot
+  }
+
+  /** The read transaction, if the branch is a snapshot that is pinned. */
+  get reader(): Reader | undefined {
+    return this.#snapshot?.reader
   }
 
   /** Every write holds an exclusive lock. */
@@ -152,13 +172,13 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
 }
 
 /** Wraps the store that operations get, so that each request is tracked. */
-function trackedStore(store: LmdbStore, work: SessionWork): LmdbStore {
+function trackedStore(store: () => LmdbStore, work: SessionWork): LmdbStore {
   return {
-    get: (key) => work.ask('a get', () => store.get(key)),
-    getForUpdate: (key) => work.ask('a getForUpdate', () => store.getForUpdate(key)),
-    put: (key, value) => work.ask('a put', () => store.put(key, value)),
-    delete: (key) => work.ask('a delete', () => store.delete(key)),
-    list: (options) => work.ask('a list', () => store.list(options)),
+    get: (key) => work.ask('a get', () => store().get(key)),
+    getForUpdate: (key) => work.ask('a getForUpdate', () => store().getForUpdate(key)),
+    put: (key, value) => work.ask('a put', () => store().put(key, value)),
+    delete: (key) => work.ask('a delete', () => store().delete(key)),
+    list: (options) => work.ask('a list', () => store().list(options)),
   }
 }
 

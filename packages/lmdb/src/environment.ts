@@ -8,7 +8,7 @@ import {
   systemClock,
   timers,
 } from '@verdict/runtime'
-import { open, type RootDatabase } from 'lmdb'
+import { open, type RootDatabase, type Transaction as ReadTransaction } from 'lmdb'
 import { LmdbBrokenError } from './errors.ts'
 import { mapBytes, msBetweenAttempts } from './limits.ts'
 
@@ -36,6 +36,27 @@ const prefixes: Readonly<Record<Space, string>> = {
   meta: 'm',
   prepared: 'p',
   schedule: 's',
+}
+
+export const spaces = Object.keys(prefixes) as readonly Space[]
+
+/** The store at one moment. Its reads throw once it is released, which a failed write does, too. */
+export interface Reader {
+  get(space: Space, key: string): Uint8Array | undefined
+  /** The iteration must end in the turn in which it began. */
+  range(space: Space, options?: RangeOptions): Iterable<Entry>
+  /** Idempotent. Until then LMDB cannot reuse the pages that later writes replace, so the file grows. */
+  release(): void
+}
+
+interface RangeOptions {
+  readonly prefix?: string
+  readonly after?: string
+}
+
+/** Makes a read use this transaction instead of the latest state. */
+interface ReadOptions {
+  readonly transaction: ReadTransaction
 }
 
 type Root = RootDatabase<Uint8Array, Uint8Array>
@@ -69,6 +90,8 @@ export class Environment {
   #waiting: Write[] = []
   readonly #closing = Promise.withResolvers<void>()
   #isClosing = false
+  /** The function that releases each open reader, with the error that its reads throw from then on. */
+  readonly #readers = new Set<(why: Error) => void>()
 
   constructor(path: string) {
     this.#path = resolve(path) // the process may have another working folder when it is reopened
@@ -88,8 +111,8 @@ export class Environment {
   }
 
   /** Reads a committed value, which is durable. */
-  get(space: Space, key: string): Uint8Array | undefined {
-    return this.#opened.get(keyBytes(space, key))
+  get(space: Space, key: string, read?: ReadOptions): Uint8Array | undefined {
+    return this.#opened.get(keyBytes(space, key), read)
   }
 
   /** Committed entries with keys between two texts, both excluded, in key order. */
@@ -104,15 +127,40 @@ export class Environment {
   }
 
   /** Committed entries whose keys begin with `prefix` and follow `after`, in key order. */
-  *range(space: Space, { prefix = '', after }: { prefix?: string; after?: string } = {}): Iterable<Entry> {
+  *range(space: Space, { prefix = '', after }: RangeOptions = {}, read?: ReadOptions): Iterable<Entry> {
     const within = keyBytes(space, prefix)
     const behind = after === undefined ? within : keyBytes(space, after)
     const start = Buffer.compare(behind, within) > 0 ? behind : within
-    for (const { key, value } of this.#opened.getRange({ start })) {
+    for (const { key, value } of this.#opened.getRange({ start, ...read })) {
       const bytes = Buffer.from(key)
       if (!bytes.subarray(0, within.length).equals(within)) return
       const text = bytes.toString('utf8', 1)
       if (text !== after) yield { key: text, value }
+    }
+  }
+
+  /**
+   * Begins a read transaction, which shows every write that has resolved.
+   * @throws LmdbBrokenError while the state that LMDB shows may not be durable
+   */
+  openReader(): Reader {
+    if (this.#broken) throw this.#broken
+    this.#opened.resetReadTxn() // otherwise lmdb may return the transaction of an earlier read
+    const transaction = this.#opened.useReadTransaction()
+    let ended: Error | undefined
+    const release = (why: Error): void => {
+      ended ??= why
+      if (this.#readers.delete(release)) transaction.done()
+    }
+    const use = (): ReadOptions => {
+      if (ended) throw ended
+      return { transaction }
+    }
+    this.#readers.add(release)
+    return {
+      get: (space, key) => this.get(space, key, use()),
+      range: (space, options) => this.range(space, options, use()),
+      release: () => release(new Error('The snapshot has ended, so its store can no longer be used.')),
     }
   }
 
@@ -168,6 +216,8 @@ export class Environment {
 
   async #write(changes: readonly Change[]): Promise<void> {
     for (let failure = await this.#attempt(changes); failure; failure = await this.#attempt(changes)) {
+      // lmdb reuses the transaction of a reader while nothing newer is committed. That would hide a failed meta page from the next check.
+      for (const release of this.#readers) release(failure)
       const isReadable = this.#isReadable()
       if (isReadable && !this.#broken) throw failure
       this.#broken = failure
@@ -227,6 +277,7 @@ export class Environment {
 
   /** Closes LMDB, which takes a while. It must not be read meanwhile. */
   async #closeRoot(): Promise<void> {
+    for (const release of this.#readers) release(this.#broken ?? new Error('The store is closed.'))
     const root = this.#root
     this.#root = undefined
     this.#isDurable = false

@@ -14,14 +14,16 @@ export function branchTooLarge(): LmdbLimitError {
   )
 }
 
-/** An operation that is declared `readOnly` tried to write. */
+/** An operation that is declared `readOnly` tried to write, or an operation in a snapshot tried to write or lock a key. */
 export class LmdbReadOnlyError extends Error {
   override readonly name = 'LmdbReadOnlyError'
   readonly code = 'lmdb-read-only'
 
-  constructor(key: string) {
+  constructor(key: string, isSnapshot = false) {
     super(
-      `${JSON.stringify(key)} cannot be changed by an operation that is declared read-only. Remove \`readOnly\` from the operation.`,
+      isSnapshot
+        ? `${JSON.stringify(key)} cannot be changed or locked in a snapshot. Read it with get, or use a transaction.`
+        : `${JSON.stringify(key)} cannot be changed by an operation that is declared read-only. Remove \`readOnly\` from the operation.`,
     )
   }
 }

@@ -10,6 +10,7 @@ import { deferringFormat, format, formatChange, readMark } from './format.ts'
 import type { LockClock, LockTable } from './locks.ts'
 import type { CallOrigin } from './outbox/job-rows.ts'
 import { DeferredCalls } from './outbox/jobs.ts'
+import { Gate } from './snapshots/gate.ts'
 import { Transaction } from './transaction.ts'
 import { version } from './version.ts'
 
@@ -56,6 +57,8 @@ export class Journal {
   readonly floors: Floors
   /** Deferred calls that wait for a commit, or are committed but not done yet. */
   readonly calls: DeferredCalls
+  /** One-phase commits wait here while a snapshot is opened. */
+  readonly gate: Gate = new Gate()
   /** Branches with calls that are prepared, or are being prepared. */
   #deferring = 0
 
@@ -125,7 +128,11 @@ export class Journal {
   }
 
   /** Commits effects and a row `committed` in one batch. `busy` and errors are as for `prepare`. */
-  async commit(transaction: Transaction, note: CommitNote): Promise<'committed' | 'exists' | 'busy' | 'expired'> {
+  commit(transaction: Transaction, note: CommitNote): Promise<'committed' | 'exists' | 'busy' | 'expired'> {
+    return this.gate.pass(() => this.#commit(transaction, note))
+  }
+
+  async #commit(transaction: Transaction, note: CommitNote): Promise<'committed' | 'exists' | 'busy' | 'expired'> {
     const { id } = note
     const existing = this.#existingRow(id)
     if (existing) return existing
@@ -176,7 +183,7 @@ export class Journal {
     await this.#write(id, changes)
     if (changesCalls(row)) this.#endDeferring()
     this.calls.written(changes)
-    this.#prepared.delete(id)
+    this.#prepared.delete(id) // only now, because a snapshot relies on a commit being either listed or visible
     this.#locks.release(transaction)
     this.calls.release(transaction)
     return 'done'

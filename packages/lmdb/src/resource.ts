@@ -39,11 +39,13 @@ import { LmdbBrokenError, LmdbLimitError, LmdbReadOnlyError, reasonFor, troubleC
 import { deferringFormat, format, readMark } from './format.ts'
 import { Journal, type LmdbClock } from './journal.ts'
 import { checkText } from './key.ts'
-import { defaultCapacity, maxListed } from './limits.ts'
+import { defaultCapacity } from './limits.ts'
 import { LockDeadlockError, LockTable, LockTimeoutError } from './locks.ts'
 import { LmdbScheduleStore } from './outbox/schedules.ts'
+import { writeBackup } from './snapshots/backup.ts'
+import type { SnapshotContext } from './snapshots/snapshot.ts'
 import { checkAlone, type StoreOwnership, takeStore } from './store-ownership.ts'
-import { type LmdbEntry, type LmdbListOptions, Transaction } from './transaction.ts'
+import { type LmdbEntry, type LmdbListOptions, type LmdbStore, listCommitted, Transaction } from './transaction.ts'
 
 /** The options of `lmdb`. */
 export interface LmdbOptions {
@@ -79,6 +81,13 @@ export interface LmdbResource extends Resource<LmdbSession> {
   read(key: string): unknown
   /** Lists committed entries, outside all transactions and without waiting. @throws Error before `start`. */
   list(options?: LmdbListOptions): readonly LmdbEntry[]
+  /**
+   * Writes what a snapshot shows to a new folder, which can be opened as a store: docs/guides/snapshots.md#backing-up-an-lmdb-store. `store` is the
+   * `store` of an operation that runs in `verdict.snapshot`. The folder appears complete and durable, or not at all.
+   * @throws Error outside a snapshot, if the folder exists, if the snapshot ends first, or if the disk fails.
+   * @since 0.4
+   */
+  backup(store: LmdbStore, folder: string): Promise<void>
 }
 
 /**
@@ -101,6 +110,7 @@ interface Opened {
   readonly environment: Environment
   readonly locks: LockTable<Transaction>
   readonly journal: Journal
+  readonly snapshots: SnapshotContext
 }
 
 class Lmdb implements LmdbResource {
@@ -142,7 +152,8 @@ class Lmdb implements LmdbResource {
       const journal = new Journal(environment, locks, this.#clock)
       await journal.lowerFormat()
       schedules = new LmdbScheduleStore(environment, journal.calls, () => this.#clock.wallMs())
-      this.#opened = { ownership, environment, locks, journal }
+      const snapshots: SnapshotContext = { environment, gate: journal.gate, clock: this.#clock, joined: new Set() }
+      this.#opened = { ownership, environment, locks, journal, snapshots }
     } catch (error) {
       await environment?.close()
       ownership.release()
@@ -210,11 +221,11 @@ class Lmdb implements LmdbResource {
   }
 
   async open({ lockTimeoutMs, readOnly = false, id }: OpenOptions): Promise<LmdbBranch> {
-    const { environment, locks, journal } = this.#store()
+    const { environment, locks, journal, snapshots } = this.#store()
     if (environment.broken) throw new ResourceRefusal(reasonFor(environment.broken), { cause: environment.broken })
     if (this.#branches.size + journal.count >= this.#capacity) throw new ResourceRefusal(noRoom(this.#capacity))
     const transaction = new Transaction(environment, locks, { lockTimeoutMs, readOnly, id })
-    const branch: LmdbBranch = new LmdbBranch(transaction, journal, locks, () => this.#branches.delete(branch))
+    const branch: LmdbBranch = new LmdbBranch(transaction, journal, locks, snapshots, () => this.#branches.delete(branch))
     this.#branches.add(branch)
     return branch
   }
@@ -239,7 +250,7 @@ class Lmdb implements LmdbResource {
   }
 
   async inDoubt(minAgeMs: number, limit: number): Promise<readonly HeldRow[]> {
-    const latestMs = this.#clock.nowMs() - minAgeMs
+    const latestMs = minAgeMs > 0 ? this.#clock.nowMs() - minAgeMs : Infinity // no clock may hide a branch from a snapshot
     return this.#store()
       .journal.oldest(limit, latestMs)
       .map(({ row: { id, digest, token, trace } }) => ({ id, digest, token, history: 'same', ...(trace && { trace }) }))
@@ -295,18 +306,19 @@ class Lmdb implements LmdbResource {
     return bytes && decodeValue(bytes)
   }
 
-  list({ prefix = '', after, limit = maxListed }: LmdbListOptions = {}): readonly LmdbEntry[] {
-    checkText(prefix)
-    checkText(after ?? '')
-    const entries: LmdbEntry[] = []
-    for (const { key, value } of this.#store().environment.range('data', {
-      prefix,
-      ...(after !== undefined && { after }),
-    })) {
-      if (entries.length >= Math.min(limit, maxListed)) break
-      entries.push({ key, value: decodeValue(value) })
+  list(options?: LmdbListOptions): readonly LmdbEntry[] {
+    return listCommitted(this.#store().environment, options)
+  }
+
+  async backup(store: LmdbStore, folder: string): Promise<void> {
+    const branch = [...this.#branches].find(({ session }) => session.store === store)
+    const reader = branch?.reader
+    if (reader === undefined) {
+      throw new Error(
+        `A backup of ${this.#path} needs the store of an open snapshot. Call the operation inside verdict.snapshot, and pass its session's store.`,
+      )
     }
-    return entries
+    await writeBackup(reader, folder)
   }
 
   #store(): Opened {

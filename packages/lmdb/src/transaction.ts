@@ -1,6 +1,6 @@
 import { decodeValue, type TransactionId } from '@verdict/protocol'
 import { encodeData, type Write } from './codec.ts'
-import type { Environment } from './environment.ts'
+import type { Environment, Reader } from './environment.ts'
 import { branchTooLarge, LmdbLimitError, LmdbReadOnlyError } from './errors.ts'
 import { checkKey, checkText } from './key.ts'
 import { maxBranchBytes, maxListed } from './limits.ts'
@@ -35,7 +35,8 @@ export interface LmdbListOptions {
  * The key-value store as one branch sees it. Keys are strings of up to 1,024 bytes. Values are plain data: JSON values,
  * dates, bytes and 64-bit bigints. Keys that a branch reads or writes stay locked until the transaction ends. If
  * the branch only reads, they stay locked until the whole transaction has acquired all its locks. The methods can throw
- * `LockTimeoutError`, `LockDeadlockError`, `LmdbLimitError` and `LmdbReadOnlyError`.
+ * `LockTimeoutError`, `LockDeadlockError`, `LmdbLimitError` and `LmdbReadOnlyError`. In a snapshot, `get` and `list`
+ * take no locks, and the other methods throw `LmdbReadOnlyError`.
  */
 export interface LmdbStore {
   /**
@@ -133,8 +134,7 @@ export class Transaction implements LmdbStore, LockOwner {
   }
 
   async list({ prefix = '', after, limit = maxListed }: LmdbListOptions = {}): Promise<readonly LmdbEntry[]> {
-    if (limit > maxListed)
-      throw new LmdbLimitError(`list returns at most ${maxListed} entries. Use \`after\` to fetch the next page.`)
+    checkListLimit(limit)
     checkText(prefix)
     checkText(after ?? '')
     await this.#lock(allKeys, 'shared')
@@ -197,7 +197,28 @@ export class Transaction implements LmdbStore, LockOwner {
   }
 }
 
-function plain(bytes: Uint8Array | undefined): unknown {
+/** @throws LmdbLimitError */
+export function checkListLimit(limit: number): void {
+  if (limit > maxListed)
+    throw new LmdbLimitError(`list returns at most ${maxListed} entries. Use \`after\` to fetch the next page.`)
+}
+
+/** Lists committed entries without locking them. */
+export function listCommitted(
+  source: Pick<Reader, 'range'>,
+  { prefix = '', after, limit = maxListed }: LmdbListOptions = {},
+): readonly LmdbEntry[] {
+  checkText(prefix)
+  checkText(after ?? '')
+  const entries: LmdbEntry[] = []
+  for (const { key, value } of source.range('data', { prefix, ...(after !== undefined && { after }) })) {
+    if (entries.length >= Math.min(limit, maxListed)) break
+    entries.push({ key, value: decodeValue(value) })
+  }
+  return entries
+}
+
+export function plain(bytes: Uint8Array | undefined): unknown {
   return bytes && decodeValue(bytes)
 }
 
