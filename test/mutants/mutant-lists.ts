@@ -5,6 +5,7 @@ import { chainToolMutants } from './chain-tool-mutants.ts'
 import { consoleMutants } from './console-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
+import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
@@ -30,7 +31,13 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   functions: ownBranchMutants,
   chains: chainMutants,
   http: httpMutants,
-  tables: [...lostTableMutants, ...outboxTableMutants, ...mysqlOutboxMutants, ...postgresSnapshotMutants],
+  tables: [
+    ...lostTableMutants,
+    ...outboxTableMutants,
+    ...mysqlOutboxMutants,
+    ...postgresSnapshotMutants,
+    ...lmdbSnapshotMutants,
+  ],
 }
 
 /** A sample has one mutant for each so many of a list, and at least one. */

@@ -44,7 +44,13 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
   #snapshot: LmdbSnapshot | undefined
   #isOpen = true
 
-  constructor(transaction: Transaction, journal: Journal, locks: LockTable<Transaction>, snapshots: SnapshotContext, onEnd: () => void) {
+  constructor(
+    transaction: Transaction,
+    journal: Journal,
+    locks: LockTable<Transaction>,
+    snapshots: SnapshotContext,
+    onEnd: () => void,
+  ) {
     this.#work = new SessionWork(transaction.id)
     this.session = { store: trackedStore(() => this.#snapshot ?? transaction, this.#work) }
     this.#transaction = transaction

@@ -8,7 +8,7 @@ import {
   systemClock,
   timers,
 } from '@verdict/runtime'
-import { open, type RootDatabase, type Transaction as ReadTransaction } from 'lmdb'
+import { open, type Transaction as ReadTransaction, type RootDatabase } from 'lmdb'
 import { LmdbBrokenError } from './errors.ts'
 import { mapBytes, msBetweenAttempts } from './limits.ts'
 

@@ -225,7 +225,9 @@ class Lmdb implements LmdbResource {
     if (environment.broken) throw new ResourceRefusal(reasonFor(environment.broken), { cause: environment.broken })
     if (this.#branches.size + journal.count >= this.#capacity) throw new ResourceRefusal(noRoom(this.#capacity))
     const transaction = new Transaction(environment, locks, { lockTimeoutMs, readOnly, id })
-    const branch: LmdbBranch = new LmdbBranch(transaction, journal, locks, snapshots, () => this.#branches.delete(branch))
+    const branch: LmdbBranch = new LmdbBranch(transaction, journal, locks, snapshots, () =>
+      this.#branches.delete(branch),
+    )
     this.#branches.add(branch)
     return branch
   }

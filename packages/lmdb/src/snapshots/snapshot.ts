@@ -5,7 +5,14 @@ import { LmdbReadOnlyError } from '../errors.ts'
 import { checkKey } from '../key.ts'
 import { maxListed, maxSnapshots } from '../limits.ts'
 import type { LockClock } from '../locks.ts'
-import { checkListLimit, type LmdbEntry, type LmdbListOptions, type LmdbStore, listCommitted, plain } from '../transaction.ts'
+import {
+  checkListLimit,
+  type LmdbEntry,
+  type LmdbListOptions,
+  type LmdbStore,
+  listCommitted,
+  plain,
+} from '../transaction.ts'
 import type { Gate } from './gate.ts'
 
 /** What the snapshots of one store share. */
