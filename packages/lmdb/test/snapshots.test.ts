@@ -114,7 +114,7 @@ test('every end of a branch releases its read transaction, also if another snaps
   type Branch = Awaited<ReturnType<LmdbResource['open']>>
   const ends: readonly ((branch: Branch) => Promise<unknown>)[] = [
     (branch) => branch.rollback(),
-    (branch) => branch.endReadOnly(),
+    async (branch) => branch.endReadOnly?.(),
     (branch) => branch.prepare(makeNote()),
     (branch) => branch.prepare(makeNote({ serializable: true })),
     (branch) => branch.commit(loneNote()),
