@@ -12,6 +12,7 @@ import { mysqlOrMariaDb } from '../chaos/database.ts'
 import { accounts, banks, openingCents } from './bank.ts'
 import { type BankStore, postgresStore } from './bank-store.ts'
 import { reportRatios } from './checkout.ts'
+import { measureContention } from './contention.ts'
 import type { Round } from './generator-process.ts'
 import { walOfBranch } from './journal.ts'
 import { watchProcesses } from './machine.ts'
@@ -20,7 +21,7 @@ import { mysqlStore } from './mysql-bank.ts'
 import { sumUp } from './summary.ts'
 import { type Figures, System, warmUpTransfers } from './system.ts'
 
-const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--reads] [--calls] [--load-only]
+const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--reads] [--calls] [--load-only] [--contended 5,10]
 
 verdict is measured up to the decision (wait: 'decided'), and visible with the client's default, until plain reads see the transfer.
 Prints for each number of transfers in flight: rate, its ratio to the floor's, median and 99th percentile, milliseconds of CPU for a transfer
@@ -39,13 +40,16 @@ the log decides the same ones; and prints the ratios of rates and of CPU between
 --calls also measures transactions that write at one service: one-phase, and deferring, which also defer a call of that service. It prints the ratios of
 rates and of CPU between the two, what it costs to keep a call until the next day, and the median time from a commit to the end of a call,
 there and at the other service.
+--contended measures only transfers in both directions between so few accounts per bank, with 16 in flight by default. They deadlock and are retried. It
+prints their rate as a share of the same transfers in an order that cannot deadlock, their 99th percentile and the number that failed.
 --json prints one JSON object a line instead.
 `
 
 const { values } = parseArgs({
   options: {
     json: { type: 'boolean', default: false },
-    'in-flight': { type: 'string', default: '1,8,32' },
+    'in-flight': { type: 'string' },
+    contended: { type: 'string' },
     seconds: { type: 'string', default: '5' },
     rounds: { type: 'string', default: '3' },
     'warm-up': { type: 'string', default: String(warmUpTransfers) },
@@ -89,7 +93,10 @@ const [restAfterSeconds, restSeconds] = [15, 15]
 const store = values.help ? postgresStore : storeOf(values)
 
 if (values.help) process.stdout.write(usage)
-else await bench(values['in-flight'].split(',').map(Number), Number(values.seconds) * 1_000, Number(values.rounds))
+else {
+  const [run, levels] = values.contended === undefined ? [bench, '1,8,32'] : [benchContention, '16']
+  await run(numbersIn(values['in-flight'] ?? levels), Number(values.seconds) * 1_000, Number(values.rounds))
+}
 
 type Name = 'floor' | 'before' | 'saga' | 'verdict'
 type Load = keyof typeof loads
@@ -164,6 +171,24 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
     for (const system of systems.values()) await system.stop()
     rmSync(folder, { recursive: true, force: true })
   }
+}
+
+async function benchContention(levels: readonly number[], measureMs: number, rounds: number): Promise<void> {
+  if (values.before !== undefined || values.saga || values.reads || values.calls)
+    throw new Error('--contended cannot be combined with --before, --saga, --reads or --calls.')
+  await using stack = new AsyncDisposableStack()
+  const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
+  stack.defer(() => rmSync(folder, { recursive: true, force: true }))
+  const system = await System.start('verdict', stack.use(await startNats()), folder, { store })
+  stack.defer(() => system.stop())
+  for (const work of ['in-order', 'transfer'] as const) await system.warmUp(Number(values['warm-up']) / 2, { work })
+  const options = { accounts: numbersIn(values.contended ?? ''), levels, measureMs, rounds, json: values.json }
+  await measureContention(system, options)
+  await checkBooks('verdict', system)
+}
+
+function numbersIn(list: string): readonly number[] {
+  return list.split(',').map(Number)
 }
 
 /** @throws Error if there is no such server, or for measurements that are of PostgreSQL alone */

@@ -6,9 +6,22 @@ import { cleanEnvironment, ended, Guard } from '../../../infra/servers/process.t
  * What each transaction does. `read-write`: it reads at one bank and writes at the other. `logged`: the same, and its callback reads the id, so that the
  * log has to decide. `one-phase`: it writes at one bank. `deferring`: the same, and it defers a call of that bank. `deferred`: the same, and what is measured
  * is the time from the commit to the end of the call. `passing`: the same with a call of the other bank, which has no part in the transaction. `keeping`: two that write at one bank, of which one defers a call to the next day, and what is measured
- * is its time as a multiple of the other's.
+ * is its time as a multiple of the other's. `crossing`: an interactive transfer in a random direction, which debits first and so can deadlock. `in-order`: the
+ * same, but it always calls the first bank first. `crossing-one-shot` and `in-order-one-shot`: the same as one-shots, without and with `ordered`.
  */
-export type Work = 'transfer' | 'read-write' | 'logged' | 'one-phase' | 'deferring' | 'deferred' | 'passing' | 'keeping'
+export type Work =
+  | 'transfer'
+  | 'read-write'
+  | 'logged'
+  | 'one-phase'
+  | 'deferring'
+  | 'deferred'
+  | 'passing'
+  | 'keeping'
+  | 'crossing'
+  | 'in-order'
+  | 'crossing-one-shot'
+  | 'in-order-one-shot'
 
 export interface Round {
   readonly inFlight: number
@@ -20,6 +33,8 @@ export interface Round {
   readonly wait?: 'decided' | 'visible'
   /** Baseline and saga know transfers only, which are the default. */
   readonly work?: Work
+  /** The transfers use only this many accounts of each bank. The default is all. */
+  readonly accounts?: number
 }
 
 export interface Measured {

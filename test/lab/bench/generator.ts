@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline'
 import { connect as connectNats, createInbox } from '@nats-io/transport-node'
 import { connect, type Transaction } from '@verdict/client'
 import { createLog, startTelemetry } from '@verdict/telemetry'
-import { accounts, type Bank, type BankName } from './bank.ts'
+import { accounts as allAccounts, type Bank, type BankName } from './bank.ts'
 import { BaselineClient } from './baseline.ts'
 import type { Measured, Round, Work } from './generator-process.ts'
 
@@ -93,10 +93,31 @@ async function verdict(): Promise<Running> {
     }
     return tookMs.keeping / tookMs.plain
   }
+  const inEitherDirection = (first: number, second: number, wait: Parameters<Transfer>[3], work: Work) => {
+    const cents = Math.random() < 0.5 ? 1 : -1
+    const legs = [
+      ['bank-a', { account: first, cents }],
+      ['bank-b', { account: second, cents: -cents }],
+    ] as const
+    const inTurn = work === 'in-order' || cents < 0 ? legs : legs.toReversed()
+    const options = { wait, retry: 'contention' } as const
+    if (work === 'crossing' || work === 'in-order')
+      return client.transaction(async (tx) => {
+        for (const [bank, input] of inTurn) await tx.on<Bank>(bank).move(input)
+      }, options)
+    const calls = inTurn.map(([bank, input]) => client.call<Bank>(bank).move(input))
+    return client.submit(calls, { ...options, ordered: work === 'in-order-one-shot' })
+  }
   const run = async (...[from, to, cents, wait, work]: Parameters<Transfer>): Promise<boolean | number> => {
     switch (work) {
       case 'transfer':
         await client.submit([move('bank-a', from, -cents), move('bank-b', to, cents)], { wait })
+        return true
+      case 'crossing':
+      case 'in-order':
+      case 'crossing-one-shot':
+      case 'in-order-one-shot':
+        await inEitherDirection(from, to, wait, work)
         return true
       case 'read-write':
       case 'logged':
@@ -140,6 +161,7 @@ async function measure({
   transfers = Number.POSITIVE_INFINITY,
   wait = 'decided',
   work = 'transfer',
+  accounts = allAccounts,
 }: Round): Promise<Measured> {
   const histogram = createHistogram()
   const beginMs = performance.now() + warmUpMs
@@ -149,12 +171,14 @@ async function measure({
   const worker = async (): Promise<void> => {
     for (let startedMs = performance.now(); startedMs < endMs && begun < transfers; startedMs = performance.now()) {
       begun += 1
-      const result = await transfer(randomAccount(), randomAccount(), 1, wait, work)
+      const result = await transfer(randomAccount(accounts), randomAccount(accounts), 1, wait, work)
       const nowMs = performance.now()
-      if (nowMs < beginMs || nowMs > endMs) continue
+      if (result === false) counted.refused += 1
+      if (result === false || nowMs < beginMs) continue
+      // A transfer that ends late counts for the latency, because the slowest ones would otherwise be missed.
       const tookMs = typeof result === 'number' ? result : nowMs - startedMs
-      if (result !== false) histogram.record(Math.max(1, Math.round(tookMs * 1_000)))
-      counted[result === false ? 'refused' : 'committed'] += 1
+      histogram.record(Math.max(1, Math.round(tookMs * 1_000)))
+      if (nowMs <= endMs) counted.committed += 1
     }
   }
   await Promise.all(Array.from({ length: inFlight }, worker))
@@ -166,6 +190,6 @@ async function measure({
   }
 }
 
-function randomAccount(): number {
+function randomAccount(accounts: number): number {
   return 1 + Math.floor(Math.random() * accounts)
 }

@@ -50,6 +50,8 @@ const parts = {
 export interface Measurement extends Figures {
   /** Of the whole time, the warm-up included, at the measured rate. */
   readonly transfers: number
+  /** The transfers that failed. */
+  readonly refused: number
   /** CPU seconds per 1,000 transfers of single processes, by their names. */
   readonly cpuOf: ReadonlyMap<string, number>
 }
@@ -137,7 +139,11 @@ export class System {
   }
 
   /** @param load what the client does, unless it is a transfer with `wait: 'decided'` */
-  async measure(inFlight: number, measureMs: number, load: Pick<Round, 'wait' | 'work'> = {}): Promise<Measurement> {
+  async measure(
+    inFlight: number,
+    measureMs: number,
+    load: Pick<Round, 'wait' | 'work' | 'accounts'> = {},
+  ): Promise<Measurement> {
     const probe = flushProbeUs()
     const before = CpuTimes.read()
     const startedMs = performance.now()
@@ -173,6 +179,7 @@ export class System {
       flushProbeUs: probe,
       foreignCpu: Math.max(0, after.machine - before.machine - ours) / seconds,
       transfers,
+      refused,
       cpuOf,
     }
   }

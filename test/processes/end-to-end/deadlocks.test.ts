@@ -1,41 +1,105 @@
-import { connect, TransactionAborted, type Verdict } from '@verdict/client'
-import { defineParticipant, operation } from '@verdict/participant'
+import { connect, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
+import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
+import { defineParticipant, type ParticipantEvent, type Resource } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
+import type { ReplicaId } from '@verdict/raft'
 import { startInProcess } from '@verdict/testing'
-import { expect, test } from 'vitest'
-import { z } from 'zod'
+import pg from 'pg'
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
 
-const input = z.object({ cents: z.number().int() })
+// Each bank has a separate database, and no session of one bank waits for a session of another. So the server sees no cycle.
+const names = ['north', 'south', 'east', 'slow-north', 'slow-south', 'own', 'twin'] as const
+type Name = (typeof names)[number]
 
-function bank(name: string, { url }: PostgresServer) {
+const addOne = 'update account set cents = cents + 1'
+
+/** The timeouts are long, so that they do not overtake the detector on a busy machine. */
+const settings = { lockTimeoutMs: 30_000 }
+const budgetMs = 30_000
+
+/** The younger transaction is the victim. Ages are estimated from messages, so a test that chooses the victim makes them differ by this much. */
+const ageGapMs = 200
+
+/** What operations do before and after they lock their row. */
+let hooks: { before?(name: string, id: string): Promise<void>; after?(name: string, id: string): Promise<void> } = {}
+
+interface Adding {
+  add(input: object): Promise<void>
+}
+
+function bank(name: Name, resource: Resource<PostgresSession> = postgres({ connectionString: urlOf(name) })) {
   return defineParticipant({
     name,
-    resource: postgres({ connectionString: url }),
+    resource,
+    callers: ['deadlock', 'north', 'south'],
     operations: {
-      add: operation({
-        input,
-        async run({ cents }, { sql }: PostgresSession) {
-          await sql.query('update account set cents = cents + $1 where id = 1', [cents])
-        },
-      }),
+      async add({ next }: { next?: Name }, { sql, id, on }) {
+        await hooks.before?.(name, id)
+        await sql.query(addOne)
+        await hooks.after?.(name, id)
+        if (next !== undefined) await on<Adding>(next).add({})
+      },
     },
   })
 }
 
 type Bank = ReturnType<typeof bank>
 
-async function startBank(): Promise<PostgresServer> {
-  const server = await startPostgres()
-  await query(server, 'create table account (id integer primary key, cents integer not null)')
-  await query(server, 'insert into account values (1, 0)')
-  return server
+/** A resource that does not show its lock waits, like those of earlier releases. */
+function withoutLockWaits(resource: Resource<PostgresSession>): Resource<PostgresSession> {
+  const start = resource.start.bind(resource)
+  resource.start = async (context) => {
+    const { lockWaits: _, ...facts } = await start(context)
+    return facts
+  }
+  return resource
 }
 
-async function cents(server: PostgresServer): Promise<number | undefined> {
-  return (await query<{ cents: number }>(server, 'select cents from account'))[0]?.cents
+let server: PostgresServer
+let verdict: Verdict
+let otherGroup: Verdict
+let serve: (definition: Pick<Bank, 'serve'>) => Promise<AsyncDisposable>
+const stack = new AsyncDisposableStack()
+const failures: ParticipantEvent[] = []
+const onEvent = (event: ParticipantEvent): void => void (event.kind === 'failed' && failures.push(event))
+
+function urlOf(name: Name): string {
+  return server.url.replace(/postgres$/, name)
 }
+
+async function cents(...of: readonly Name[]): Promise<readonly (number | undefined)[]> {
+  const read = (name: Name) => query<{ cents: number }>({ url: urlOf(name) }, 'select cents from account')
+  return (await Promise.all(of.map(read))).map(([row]) => row?.cents)
+}
+
+beforeAll(async () => {
+  server = await startPostgres()
+  stack.defer(() => server.stop())
+  for (const name of names) {
+    await query(server, `create database "${name}"`)
+    await query({ url: urlOf(name) }, 'create table account as select 0 as cents')
+  }
+  const { world } = stack.use(await startInProcess())
+  const replica = 'only' as ReplicaId
+  const manifest = makeManifest('other', [replica], world.random)
+  const store = memoryStore({ group: groupIdOf(manifest), replica, members: [replica] })
+  const other = await startCoordinator({ manifest, replica, store, world, version: 'test' })
+  stack.defer(() => other.stop())
+  serve = (definition) => definition.serve({ world, settings, onEvent })
+  for (const name of ['north', 'south', 'east'] as const) stack.use(await serve(bank(name)))
+  for (const name of ['slow-north', 'slow-south'] as const)
+    stack.use(await bank(name, withoutLockWaits(postgres({ connectionString: urlOf(name) }))).serve({ world }))
+  verdict = stack.use(await connect({ world, owner: 'deadlock' }))
+  otherGroup = stack.use(await connect({ world, owner: 'deadlock', group: 'other' }))
+})
+afterEach(() => {
+  hooks = {}
+  expect(failures.splice(0)).toEqual([])
+})
+afterAll(() => stack.disposeAsync())
 
 /** Blocks its callers until the expected number has arrived. */
 class Barrier {
@@ -54,55 +118,207 @@ class Barrier {
   }
 }
 
-/** Runs two transactions, each of which has locked the row that the other needs. Returns their outcomes. */
-async function cross(verdict: Verdict, retry: 'never' | 'contention') {
-  const barrier = new Barrier(2)
+type Step = Name | ((tx: Transaction) => Promise<unknown>)
+
+/** Runs a transaction for each pair of steps. No second step begins before all first steps have locked their rows. */
+async function cross(
+  pairs: readonly (readonly [Step, Step])[],
+  retry: 'never' | 'contention',
+  clients: readonly Verdict[] = [],
+) {
+  const barrier = new Barrier(pairs.length)
   const ids: string[] = []
-  const runs = [0, 0]
-  const both = [
-    ['north', 'south'],
-    ['south', 'north'],
-  ] as const
+  const runs = pairs.map(() => 0)
   const results = await Promise.allSettled(
-    both.map(async ([first, second], which) => {
-      const options = { retry, budgetMs: 30_000 }
-      return await verdict.transaction(async (tx) => {
-        ids[which] ??= tx.id
-        runs[which] = (runs[which] ?? 0) + 1
-        await tx.on<Bank>(first).add({ cents: 1 })
-        await barrier.arrive()
-        await tx.on<Bank>(second).add({ cents: 1 })
-      }, options)
+    pairs.map(async ([first, second], which) => {
+      const run = (tx: Transaction, step: Step) => (typeof step === 'string' ? tx.on<Bank>(step).add({}) : step(tx))
+      return await (clients[which] ?? verdict).transaction(
+        async (tx) => {
+          ids[which] ??= tx.id
+          runs[which] = (runs[which] ?? 0) + 1
+          await run(tx, first)
+          await barrier.arrive()
+          await run(tx, second)
+        },
+        { retry, budgetMs },
+      )
     }),
   )
-  return { ids, runs, results }
+  return { ids, runs, aborts: abortsOf(results) }
 }
 
-test('a deadlock across two databases ends with a timeout that names the lock holder, and both transactions finally commit', async () => {
-  const [north, south] = await Promise.all([startBank(), startBank()])
-  await using stack = new AsyncDisposableStack()
-  stack.defer(async () => void (await Promise.all([north.stop(), south.stop()])))
-  const inProcess = stack.use(await startInProcess())
-  const { world } = inProcess
-  stack.use(await bank('north', north).serve({ world }))
-  stack.use(await bank('south', south).serve({ world }))
-  const verdict = stack.use(await connect({ world, owner: 'deadlock' }))
+function abortsOf(results: readonly PromiseSettledResult<unknown>[]): readonly TransactionAborted[] {
+  return results.flatMap((result) => {
+    if (result.status === 'fulfilled') return []
+    if (!(result.reason instanceof TransactionAborted)) throw result.reason
+    return [result.reason]
+  })
+}
 
-  const once = await cross(verdict, 'never')
-  const refusals = once.results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
-  expect(refusals.length).toBeGreaterThan(0)
-  for (const refusal of refusals) {
-    if (!(refusal instanceof TransactionAborted)) throw refusal
-    const other = once.ids.find((id) => id !== refusal.id)
-    expect(refusal.reason).toMatchObject({ code: 'lock-timeout', heldBy: [{ transaction: other }] })
-    expect(refusal.message).toContain(`held by transaction ${other}`)
+function opposite(one: Step, other: Step): readonly (readonly [Step, Step])[] {
+  return [
+    [one, other],
+    [other, one],
+  ]
+}
+
+const oneVictim = [{ reason: { code: 'deadlock', retryable: true } }]
+
+test('a deadlock across two databases aborts one transaction, whose error names the cycle and the remedy', async () => {
+  const { ids, aborts } = await cross(opposite('north', 'south'), 'never')
+  expect(aborts).toMatchObject(oneVictim)
+  const [victim] = aborts
+  const [winner, waitsIn, winnerWaitsIn] =
+    victim?.id === ids[0] ? [ids[1], 'south', 'north'] : [ids[0], 'north', 'south']
+  expect(victim?.reason.heldBy).toEqual([{ what: 'account', transaction: winner }])
+  expect(victim?.message).toContain(
+    `waits in ${waitsIn} (account) for ${winner}, which waits in ${winnerWaitsIn} (account) for this transaction`,
+  )
+  expect(victim?.message).toMatch(/in the same order.*ordered: true/)
+  expect(await cents('north', 'south')).toEqual([1, 1])
+
+  const again = await cross(opposite('north', 'south'), 'contention')
+  expect(again.aborts).toEqual([])
+  expect(Math.max(...again.runs)).toBeGreaterThan(1)
+  expect(await cents('north', 'south')).toEqual([3, 3])
+})
+
+test('a cycle of three transactions has one victim', async () => {
+  const { ids, aborts } = await cross(
+    [
+      ['north', 'south'],
+      ['south', 'east'],
+      ['east', 'north'],
+    ],
+    'never',
+  )
+  expect(aborts).toMatchObject(oneVictim)
+  for (const id of ids) expect(aborts[0]?.message).toContain(id)
+})
+
+test('a deadlock between transactions of two groups has one victim', async () => {
+  expect((await cross(opposite('north', 'south'), 'never', [otherGroup])).aborts).toMatchObject(oneVictim)
+})
+
+test.each([
+  ['never', oneVictim],
+  ['contention', []],
+] as const)(
+  'a deadlock between the prepared branches of one-shots is broken, with retry: %s',
+  async (retry, aborts) => {
+    // The first transaction to arrive at north is the last to lock its row at south.
+    const arrivals: string[] = []
+    const barrier = new Barrier(3)
+    hooks = {
+      async before(name, id) {
+        if (!arrivals.includes(id)) arrivals.push(id)
+        if ((name === 'north') !== (arrivals[0] === id)) await locked
+      },
+      after: async () => void barrier.arrive(),
+    }
+    const locked = barrier.arrive()
+    const calls = ['north', 'south'].map((name) => verdict.call<Bank>(name).add({}))
+    const results = await Promise.allSettled([0, 1].map(() => verdict.submit(calls, { retry, budgetMs })))
+    expect(abortsOf(results)).toMatchObject(aborts)
+  },
+)
+
+test('a deadlock between call chains aborts one of them as a deadlock', async () => {
+  const barrier = new Barrier(2)
+  hooks = { after: () => barrier.arrive() }
+  const chain = (first: Name, next: Name) => verdict.transaction((tx) => tx.on<Bank>(first).add({ next }), { budgetMs })
+  const results = await Promise.allSettled([chain('north', 'south'), chain('south', 'north')])
+  expect(abortsOf(results)).toMatchObject(oneVictim)
+})
+
+test.each(['a query through its pool', 'tx.local'])(
+  "the caller's own branch is a victim like any other, and is retried: %s",
+  async (way) => {
+    const pool = new pg.Pool({ connectionString: urlOf('own') })
+    const own = bank('own', postgres(pool))
+    await using cleanup = new AsyncDisposableStack()
+    cleanup.defer(() => pool.end())
+    cleanup.use(await serve(own))
+    const local: Step = (tx) =>
+      way === 'tx.local' ? tx.local(own, ({ sql }) => sql.query(addOne)) : pool.query(addOne)
+    for (const retry of ['never', 'contention'] as const) {
+      const [older, younger] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+      const first = verdict.transaction(
+        async (tx) => {
+          await local(tx)
+          await new Promise((resolve) => setTimeout(resolve, ageGapMs))
+          older.resolve()
+          await younger.promise
+          await tx.on<Bank>('north').add({})
+        },
+        { budgetMs },
+      )
+      await older.promise
+      const second = verdict.transaction(
+        async (tx) => {
+          await tx.on<Bank>('north').add({})
+          younger.resolve()
+          await local(tx)
+        },
+        { retry, budgetMs },
+      )
+      const [, result] = await Promise.all([first, Promise.allSettled([second])])
+      expect(abortsOf(result)).toMatchObject(retry === 'never' ? oneVictim : [])
+    }
+  },
+)
+
+test('a deadlock is found if the holder is a branch of another instance', async () => {
+  vi.resetModules() // this copy of the package knows as little of the other one's sessions as another process
+  const copy = await import('@verdict/postgres')
+  const [here, there] = [bank('twin'), bank('twin', copy.postgres({ connectionString: urlOf('twin') }))]
+  await using _here = await serve(here)
+  await using _there = await serve(there)
+  const at = (twin: Bank) => (tx: Transaction) => tx.local(twin, ({ sql }) => sql.query(addOne))
+  const { aborts } = await cross(
+    [
+      [at(here), 'north'],
+      ['north', at(there)],
+    ],
+    'never',
+  )
+  expect(aborts).toMatchObject(oneVictim)
+})
+
+test('transactions that wait in a queue behind a slow holder are not aborted', async () => {
+  const resource = postgres({ connectionString: urlOf('own') })
+  const start = vi.spyOn(resource, 'start')
+  await using _ = await serve(bank('own', resource))
+  const read = vi.spyOn((await start.mock.results[0]?.value).lockWaits, 'read')
+  // The slow holder continues after the waits were reported several times, which is more than a deadlock takes.
+  const reported = () => read.mock.settledResults.filter(({ value }) => value?.length > 0).length
+  const slow: Step = () => expect.poll(reported, { timeout: 30_000 }).toBeGreaterThan(5)
+  const { aborts } = await cross(
+    [
+      ['north', slow],
+      ['own', 'north'],
+      ['south', 'own'],
+    ],
+    'never',
+  )
+  expect(aborts).toEqual([])
+})
+
+test('a deadlock that no resource shows ends with a timeout that names the lock holder, and both transactions finally commit', async () => {
+  const pairs = opposite('slow-north', 'slow-south')
+  const once = await cross(pairs, 'never')
+  expect(once.aborts.length).toBeGreaterThan(0)
+  for (const abort of once.aborts) {
+    const other = once.ids.find((id) => id !== abort.id)
+    expect(abort.reason).toMatchObject({ code: 'lock-timeout', heldBy: [{ transaction: other }] })
+    expect(abort.message).toContain(`held by transaction ${other}`)
   }
-  const committed = once.results.length - refusals.length
-  const balances = async (): Promise<unknown> => [await cents(north), await cents(south)]
+  const committed = pairs.length - once.aborts.length
+  const balances = () => cents('slow-north', 'slow-south')
   await expect.poll(balances).toEqual([committed, committed])
 
-  const again = await cross(verdict, 'contention')
-  expect(again.results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled'])
+  const again = await cross(pairs, 'contention')
+  expect(again.aborts).toEqual([])
   expect(Math.max(...again.runs)).toBeGreaterThan(1)
   await expect.poll(balances).toEqual([committed + 2, committed + 2])
 })

@@ -31,6 +31,7 @@ import {
   LockMonitor,
   type Refused,
   reason,
+  type SessionActivity,
   SessionTag,
   type SharingOptions,
   type TracedStatement,
@@ -66,6 +67,8 @@ export interface BranchContext extends BranchStart {
   /** False with the option `preparedTransactions: false`. */
   readonly mayPrepare: boolean
   readonly locks: LockInspector
+  /** Shows the deadlock detector whether a statement is running. */
+  readonly activity: SessionActivity | undefined
   /** Whether a branch of this id is in the list of prepared transactions. */
   isPrepared(id: TransactionId): Promise<boolean>
   /**
@@ -104,7 +107,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
     connection.begin(beginBranch(connection, context))
     const { participant, id, lockTimeoutMs } = context
     const tag = id && new SessionTag(() => tagSession(connection, participant, id), lockTimeoutMs)
-    const lockMonitor = new LockMonitor(context.locks, lockTimeoutMs)
+    const lockMonitor = new LockMonitor(context.locks, lockTimeoutMs, context.activity)
     this.#sql = new BranchSession(connection, context.sharing, lockMonitor, tag, id)
     this.#end = new BranchEnd({
       close: () => this.#sql.end(),

@@ -1,7 +1,11 @@
+import { timers } from '@verdict/runtime'
 import type { Connector } from '@verdict/sql'
 import type { Connection } from './connection.ts'
 
 const terminateTimeoutMs = 2_000 // a statement notices at its next interrupt; none of PostgreSQL's own takes longer
+
+// The server can wait for the end of the process itself, but checks only every 100 ms. A few victims of deadlocks would then occupy all look-up sessions.
+const pollSeconds = 0.002
 
 /** For each session, a time of the server's clock at which the session existed, in seconds since 1970. */
 const aliveAt = new WeakMap<Connection, string>()
@@ -33,10 +37,12 @@ export function terminable(connector: Connector<Connection>): Connector<Connecti
 export async function terminate(lookupSession: Connection, victim: Connection): Promise<void> {
   if (lookupSession.history !== victim.history) return
   // The server hides the start of a session from some roles.
-  const text = `select pg_terminate_backend(pid, $2) from pg_stat_get_activity($1)
+  const text = `select pg_terminate_backend(pid), pg_sleep($2) from pg_stat_get_activity($1)
     where extract(epoch from coalesce(backend_start, pg_postmaster_start_time())) <= $3::numeric
       and ($4::bigint is null or exists (select from pg_locks tag
         where tag.pid = $1 and locktype = 'advisory' and objsubid = 1 and (classid::bigint << 32 | objid::bigint) = $4))`
-  const values = [victim.pid, terminateTimeoutMs, aliveAt.get(victim), victim.proxied?.tag ?? null]
-  await lookupSession.query({ text, values })
+  const values = [victim.pid, pollSeconds, aliveAt.get(victim), victim.proxied?.tag ?? null]
+  const endMs = timers.nowMs() + terminateTimeoutMs
+  for (let exists = true; exists && timers.nowMs() < endMs; )
+    exists = (await lookupSession.query({ text, values })).rows.length > 0
 }
