@@ -26,7 +26,7 @@ afterAll(() => testDb[Symbol.asyncDispose]())
 
 const update = (id: string): string => `update account set cents = cents + 1 where id = '${id}'`
 
-async function open(): Promise<{ readonly id: TransactionId; run(text: string): Promise<unknown> }> {
+async function open(): Promise<{ readonly id: TransactionId; readonly run: (text: string) => Promise<unknown> }> {
   const { id } = makeNote()
   const branch = await resource.open({ lockTimeoutMs: 60_000, id })
   branches.push(branch)

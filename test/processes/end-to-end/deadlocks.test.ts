@@ -1,6 +1,12 @@
 import { connect, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
 import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
-import { defineParticipant, type ParticipantEvent, type Resource } from '@verdict/participant'
+import {
+  defineParticipant,
+  type LockWaitSource,
+  type ParticipantEvent,
+  type Resource,
+  type ResourceFacts,
+} from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
 import type { ReplicaId } from '@verdict/raft'
 import { startInProcess } from '@verdict/testing'
@@ -27,7 +33,8 @@ const ageGapMs = 200
 let hooks: { before?(name: string, id: string): Promise<void>; after?(name: string, id: string): Promise<void> } = {}
 
 interface Adding {
-  add(input: object): Promise<void>
+  readonly name: Name
+  readonly operations: { add(input: object): Promise<void> }
 }
 
 function bank(name: Name, resource: Resource<PostgresSession> = postgres({ connectionString: urlOf(name) })) {
@@ -48,14 +55,18 @@ function bank(name: Name, resource: Resource<PostgresSession> = postgres({ conne
 
 type Bank = ReturnType<typeof bank>
 
+function withFacts(
+  resource: Resource<PostgresSession>,
+  change: (facts: ResourceFacts) => ResourceFacts,
+): Resource<PostgresSession> {
+  const start = resource.start.bind(resource)
+  resource.start = async (context) => change(await start(context))
+  return resource
+}
+
 /** A resource that does not show its lock waits, like those of earlier releases. */
 function withoutLockWaits(resource: Resource<PostgresSession>): Resource<PostgresSession> {
-  const start = resource.start.bind(resource)
-  resource.start = async (context) => {
-    const { lockWaits: _, ...facts } = await start(context)
-    return facts
-  }
-  return resource
+  return withFacts(resource, ({ lockWaits: _, ...facts }) => facts)
 }
 
 let server: PostgresServer
@@ -287,12 +298,19 @@ test('a deadlock is found if the holder is a branch of another instance', async 
 
 test('transactions that wait in a queue behind a slow holder are not aborted', async () => {
   const resource = postgres({ connectionString: urlOf('own') })
-  const start = vi.spyOn(resource, 'start')
-  await using _ = await serve(bank('own', resource))
-  const read = vi.spyOn((await start.mock.results[0]?.value).lockWaits, 'read')
+  let reports = 0
+  const read = async (source: LockWaitSource, minRunningMs: number) => {
+    const waits = await source.read(minRunningMs)
+    if (waits?.length) reports += 1
+    return waits
+  }
+  const counted = withFacts(resource, ({ lockWaits, ...facts }) => ({
+    ...facts,
+    ...(lockWaits && { lockWaits: { read: (minRunningMs) => read(lockWaits, minRunningMs) } }),
+  }))
+  await using _ = await serve(bank('own', counted))
   // The slow holder continues after the waits were reported several times, which is more than a deadlock takes.
-  const reported = () => read.mock.settledResults.filter(({ value }) => value?.length > 0).length
-  const slow: Step = () => expect.poll(reported, { timeout: 30_000 }).toBeGreaterThan(5)
+  const slow: Step = () => expect.poll(() => reports).toBeGreaterThan(5)
   const { aborts } = await cross(
     [
       ['north', slow],
