@@ -1,4 +1,4 @@
-import { connect, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
+import { type Contract, connect, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
 import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
 import {
   defineParticipant,
@@ -33,8 +33,7 @@ const ageGapMs = 200
 let hooks: { before?(name: string, id: string): Promise<void>; after?(name: string, id: string): Promise<void> } = {}
 
 interface Adding {
-  readonly name: Name
-  readonly operations: { add(input: object): Promise<void> }
+  add(input: object): Promise<void>
 }
 
 function bank(name: Name, resource: Resource<PostgresSession> = postgres({ connectionString: urlOf(name) })) {
@@ -47,7 +46,7 @@ function bank(name: Name, resource: Resource<PostgresSession> = postgres({ conne
         await hooks.before?.(name, id)
         await sql.query(addOne)
         await hooks.after?.(name, id)
-        if (next !== undefined) await on<Adding>(next).add({})
+        if (next !== undefined) await on<Contract<Adding>>(next).add({})
       },
     },
   })

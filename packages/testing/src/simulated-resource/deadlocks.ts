@@ -36,7 +36,7 @@ export class SessionPool implements LockWaitSource {
   }
 
   async read(minRunningMs: number): Promise<readonly LockWait[] | undefined> {
-    if (!this.#used.values().some(({ connection }) => connection.hasRunFor(minRunningMs))) return undefined
+    if (![...this.#used.values()].some(({ connection }) => connection.hasRunFor(minRunningMs))) return undefined
     return this.#ports.query((server) =>
       server.locks.waits().flatMap(({ owner, key, blockers }) => {
         if (owner.id === undefined || !this.#has(owner)) return []
