@@ -34,6 +34,7 @@ import {
   type PoolDifference,
   type Refused,
   reason,
+  type SessionActivity,
   within,
 } from '@verdict/sql'
 import type { Pool } from 'mysql2'
@@ -68,6 +69,8 @@ export interface BranchContext {
   readonly budgetMs: number | undefined
   /** Finds out which sessions block this one. */
   readonly locks: LockInspector
+  /** Shows the deadlock detector whether a statement is running. */
+  readonly activity: SessionActivity | undefined
   /** How long the server keeps the transaction without a message of its client. Undefined: as it is set. */
   readonly silenceS: number | undefined
   readonly readOnly: boolean
@@ -133,7 +136,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     const { id, locks, isStrict, lockTimeoutS, lockTimeoutMs, budgetMs } = context
     this.#sql = new BranchSession(connection, {
       id,
-      lockMonitor: new LockMonitor(locks, lockTimeoutS * 1_000),
+      lockMonitor: new LockMonitor(locks, lockTimeoutS * 1_000, context.activity),
       sharing: { isStrict, lockTimeoutMs, budgetMs, listenersOf: connection.listenersOf },
       restart: [`xa end '${this.#xa}'`, `xa rollback '${this.#xa}'`, ...this.#startCommands],
     })

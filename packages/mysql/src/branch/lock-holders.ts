@@ -2,31 +2,21 @@ import { type LockHolder, maxLockHolders } from '@verdict/protocol'
 import { type LockInspector, nameSession, type SessionOwners, type SessionPools } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
-import type { ServerKind } from '../server/server-kind.ts'
+import type { ServerWaits } from '../deadlocks/server-waits.ts'
 
 // The server shows locks only to users with more rights than a service needs: PROCESS, and in MySQL SELECT on `data_locks` and `data_lock_waits` of
 // performance_schema. Without them, and while that is off, an error names no holder.
 
-// The session is taken from the transaction, where it is 0 for a prepared one. MySQL's list of locks has the session that took the lock, which may work for
-// another branch by now.
-const selectHolders: Readonly<Record<ServerKind, string>> = {
-  MySQL: `
-    select concat(held.object_schema, '.', held.object_name) as what, held.lock_mode as mode, holder.trx_mysql_thread_id as session, process.user, process.host
-    from information_schema.innodb_trx waiter
-    join performance_schema.data_lock_waits wait on wait.requesting_engine_transaction_id = waiter.trx_id
-    join performance_schema.data_locks held on held.engine_lock_id = wait.blocking_engine_lock_id
-    join information_schema.innodb_trx holder on holder.trx_id = wait.blocking_engine_transaction_id
-    left join information_schema.processlist process on process.id = holder.trx_mysql_thread_id
-    where waiter.trx_mysql_thread_id = ? limit ?`,
-  MariaDB: `
-    select replace(held.lock_table, '\`', '') as what, held.lock_mode as mode, holder.trx_mysql_thread_id as session, process.user, process.host
-    from information_schema.innodb_trx waiter
-    join information_schema.innodb_lock_waits wait on wait.requesting_trx_id = waiter.trx_id
-    join information_schema.innodb_locks held on held.lock_id = wait.blocking_lock_id
-    join information_schema.innodb_trx holder on holder.trx_id = wait.blocking_trx_id
-    left join information_schema.processlist process on process.id = holder.trx_mysql_thread_id
-    where waiter.trx_mysql_thread_id = ? limit ?`,
-}
+// This query is for MySQL. The session is taken from the transaction, where it is 0 for a prepared one. The list of locks has the session that took the
+// lock, which may work for another branch by now.
+const selectHolders = `
+  select concat(held.object_schema, '.', held.object_name) as \`table\`, held.lock_mode as mode, holder.trx_mysql_thread_id as session, process.user, process.host
+  from information_schema.innodb_trx waiter
+  join performance_schema.data_lock_waits wait on wait.requesting_engine_transaction_id = waiter.trx_id
+  join performance_schema.data_locks held on held.engine_lock_id = wait.blocking_engine_lock_id
+  join information_schema.innodb_trx holder on holder.trx_id = wait.blocking_engine_transaction_id
+  left join information_schema.processlist process on process.id = holder.trx_mysql_thread_id
+  where waiter.trx_mysql_thread_id = ? limit ?`
 
 interface FoundSession {
   readonly session: number
@@ -36,22 +26,25 @@ interface FoundSession {
 }
 
 interface FoundHolder extends FoundSession {
-  readonly what: string
+  readonly table: string
   readonly mode: string
 }
 
 /** Inspects the locks that the session of a branch waits for. */
 export function lockInspector(
-  { id }: Connection,
+  { id, kind }: Connection,
   owners: SessionOwners,
   explain: SessionPools<Connection>['explain'],
+  waits: ServerWaits,
 ): LockInspector {
   return {
-    holdersNow: () =>
-      explain(async (lookupSession) => {
-        const found = await lookupSession.query<FoundHolder>(selectHolders[lookupSession.kind], [id, maxLockHolders])
-        return found.map(({ what, mode, ...holder }) => describe(what, mode, holder, owners))
-      }),
+    async holdersNow() {
+      const found =
+        kind === 'MySQL'
+          ? await explain((lookupSession) => lookupSession.query<FoundHolder>(selectHolders, [id, maxLockHolders]))
+          : (await waits.atNextTick().catch(() => [])).filter(({ waiter }) => waiter === id)
+      return found.slice(0, maxLockHolders).map(({ table, mode, ...holder }) => describe(table, mode, holder, owners))
+    },
     async holdersBehind(error, last) {
       const number = errorNumber(error)
       if (number === errorNumbers.lockTimeout) return last

@@ -27,6 +27,7 @@ export const errorNumbers = {
   unknownDatabase: 1049,
   encryptionRequired: 3159,
   tableAccessDenied: 1142,
+  globalAccessDenied: 1227,
   unknownTable: 1146,
   unknownIndex: 1176,
   globalVariable: 1229,

@@ -10,8 +10,18 @@ export function kindOfServer(version: string): ServerKind {
  * back when its session ends; versions between that and 10.11 were never tried.
  */
 export function faultInVersion(version: string): string | undefined {
-  const [major = 0, minor = 0, patch = 0] = version.split(/\D/, 3).map(Number)
   const oldest = kindOfServer(version) === 'MySQL' ? [8, 0, 30] : [10, 11, 0]
-  const isOld = [major, minor, patch].reduce((order, part, index) => order || part - (oldest[index] ?? 0), 0) < 0
+  const isOld = isBefore(version, oldest)
   return isOld ? `The server's version is ${version}, expected ${oldest.join('.')} or later. Upgrade it.` : undefined
+}
+
+/** Whether this version of MySQL stops all transactions while it lists their locks, which takes seconds if one has locked millions of rows. */
+export function stallsToListLocks(version: string): boolean {
+  const series = version.startsWith('8.0.') ? [8, 0, 40] : version.startsWith('8.4.') ? [8, 4, 3] : [9, 1, 0]
+  return isBefore(version, series)
+}
+
+function isBefore(version: string, other: readonly number[]): boolean {
+  const [major = 0, minor = 0, patch = 0] = version.split(/\D/, 3).map(Number)
+  return [major, minor, patch].reduce((order, part, index) => order || part - (other[index] ?? 0), 0) < 0
 }
