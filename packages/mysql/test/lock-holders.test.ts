@@ -136,7 +136,9 @@ describe.each([
     await holder.run(hold)
     void first.run(wait)
     void second.run(wait)
-    await expect.poll(() => blockersIn(waits)).toEqual({ [first.id]: heldBy(holder.id), [second.id]: heldBy(holder.id) })
+    await expect
+      .poll(() => blockersIn(waits))
+      .toEqual({ [first.id]: heldBy(holder.id), [second.id]: heldBy(holder.id) })
     for (const { branch } of [second, first, holder]) await branch.rollback()
   })
 
@@ -147,7 +149,9 @@ describe.each([
     await other.run(share('b'))
     void writer.run(update('a'))
     const selectWaiting = `show global status like 'Innodb_row_lock_current_waits'`
-    await expect.poll(async () => (await other.branch.session.sql.query(selectWaiting))[0]).toMatchObject([{ Value: '1' }])
+    await expect
+      .poll(async () => (await other.branch.session.sql.query(selectWaiting))[0])
+      .toMatchObject([{ Value: '1' }])
     void reader.run(share('a'))
     const certain = kind === 'MySQL' ? { [writer.id]: heldBy(holder.id) } : {}
     await expect.poll(() => blockersIn(waits)).toEqual({ ...certain, [reader.id]: heldBy(writer.id) })
@@ -203,7 +207,8 @@ describe.each([
     const monitor = await createConnection({ uri: server.url })
     const stopped = new AbortController()
     const polling = (async () => {
-      while (!stopped.signal.aborted) await monitor.query('select sleep(0.01), count(*) from information_schema.innodb_trx')
+      while (!stopped.signal.aborted)
+        await monitor.query('select sleep(0.01), count(*) from information_schema.innodb_trx')
     })()
     await holder.branch.rollback()
     await granted

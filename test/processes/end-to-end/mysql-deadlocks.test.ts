@@ -117,15 +117,18 @@ describe.skipIf(programs.length < 2)('with two instances on MySQL and two on Mar
   test.each([
     ['mysql', 'mariadb'],
     ['mariadb', 'mysql'],
-  ])('waiting in %s for a holder that is slow in %s is no deadlock, even right after a real one', async (here, there) => {
-    expect(await runCycle(interactive, [here, there])).toMatchObject([{ code: 'deadlock' }])
-    firstCalls = { left: 2, done: Promise.withResolvers() }
-    const slow = verdict.transaction(async (tx) => {
-      await tx.on<Bank>(here).first(null)
-      await tx.on<Bank>(there).slow(null)
-    }, once)
-    await expect(Promise.all([slow, interactive(there, here)])).resolves.toHaveLength(2)
-  })
+  ])(
+    'waiting in %s for a holder that is slow in %s is no deadlock, even right after a real one',
+    async (here, there) => {
+      expect(await runCycle(interactive, [here, there])).toMatchObject([{ code: 'deadlock' }])
+      firstCalls = { left: 2, done: Promise.withResolvers() }
+      const slow = verdict.transaction(async (tx) => {
+        await tx.on<Bank>(here).first(null)
+        await tx.on<Bank>(there).slow(null)
+      }, once)
+      await expect(Promise.all([slow, interactive(there, here)])).resolves.toHaveLength(2)
+    },
+  )
 
   test('without the optional privileges a deadlock ends with a lock timeout, and no failure is reported', async () => {
     await using services = new AsyncDisposableStack()
@@ -149,7 +152,9 @@ describe.skipIf(programs.length < 2)('with two instances on MySQL and two on Mar
     await query(server, createAccount)
     const addRow = ({ sql }: PostgresSession) => sql.query(addCent)
     const addKey = ({ store }: LmdbSession) => store.put('account', 1)
-    services.use(await bank('postgres', postgres({ connectionString: server.url }), addRow).serve({ world, ...patient }))
+    services.use(
+      await bank('postgres', postgres({ connectionString: server.url }), addRow).serve({ world, ...patient }),
+    )
     services.use(await bank('lmdb', lmdb({ path, durability: 'weak' }), addKey).serve({ world, ...patient }))
     const banks = ['postgres', 'mysql', 'mariadb', 'lmdb']
     for (const run of [interactive, oneShot]) {

@@ -61,7 +61,8 @@ export class MysqlWaits {
     const key = `${connection.history} ${holder}`
     const known = this.#sessions.get(key)
     if (known !== undefined) return known
-    const [{ session = null } = {}] = await connection.query<{ session: number | null }>(selectSession, [holder])
+    const [found] = await connection.query<{ session: number | null }>(selectSession, [holder])
+    const session = found?.session ?? null
     if (session !== null && holder < maxLastingId) this.#sessions.set(key, session)
     return session
   }
@@ -70,7 +71,9 @@ export class MysqlWaits {
 /** The InnoDB transactions that have written to the journal, as every prepared branch has. Each has the id in its row, or null if that lock is not listed. */
 async function readVoters(connection: Connection): Promise<ReadonlyMap<number, TransactionId | null>> {
   const voters = new Map<number, TransactionId | null>()
-  for (const { holder, entry } of await connection.query<{ holder: number; entry: string | null }>(selectJournalLocks)) {
+  for (const { holder, entry } of await connection.query<{ holder: number; entry: string | null }>(
+    selectJournalLocks,
+  )) {
     const [, id = ''] = entry?.split(', ') ?? [] // 'name of the XA transaction', 'id', 'participant'
     const bare = id.slice(1, -1)
     voters.set(holder, isId(bare) ? bare : (voters.get(holder) ?? null))
@@ -83,5 +86,7 @@ async function revealJournalLocks(connection: Connection): Promise<void> {
   const prepared = await connection.query<{ data: string | Buffer }>('xa recover')
   const names = prepared.map(({ data }) => String(data)).filter((xa) => /^verdict_[\w-]+$/.test(xa))
   if (names.length > 0)
-    await connection.query('select 1 from verdict_branch force index (xa) where xa in (?) for share skip locked', [names])
+    await connection.query('select 1 from verdict_branch force index (xa) where xa in (?) for share skip locked', [
+      names,
+    ])
 }
