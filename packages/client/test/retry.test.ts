@@ -13,6 +13,7 @@ import { type Payments, ScriptedPeers } from './scripted-peers.ts'
 
 const input = { account: 'ada', cents: 5 }
 const locked: Reason = { code: reasonCodes.lockTimeout, message: 'Waited too long.', retryable: true }
+const deadlock: Reason = { ...locked, code: reasonCodes.deadlock }
 const refusal = (reason: Reason) => ({ kind: 'refused', reason }) as const
 
 describe('whether there is another attempt, and after which pause', () => {
@@ -35,6 +36,10 @@ describe('whether there is another attempt, and after which pause', () => {
   test('pauses double up to a maximum, and differ by chance', () => {
     expect([1, 2, 3, 9, 10].map((made) => at('contention', locked, made))).toEqual([50, 100, 200, 2_000, 2_000])
     expect(pauseBefore({ policy: 'contention', endsAtMs: 10_000 }, locked, 1, 0, 0)).toBe(25)
+  })
+
+  test('pauses after a deadlock are shorter, because the winner is not waiting any more', () => {
+    expect([1, 2, 3, 9].map((made) => at('contention', deadlock, made))).toEqual([20, 40, 80, 200])
   })
 
   test('the number of attempts and the budget limit them', () => {
@@ -95,6 +100,16 @@ describe('a transaction with a policy', () => {
     expect(peers.commits).toHaveLength(2)
     expect(first?.id).not.toBe(second?.id)
     expect([first?.ageMs, (second?.ageMs ?? 0) > 20]).toEqual([0, true])
+  })
+
+  test('orders every attempt of a one-shot that follows a deadlock, and none before it', async () => {
+    const peers = new ScriptedPeers()
+    peers.onCommit = (_, nth) => {
+      const reason = [locked, deadlock, locked][nth]
+      return reason ? { kind: 'aborted', reason } : { kind: 'committed', applied: true, hazards: [] }
+    }
+    await peers.run((verdict) => verdict.submit(twoCalls(verdict), { retry: 'contention' }))
+    expect(peers.commits.map(({ ordered }) => ordered)).toEqual([undefined, undefined, true, true])
   })
 
   test('gives up with the last reason when the budget is nearly spent, and not later', async () => {

@@ -11,6 +11,7 @@ import {
   type TransactionId,
   type TroubleCode,
 } from '@verdict/protocol'
+import type { LockWaitSource } from '../src/contract/lock-waits.ts'
 import type { BranchNote, CommitNote, HeldRow, OpenBranch, Resource } from '../src/contract/resource.ts'
 import type {
   BranchKey,
@@ -74,6 +75,7 @@ export class MemoryStore {
   /** The trace in which each method was called last. */
   readonly traceIds: Partial<Record<Method, string>> = {}
   capacity = 8
+  lockWaits: LockWaitSource | undefined
   durability: 'full' | 'weak' = 'full'
   /** Whether it can end a branch that has only read before the others. */
   endsReadOnly = false
@@ -98,7 +100,11 @@ export class MemoryStore {
   /** One instance's view. */
   resource(): Resource<MemorySession> {
     return {
-      start: async () => ({ durability: this.durability, capacity: this.capacity }),
+      start: async () => ({
+        durability: this.durability,
+        capacity: this.capacity,
+        ...(this.lockWaits && { lockWaits: this.lockWaits }),
+      }),
       open: async ({ lockTimeoutMs, readOnly = false, budgetMs }) => {
         this.lockTimeoutsMs.push(lockTimeoutMs)
         this.budgetsMs.push(budgetMs)

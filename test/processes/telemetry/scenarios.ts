@@ -153,6 +153,20 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
     pictured: false,
   },
+  deadlock: {
+    happen: async ({ client }) => {
+      let holders = 0
+      const reserve = (first: string, second: string) =>
+        client.transaction(async (tx) => {
+          await tx.on<Inventory>('inventory').reserve({ sku: first })
+          holders += 1
+          await until(() => holders === 2)
+          await tx.on<Inventory>('inventory').reserve({ sku: second })
+        })
+      await Promise.allSettled([reserve('tea', 'cup'), reserve('cup', 'tea')])
+    },
+    pictured: false,
+  },
   'refused call': { happen: (shop) => failed(order(shop, 7_000)) },
   'refused vote': {
     happen: async (shop) => {

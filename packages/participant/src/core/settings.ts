@@ -55,7 +55,7 @@ export interface ParticipantSettings {
   readonly drainMs: number
   /**
    * The maximum number of branches of one client that may wait for free capacity while no other client is waiting.
-   * Further branches are refused. One client cannot lock other clients out.
+   * Further branches are refused, and so are those beyond 128 MiB of input. One client cannot lock other clients out.
    */
   readonly maxWaitingForRoom: number
   /** The maximum number of calls that may queue behind the running call of a branch. Further calls are refused. */
@@ -125,7 +125,7 @@ export const defaultSettings: CompleteSettings = {
   maxTroubles: 512,
   maxReports: 4_096,
   drainMs: 10_000,
-  maxWaitingForRoom: 256,
+  maxWaitingForRoom: 1_024,
   maxWaitingCalls: 64,
   maxKeptBytes: 1024 * 1024,
   maxNotes: 10_000,

@@ -65,7 +65,7 @@ export class WaitReporter {
     if (sessions === undefined) {
       this.#rounds.set(group, round)
       this.#isAsked = true
-      if (!this.#isReading) void this.#read()
+      if (!this.#isReading && !this.#isStopped) void this.#read()
       return
     }
     const owners = sessions.flatMap((session) => {
@@ -79,7 +79,8 @@ export class WaitReporter {
   abort(victim: Victim): void {
     const runner = this.#table.live(victim.id)
     const isWaiting = this.#reported.some(({ id, token }) => id === victim.id && token === victim.token)
-    if (!isWaiting || runner?.branch.token !== victim.token) return
+    if (!isWaiting || runner?.branch.token !== victim.token || runner.branch.stage !== 'open') return
+    this.#context.instrumentation.deadlocked(victim.id)
     runner.drop(deadlockReason(victim))
   }
 
@@ -95,23 +96,28 @@ export class WaitReporter {
     do {
       // A report may name only a round that began before the store was asked.
       const rounds = [...this.#rounds]
-      const isUrgent = this.#isAsked || this.#reported.length > 0
+      // A query gets a reply even if nothing waits, because the report that ended the last wait may have been lost.
+      const isDue = this.#isAsked || this.#reported.length > 0
       this.#isAsked = false
-      const found = await this.#source.read(isUrgent ? 0 : suspectMs).catch((error: unknown) => this.#failed(error))
-      if (!this.#isStopped) this.#report(found, rounds)
+      const found = await this.#readSource(isDue ? 0 : suspectMs)
+      if (!this.#isStopped) this.#report(found, rounds, isDue)
     } while (this.#isAsked && !this.#isStopped)
     this.#isReading = false
     this.watch()
   }
 
-  #report(found: readonly LockWait[] | undefined, rounds: readonly (readonly [GroupId, number])[]): void {
+  #report(
+    found: readonly LockWait[] | undefined,
+    rounds: readonly (readonly [GroupId, number])[],
+    isDue: boolean,
+  ): void {
     const before = this.#reported
     const waits = (found ?? []).flatMap((wait) => this.#describe(wait)).slice(0, maxIdsPerMessage)
     this.#reported = waits
     const pauseMs = found === undefined ? this.#pauseMs / pauseGrowth : this.#pauseMs * pauseGrowth
     const hasChanged = signatureOf(waits) !== signatureOf(before)
     this.#pauseMs = hasChanged ? suspectMs : Math.min(maxPauseMs, Math.max(suspectMs, pauseMs))
-    if (waits.length === 0 && before.length === 0) return
+    if (waits.length === 0 && !isDue) return
     this.#reports += 1
     for (const [group, round] of rounds) this.#context.publisher.lockWaits(group, { n: this.#reports, round, waits })
   }
@@ -131,11 +137,16 @@ export class WaitReporter {
     ]
   }
 
-  #failed(error: unknown): readonly LockWait[] {
-    if (!this.#hasFailed && !this.#isStopped)
-      this.#context.emit({ kind: 'failed', what: 'reading the lock waits', error })
-    this.#hasFailed = true
-    return []
+  /** Only the first failure is logged, because lock timeouts still end every wait. */
+  async #readSource(minRunningMs: number): Promise<readonly LockWait[] | undefined> {
+    try {
+      return await this.#source.read(minRunningMs)
+    } catch (error) {
+      if (!this.#hasFailed && !this.#isStopped)
+        this.#context.emit({ kind: 'failed', what: 'reading the lock waits', error })
+      this.#hasFailed = true
+      return []
+    }
   }
 }
 

@@ -39,9 +39,25 @@ const recentMs = 60_000
 /** The part of its remaining budget that a branch may spend in a queue that advances. It needs the rest for its work. */
 const maxShareOfBudget = 0.8
 
+/** A branch must also keep this many times the time for which a slot is usually held, because a statement may wait for half of what is left. */
+const minHoldTimes = 2
+
+/** The bytes of input that one owner may have in the queue. This is the size of 256 of the largest requests. */
+export const maxWaitingBytes: number = 128 * 1024 * 1024
+
 interface Waiting {
   timer: Timer
+  readonly bytes: number
   readonly resolve: (entered: boolean) => void
+}
+
+/** The waiting branches of one owner. It exists only while it is not empty. */
+interface Queue<Item> {
+  readonly items: Map<Item, Waiting>
+  /** How many branches have left it with a slot. */
+  admitted: number
+  /** Whether a branch has waited in vain. The load is then more than a burst. */
+  isOverloaded: boolean
 }
 
 interface RecentOwner {
@@ -66,10 +82,9 @@ export class AdmissionQueue<Item extends Admittable> {
   readonly #admitted = new Map<Item, OwnerName>()
   /** Slots held, by owner. */
   readonly #counts = new Map<OwnerName, number>()
-  readonly #queues = new Map<OwnerName, Map<Item, Waiting>>()
-  /** For each queue, how many branches it has admitted. */
-  readonly #advances = new WeakMap<Map<Item, Waiting>, number>()
+  readonly #queues = new Map<OwnerName, Queue<Item>>()
   readonly #queued: FairQuota
+  readonly #queuedBytes = new FairQuota(maxWaitingBytes)
   /** The last two owners that requested a slot. They show whether another owner is active. */
   #recentOwners: readonly RecentOwner[] = []
 
@@ -84,13 +99,13 @@ export class AdmissionQueue<Item extends Admittable> {
   }
 
   get waiting(): readonly Item[] {
-    return [...this.#queues.values()].flatMap((queue) => [...queue.keys()])
+    return [...this.#queues.values()].flatMap((queue) => [...queue.items.keys()])
   }
 
   /** Why a branch cannot wait: the queue of its owner is full. Undefined if it can. */
   refusal(owner: OwnerName): Reason | undefined {
     if (!this.#isFullFor(owner)) return undefined
-    this.#context.instrumentation.refused('maxWaitingForRoom')
+    this.#context.instrumentation.refused(this.#queued.isSpent(owner) ? 'maxWaitingForRoom' : 'maxWaitingBytes')
     return this.overloaded(owner)
   }
 
@@ -100,10 +115,12 @@ export class AdmissionQueue<Item extends Admittable> {
   }
 
   /**
-   * Resolves with true once the branch has a slot. Resolves with false when it is cancelled, or when the queue advances too slowly for it to get a slot within
-   * its budget. That is checked after each time-out, so a burst is served while real overload is refused early.
+   * Resolves with true once the branch has a slot. Resolves with false when it is cancelled, or when its timeout has passed. The timeout is extended for as long
+   * as the queue advances fast enough for the branch's budget, so that a burst is served. It is not extended for a branch that joins an overloaded queue, so
+   * that lasting overload does not use up the budgets of all branches.
+   * @param bytes the size of the input that stays in memory during the wait
    */
-  admit(item: Item, leftMs: number): Promise<boolean> {
+  admit(item: Item, leftMs: number, bytes = 0): Promise<boolean> {
     const { owner } = item
     if (this.#isFullFor(owner)) throw new Error('Broken invariant: a branch joins a queue that is full.')
     this.#noteOwner(owner)
@@ -114,22 +131,30 @@ export class AdmissionQueue<Item extends Admittable> {
     }
     return new Promise((resolve) => {
       const { clock } = this.#context.world
-      const queue = this.#queues.get(owner) ?? new Map<Item, Waiting>()
+      const queue = this.#queues.get(owner) ?? { items: new Map<Item, Waiting>(), admitted: 0, isOverloaded: false }
       const timeoutMs = admissionTimeoutMs(this.#context, leftMs)
-      const endsAtMs = clock.nowMs() + maxShareOfBudget * leftMs
+      const endsAtMs = clock.nowMs() + leftMs
+      const mayExtend = !queue.isOverloaded
       const wait = (forMs: number): Timer => {
-        const before = this.#advances.get(queue) ?? 0
+        const before = queue.admitted
         return clock.after(forMs, () => {
-          const remainingMs = endsAtMs - clock.nowMs()
-          const perMs = ((this.#advances.get(queue) ?? 0) - before) / forMs
-          const position = [...queue.keys()].indexOf(item) + 1
-          if (perMs * remainingMs >= position) waiting.timer = wait(Math.min(timeoutMs, remainingMs))
-          else this.cancel(item)
+          const stepMs = forMs / (queue.admitted - before)
+          // By Little's law, a slot is held for as many steps of the queue as the owner has slots.
+          const workMs = Math.max((1 - maxShareOfBudget) * leftMs, minHoldTimes * stepMs * this.#slotsOf(owner))
+          const spareMs = endsAtMs - clock.nowMs() - workMs
+          const position = [...queue.items.keys()].indexOf(item) + 1
+          if (mayExtend && position * stepMs <= spareMs) waiting.timer = wait(Math.min(timeoutMs, spareMs))
+          else {
+            queue.isOverloaded = true
+            this.cancel(item)
+          }
         })
       }
-      const waiting = { timer: wait(timeoutMs), resolve }
-      this.#queues.set(owner, queue.set(item, waiting))
+      const waiting = { timer: wait(timeoutMs), bytes, resolve }
+      queue.items.set(item, waiting)
+      this.#queues.set(owner, queue)
       this.#queued.take(owner)
+      this.#queuedBytes.take(owner, bytes)
     })
   }
 
@@ -155,7 +180,7 @@ export class AdmissionQueue<Item extends Admittable> {
       const [next] = [...this.#queues.keys()]
         .filter((owner) => this.hasSlotFor(owner))
         .toSorted((one, other) => this.#slotsOf(one) - this.#slotsOf(other))
-      const [item] = (next && this.#queues.get(next)?.keys()) ?? []
+      const [item] = (next && this.#queues.get(next)?.items.keys()) ?? []
       if (next === undefined || item === undefined) return
       this.#occupy(item, next)
       this.#endWait(item, true)
@@ -170,12 +195,13 @@ export class AdmissionQueue<Item extends Admittable> {
   #endWait(item: Item, entered: boolean): void {
     const { owner } = item
     const queue = this.#queues.get(owner)
-    const waiting = queue?.get(item)
+    const waiting = queue?.items.get(item)
     if (queue === undefined || waiting === undefined) return
-    queue.delete(item)
-    if (entered) this.#advances.set(queue, (this.#advances.get(queue) ?? 0) + 1)
-    if (queue.size === 0) this.#queues.delete(owner)
+    queue.items.delete(item)
+    if (entered) queue.admitted += 1
+    if (queue.items.size === 0) this.#queues.delete(owner)
     this.#queued.giveBack(owner)
+    this.#queuedBytes.giveBack(owner, waiting.bytes)
     waiting.timer.cancel()
     waiting.resolve(entered)
   }
@@ -185,7 +211,7 @@ export class AdmissionQueue<Item extends Admittable> {
   }
 
   #isFullFor(owner: OwnerName): boolean {
-    return this.#queued.isSpent(owner) && !this.hasSlotFor(owner)
+    return (this.#queued.isSpent(owner) || this.#queuedBytes.isSpent(owner)) && !this.hasSlotFor(owner)
   }
 
   /** Whether this owner would get a slot at once. */

@@ -518,7 +518,8 @@ export class Branches {
   }
 
   async #open(runner: BranchRunner, effect: Effect<'open'>): Promise<BranchEvent> {
-    const entered = await this.#admission.admit(runner, effect.endsAtMs - this.#context.world.clock.nowMs())
+    const leftMs = effect.endsAtMs - this.#context.world.clock.nowMs()
+    const entered = await this.#admission.admit(runner, leftMs, runner.inputBytes)
     if (entered) return runner.open(effect)
     if (runner.branch.stage === 'opening') this.#context.instrumentation.refused('capacity')
     return { kind: 'not-opened', reason: this.#admission.overloaded(runner.owner) }

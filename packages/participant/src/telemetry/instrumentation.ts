@@ -241,6 +241,14 @@ export class Instrumentation {
     recordThrown(error)
   }
 
+  /** Records that a branch is rolled back to break a deadlock, on the span of the request that waits. */
+  deadlocked(id: TransactionId): void {
+    this.#metrics.deadlocked()
+    let first = this.#waiting.get(id)
+    while (first?.before !== undefined) first = first.before
+    first?.span.addEvent(spanEvents.deadlock)
+  }
+
   /** Counts a refusal or a dropped message, by the limit that was reached. */
   refused(limit: string): void {
     this.#metrics.refused(limit)

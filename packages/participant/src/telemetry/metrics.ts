@@ -71,6 +71,7 @@ export class ParticipantMetrics {
   readonly #applying: Histogram
   readonly #lone: Histogram
   readonly #endings: Counter
+  readonly #deadlocks: Counter
   readonly #refusals: Counter
   readonly #senders = new BoundedLabel()
   readonly #unusables: Counter
@@ -91,6 +92,7 @@ export class ParticipantMetrics {
     this.#applying = histogram(metrics.participantApply)
     this.#lone = histogram(metrics.participantLone)
     this.#endings = counter(metrics.participantEndings)
+    this.#deadlocks = counter(metrics.participantDeadlocks)
     this.#refusals = counter(metrics.refusals)
     this.#unusables = counter(metrics.unusable)
     this.#unobserve = this.#observe(gauges)
@@ -135,6 +137,10 @@ export class ParticipantMetrics {
 
   ended(ending: Ending): void {
     this.#endings.add(1, { ...this.#here, [labels.ending]: ending })
+  }
+
+  deadlocked(): void {
+    this.#deadlocks.add(1, this.#here)
   }
 
   /** A request was refused, or a message dropped, because this limit was reached. */

@@ -83,7 +83,10 @@ export const reasonCodes = {
    * transaction, which happens when two participants share a database and change the same row. In that case, let only one of them change the row.
    */
   lockTimeout: 'lock-timeout',
-  /** The database detected a deadlock and chose this branch as the victim. `heldBy` has the same meaning as for `lock-timeout`. */
+  /**
+   * The branch was rolled back to break a deadlock, which its database or Verdict has detected (docs/guides/isolation.md#deadlocks-across-services). `heldBy`
+   * has the same meaning as for `lock-timeout`.
+   */
   deadlock: 'deadlock',
   /** The database reported a serialization failure between this branch and concurrent transactions. */
   notSerializable: 'not-serializable',

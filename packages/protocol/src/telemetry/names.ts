@@ -140,6 +140,8 @@ export const spanEvents = {
   resent: 'resent',
   /** A duplicate of the request arrived and was merged with the original. */
   repeated: 'repeated',
+  /** Verdict rolled the branch back to break a deadlock. The span's `verdict.reason.message` describes the cycle. */
+  deadlock: 'deadlock',
 } as const
 
 /** The service in the methods that a group answers. */
@@ -227,6 +229,7 @@ export type MetricKey =
   | 'participantApply'
   | 'participantLone'
   | 'participantEndings'
+  | 'participantDeadlocks'
   | 'participantBranches'
   | 'participantInDoubt'
   | 'participantInDoubtAge'
@@ -318,6 +321,11 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'Duration of one-phase commits, from the request to the reply.',
   ),
   participantEndings: amount('verdict.participant.endings', '{branch}', 'Prepared branches that have finished.'),
+  participantDeadlocks: amount(
+    'verdict.participant.deadlocks',
+    '{branch}',
+    'Branches that Verdict rolled back to break a deadlock. Deadlocks that the database breaks by itself are not counted.',
+  ),
   participantBranches: amount(
     'verdict.participant.branches',
     '{branch}',

@@ -25,8 +25,9 @@ const repeatMs = 150
 /** The pause between two searches for the transaction of a session doubles from the first to the second. */
 const [minSearchMs, maxSearchMs] = [25, 400]
 
-/** Instances whose waits are known. Further ones rely on lock timeouts. */
-const maxInstances = 1_024
+/** Instances whose waits are known, and the blockers of all these waits together. Further reports are dropped, and their branches rely on lock timeouts. */
+export const maxInstances = 1_024
+export const maxLinks = 16_384
 
 /** An instance of a participant. */
 export interface Site {
@@ -88,23 +89,25 @@ export class WaitGraph {
     this.#round = (term % 2 ** 20) * 2 ** 32
   }
 
-  /** The number of waits. */
+  /** The number of blockers of all waits. */
   get size(): number {
     return [...this.#reporters.values()].reduce((sum, { links }) => sum + links.size, 0)
   }
 
   add(participant: ParticipantName, report: LockWaitReport, nowMs: number): void {
     const round = report.round > this.#round ? 0 : report.round
-    if (report.owners !== undefined) this.#addOwners(report.owners, round)
+    if (report.owners !== undefined) this.#addOwners(participant, report.owners, round)
     const { instance, n, waits } = report
     const key = `${participant} ${instance}`
     const known = this.#reporters.get(key)
     if (waits === undefined || (known ? n <= known.n : this.#reporters.size >= maxInstances)) return
+    const added = waits.reduce((sum, { blockers }) => sum + blockers.length, 0) - (known?.links.size ?? 0)
+    if (this.size + added > maxLinks) return
     const links = new Map<string, Link>()
     for (const wait of waits) {
       if (!this.#begunAtMs.has(wait.id)) this.#begunAtMs.set(wait.id, nowMs - wait.ageMs)
       for (const blocker of wait.blockers) {
-        const name = `${wait.id} ${wait.what} ${'session' in blocker ? blocker.session : blocker.transaction}`
+        const name = `${wait.id} ${wait.token} ${wait.what} ${'session' in blocker ? blocker.session : blocker.transaction}`
         const before = known?.links.get(name) ?? { firstRound: this.#round, blocker }
         links.set(name, { ...before, wait, lastRound: round })
       }
@@ -117,10 +120,13 @@ export class WaitGraph {
     this.#expire(nowMs)
     const effects: DetectorEffect[] = []
     const suspects: (readonly WaitEdge[])[] = []
-    breakCycles(this.#edges(), (cycle) => {
+    // Instances report to every group. Of the groups whose transactions form a cycle, the one with the lowest id breaks it. The cycles of lower groups are left
+    // out of the search, because otherwise two leaders could each skip their own cycle in favour of an overlapping one of the other.
+    const edges = this.#edges().filter(({ waiter }) => groupOf(waiter) >= this.#group)
+    breakCycles(edges, (cycle) => {
       const victim = this.#victimOf(cycle)
       const { token } = victim.link.wait
-      if (token === undefined || !this.#isResponsibleFor(cycle)) return victim.waiter
+      if (token === undefined || !cycle.some(({ waiter }) => groupOf(waiter) === this.#group)) return victim.waiter
       if (isConfirmed(cycle)) {
         this.#victims.set(victim.waiter, nowMs)
         effects.push({ kind: 'abort', site: siteOf(victim), id: victim.waiter, token, cycle: describe(cycle, victim) })
@@ -130,9 +136,10 @@ export class WaitGraph {
     return [...effects, ...this.#queries(suspects, nowMs)]
   }
 
-  #addOwners(owners: NonNullable<LockWaitReport['owners']>, round: number): void {
+  /** A participant can name the owners of sessions only for its own waits, because every participant sees the queries. */
+  #addOwners(participant: ParticipantName, owners: NonNullable<LockWaitReport['owners']>, round: number): void {
     const bySession = new Map(owners.map(({ session, id }) => [session, id]))
-    for (const link of this.#links()) {
+    for (const link of this.#links(participant)) {
       const id = 'session' in link.blocker ? bySession.get(link.blocker.session) : undefined
       if (id === undefined || round < (link.owner?.lastRound ?? 0)) continue
       link.owner = { id, firstRound: link.owner?.id === id ? link.owner.firstRound : this.#round, lastRound: round }
@@ -148,8 +155,10 @@ export class WaitGraph {
     this.#begunAtMs = new Map(this.#links().map(({ wait: { id } }) => [id, this.#begunAtMs.get(id) ?? nowMs]))
   }
 
-  #links(): readonly Link[] {
-    return [...this.#reporters.values()].flatMap(({ links }) => [...links.values()])
+  #links(of?: ParticipantName): readonly Link[] {
+    return [...this.#reporters.values()].flatMap(({ participant, links }) =>
+      of === undefined || of === participant ? [...links.values()] : [],
+    )
   }
 
   /** A transaction that waits for itself is left to the lock timeout, whose error explains that a retry is useless. */
@@ -167,11 +176,6 @@ export class WaitGraph {
     const rank = ({ waiter, link }: WaitEdge): number =>
       link.wait.token === undefined ? -Infinity : (this.#begunAtMs.get(waiter) ?? 0)
     return cycle.reduce((chosen, edge) => (rank(edge) > rank(chosen) ? edge : chosen))
-  }
-
-  /** Instances report to every group. Of the groups whose transactions form a cycle, the one with the lowest id breaks it. */
-  #isResponsibleFor(cycle: readonly WaitEdge[]): boolean {
-    return cycle.map(({ waiter }) => groupOf(waiter)).toSorted()[0] === this.#group
   }
 
   #queries(suspects: readonly (readonly WaitEdge[])[], nowMs: number): readonly DetectorEffect[] {
