@@ -1,8 +1,10 @@
 import { groupIdOf } from '@verdict/coordinator'
 import { groupName, type SilentReplica, type StatusReport } from '@verdict/protocol'
+import type { RecentDeadlocks } from '@verdict/protocol/internal'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { type CheckFinding, toCheckFindings } from '../findings/check.ts'
+import { deadlockManual, describeDeadlocks } from '../findings/deadlocks.ts'
 import { diagnose } from '../findings/diagnose.ts'
 import type { Finding, Level } from '../findings/finding.ts'
 import { leaderReport, observe } from '../findings/observation.ts'
@@ -55,16 +57,19 @@ export function addStatusCommand(commands: Command, context: CommandContext): vo
         return { reports, observed: { ...observed, ...(leader && (await requestDetails(client, leader))) } }
       })
       const findings = diagnose(observed)
+      const deadlocks = leaderReport(observed)?.deadlocks
       const status: GroupStatus = {
         ...groupStatus(reports, context.wallMs()),
         findings: findings.flatMap(toCheckFindings),
         services: servicesOf(observed)?.map(serviceStatus) ?? null,
+        ...(deadlocks && { deadlocks }),
       }
       const { paint } = context.terminal
       print(context, options.json, status, (found) =>
         [
           describeFindings(escapeControlCharacters(findings), paint),
           describeServices(found.services ?? [], paint),
+          found.deadlocks ? `${describeDeadlocks(found.deadlocks)} See ${deadlockManual}\n\n` : '',
           describeStatus(found, paint),
         ].join(''),
       )
@@ -114,6 +119,8 @@ export interface GroupStatus {
   readonly findings: readonly CheckFinding[]
   /** All services that the group knows; null if no leader has listed them. */
   readonly services: readonly ServiceStatus[] | null
+  /** The deadlocks that the leader has broken in the last 15 minutes: their `count`, the latest `cycle` and its `ageMs`. Absent if there were none. */
+  readonly deadlocks?: RecentDeadlocks
 }
 
 /** Membership of a replica: `learner` until it has its vote, `removed` if it answers but is no member any more. */

@@ -1,4 +1,5 @@
 import type { StatusReport } from '@verdict/protocol'
+import { deadlockManual, describeDeadlocks } from '../findings/deadlocks.ts'
 import { diagnose } from '../findings/diagnose.ts'
 import { count, type Finding } from '../findings/finding.ts'
 import { leaderReport, type Observation, type ObservedReplica } from '../findings/observation.ts'
@@ -16,7 +17,7 @@ export function overviewPage(name: string, observed: Observation): Page {
 <section aria-labelledby="first"><p class="since">${describeSince(first, observed.atMs)}</p>
 <h1 id="first">${first.summary}</h1>${writeDetails(first)}</section>
 ${others.length > 0 && markup`<section aria-labelledby="also"><h2 id="also">Other findings</h2>${others.slice(0, maxRows).map(writeCollapsed)}</section>`}
-${writeActivity(observed)}${writeServiceRow(observed)}${writeGroup(name, observed)}</main>`
+${writeActivity(observed)}${writeDeadlocks(observed)}${writeServiceRow(observed)}${writeGroup(name, observed)}</main>`
   return { title: first.summary, at: '/', main }
 }
 
@@ -32,6 +33,11 @@ function describeSince(finding: Finding, atMs: number): string {
 /** Hours and minutes where the console runs. */
 function clockTime(ms: number): string {
   return new Date(ms).toTimeString().slice(0, 5)
+}
+
+function writeDeadlocks(observed: Observation): Markup | undefined {
+  const deadlocks = leaderReport(observed)?.deadlocks
+  return deadlocks && markup`<p class="counts">${describeDeadlocks(deadlocks)} See the manual: <i>${deadlockManual}</i></p>`
 }
 
 function writeGroup(name: string, observed: Observation): Markup {

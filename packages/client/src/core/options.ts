@@ -103,7 +103,7 @@ export interface KeptTransactionOptions extends Omit<TransactionOptions, 'retry'
 export interface SubmitOptions {
   /**
    * Runs the participants one after another, sorted by name, which costs one round trip each. Transactions cannot deadlock if they all use this option
-   * and take locks in the same order within each participant.
+   * and take locks in the same order within each participant. A retry after a deadlock always runs this way.
    * @default false
    */
   readonly ordered?: boolean
