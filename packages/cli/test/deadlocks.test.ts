@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest'
 import { participantName } from '@verdict/protocol'
+import { expect, test } from 'vitest'
 import { overviewPage } from '../src/console/overview-page.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import { busySituation } from './busy-situation.ts'
@@ -15,7 +15,8 @@ const deadlocks = {
   ],
 }
 
-const line = 'Verdict has broken 1,200 deadlocks in the last 15 minutes. In the latest, 1 min ago, transactions waited for each other in stock (item), payments ('
+const line =
+  'Verdict has broken 1,200 deadlocks in the last 15 minutes. In the latest, 1 min ago, transactions waited for each other in stock (item), payments ('
 const manual = 'docs/guides/isolation.md#deadlocks-across-services'
 
 test('verdict status shows the recent deadlocks, and escapes the names of their tables', async () => {
@@ -27,7 +28,9 @@ test('verdict status shows the recent deadlocks, and escapes the names of their 
 
 test('the overview shows the recent deadlocks, which do not change the diagnosis', () => {
   const before = busySituation()
-  const replicas = before.replicas.map((each) => (each.report ? { ...each, report: { ...each.report, deadlocks } } : each))
+  const replicas = before.replicas.map((each) =>
+    each.report ? { ...each, report: { ...each.report, deadlocks } } : each,
+  )
   const { text } = overviewPage('main', { ...before, replicas }).main
   expect([text.includes(line), text.includes(manual), text.includes('(<b>')]).toEqual([true, true, false])
   expect(overviewPage('main', before).main.text).not.toContain(manual)

@@ -10,7 +10,10 @@ test('when 200 customers want one of 150 items at once, all items are sold and n
   const server = await startPostgres()
   await using stack = new AsyncDisposableStack()
   stack.defer(() => server.stop())
-  await query(server, "create table item (sku text primary key, amount int); insert into item values ('hot', 150), ('cold', 1)")
+  await query(
+    server,
+    "create table item (sku text primary key, amount int); insert into item values ('hot', 150), ('cold', 1)",
+  )
   const stock = defineParticipant({
     name: 'stock',
     resource: postgres({ connectionString: server.url, capacity: 8 }),

@@ -37,7 +37,9 @@ function clockTime(ms: number): string {
 
 function writeDeadlocks(observed: Observation): Markup | undefined {
   const deadlocks = leaderReport(observed)?.deadlocks
-  return deadlocks && markup`<p class="counts">${describeDeadlocks(deadlocks)} See the manual: <i>${deadlockManual}</i></p>`
+  return (
+    deadlocks && markup`<p class="counts">${describeDeadlocks(deadlocks)} See the manual: <i>${deadlockManual}</i></p>`
+  )
 }
 
 function writeGroup(name: string, observed: Observation): Markup {
