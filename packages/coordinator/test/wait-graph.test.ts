@@ -17,7 +17,10 @@ function wait(waiter: TransactionId, holder: TransactionId, ageMs = 100): Report
   return { id: waiter, token: token(p), ageMs, what: 'account', blockers: [{ transaction: holder }] }
 }
 
-const voted = ({ token: _, ...rest }: ReportedWait): ReportedWait => rest
+function voted(open: ReportedWait): ReportedWait {
+  const { token: _, ...rest } = open
+  return rest
+}
 
 type Waits = readonly (readonly [ParticipantName, ...ReportedWait[]])[]
 

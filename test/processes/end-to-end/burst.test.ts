@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 
-test('when 200 customers want one of 150 items at once, all items are sold and nobody is refused as overloaded', async () => {
+test('when 200 customers want one of 150 items at once, all items are sold and no customer is refused as overloaded', async () => {
   const server = await startPostgres()
   await using stack = new AsyncDisposableStack()
   stack.defer(() => server.stop())
