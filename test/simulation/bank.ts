@@ -200,6 +200,13 @@ export type CustomService = (
   options: ServeOptions & { readonly world: SimulatedWorld },
 ) => Promise<Serving>
 
+/** Services that replace the usual ones. */
+export interface CustomServices {
+  readonly serve: CustomService
+  /** Whether their resources report lock waits. The reads would change the history of every seed of the other workloads. */
+  readonly reportsLockWaits?: boolean
+}
+
 /** One participant of the simulation: a database, and several instances that share it. */
 export class Bank {
   readonly name: string
@@ -217,7 +224,7 @@ export class Bank {
   /** The mutex of each instance's operations, by the instance's name. */
   readonly #mutexes = new Map<string, Mutex>()
   readonly #logins: number
-  readonly #custom: CustomService | undefined
+  readonly #custom: CustomServices | undefined
   #isAway = false
 
   constructor(
@@ -225,7 +232,7 @@ export class Bank {
     name: string,
     { instances, logins }: { readonly instances: number; readonly logins: number },
     settings: Partial<ParticipantSettings>,
-    custom?: CustomService,
+    custom?: CustomServices,
   ) {
     this.#custom = custom
     this.name = name
@@ -237,7 +244,7 @@ export class Bank {
     const { clock, random } = machine.world
     this.#databaseClock = clock
     const values = Object.fromEntries(accounts.map((account) => [account, openingBalance]))
-    const identity = logins === 0 ? {} : { identity: { place: name, text: name } }
+    const identity = logins === 0 && !custom?.reportsLockWaits ? {} : { identity: { place: name, text: name } }
     this.database = new SimulatedDatabase({ clock, random, values, ...identity })
     this.instances = Array.from({ length: instances }, (_, index) =>
       simulation.process(`${name}-${index + 1}`, (world) => this.#serve(world)),
@@ -319,7 +326,7 @@ export class Bank {
       const resource = observeStore(this.#connect(instance, world), observe)
       const options = { world, settings: this.#settings, onEvent }
       if (this.#custom !== undefined) {
-        this.#serving.set(world.name, await this.#custom(this.name, resource, options))
+        this.#serving.set(world.name, await this.#custom.serve(this.name, resource, options))
         return
       }
       this.#serving.set(world.name, await defineBank(this.name, resource, surroundings).serve(options))
@@ -349,7 +356,8 @@ export class Bank {
     { clock, random, name, incarnation }: SimulatedWorld,
   ): Resource<SimulatedSession> {
     const role = this.#logins === 0 ? {} : { role: `login ${random.integer(1, this.#logins)}` }
-    return crashingResource(simulatedResource(this.database, { clock, instance: name, ...role }), async () => {
+    const options = { clock, instance: name, reportsLockWaits: this.#custom?.reportsLockWaits === true, ...role }
+    return crashingResource(simulatedResource(this.database, options), async () => {
       if (instance.incarnation !== incarnation || !this.diesAtStore()) return
       this.crash(instance)
       await new Promise<never>(() => {})

@@ -98,6 +98,28 @@ export interface RelayFaultRates {
   readonly ownerDiesAtResult: number
 }
 
+/** Faults that are aimed at the reports, queries and victims of deadlock detection. All are probabilities for each such message. */
+export interface DetectorFaultRates {
+  readonly detectionLost: number
+  /** That the message arrives after later ones. */
+  readonly detectionLate: number
+  /** That a leader dies after it has sent a query or a victim. */
+  readonly leaderDiesAtDetection: number
+  /** That an instance dies after it has sent a report. */
+  readonly instanceDiesAtDetection: number
+}
+
+/** Turns off the faults that lose committed data or forge messages, because they would excuse wrong effects. */
+export const lossless = {
+  failover: 0,
+  restore: 0,
+  copyRestored: 0,
+  switchedAway: 0,
+  endByHand: 0,
+  voteLost: 0,
+  nonsense: 0,
+}
+
 /**
  * Draws the rates for one seed: most faults are absent, others have a random rate (swarm testing, Groce and others,
  * 2012). A frequent fault hides others, so most histories have few.

@@ -32,13 +32,15 @@ export class Group {
     { replicas: size, paxos }: { readonly replicas: number; readonly paxos: number },
     roles: RoleSettings,
     raft: Partial<RaftSettings>,
+    groupName = 'main',
   ) {
     this.simulation = simulation
     this.#roles = roles
     this.#raft = raft
     this.#consensus = paxos > 0 ? 'paxos' : 'raft'
-    const names = Array.from({ length: size }, (_, index) => `n${index + 1}`)
-    this.manifest = makeManifest('main', names, simulation.random.fork('manifest'), roles.keptEpochs)
+    const prefix = groupName === 'main' ? 'n' : groupName
+    const names = Array.from({ length: size }, (_, index) => `${prefix}${index + 1}`)
+    this.manifest = makeManifest(groupName, names, simulation.random.fork('manifest'), roles.keptEpochs)
     for (const name of names) this.join(name)
   }
 

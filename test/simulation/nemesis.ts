@@ -2,7 +2,7 @@ import type { TransactionId } from '@verdict/protocol'
 import type { DepartingMessage, SeededRandom, SimulatedProcess } from '@verdict/runtime/simulated'
 import type { Bank } from './bank.ts'
 import { DatabaseFaults, databaseFaults } from './database-faults.ts'
-import type { FaultRates, RelayFaultRates } from './fault-rates.ts'
+import type { DetectorFaultRates, FaultRates, RelayFaultRates } from './fault-rates.ts'
 import { outcomesIn, readMessage } from './read-message.ts'
 import { Replayer, replayerName } from './replayer.ts'
 import type { System } from './system.ts'
@@ -47,6 +47,7 @@ type TriggeredFault =
   | 'voteLost'
   | 'answerLost'
   | keyof RelayFaultRates
+  | keyof DetectorFaultRates
 
 type TimedFault = (typeof timedFaults)[number]
 

@@ -6,6 +6,8 @@ import { parseArgs } from 'node:util'
 import { chainStates } from './chains/chain-coverage.ts'
 import { runChainHistory } from './chains/chain-history.ts'
 import { addReached, coverageReport, unknown } from './coverage-report.ts'
+import { deadlockStates } from './deadlocks/deadlock-checker.ts'
+import { runDeadlockHistory } from './deadlocks/deadlock-history.ts'
 import { draw } from './draw.ts'
 import { runHistory } from './history.ts'
 
@@ -22,7 +24,14 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
              --transcript NAME  the scenario of test/protocol/transcripts whose name begins so, instead of a seed
   --with N=V set a fault's rate, or a value of the workload or the size (fault-rates.ts, clients.ts, system.ts)
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
+  --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults
 `
+
+/** The separate kinds of histories, by the name that selects them. */
+const kinds = [
+  { name: 'chains', run: runChainHistory, states: chainStates },
+  { name: 'deadlocks', run: runDeadlockHistory, states: deadlockStates },
+]
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -45,10 +54,10 @@ const isOne = values.trace || values.seed !== undefined
 const seeds = Number(values.seeds ?? (isOne ? 1 : 100))
 const withinMs = values.within === undefined ? Number.POSITIVE_INFINITY : 1_000 * Number(values.within)
 const given = values.with.map((text) => text.split('=')).map(([name = '', value]) => [name, Number(value)] as const)
-const hasChains = given.some(([name, value]) => name === 'chains' && value > 0)
+const kind = kinds.find((one) => given.some(([name, value]) => name === one.name && value > 0))
 if (
   values.help ||
-  (hasChains && values.picture) ||
+  (kind !== undefined && values.picture) ||
   !Number.isSafeInteger(first) ||
   !Number.isSafeInteger(seeds) ||
   seeds < 1 ||
@@ -70,8 +79,8 @@ async function simulate(from: number, count: number, trace: boolean): Promise<nu
   const faults: Record<string, number> = {}
   const orders: Record<string, number> = {}
   const reached = new Map<string, number>()
-  const [runOne, states] = hasChains ? [runChainHistory, chainStates] : [runHistory, undefined]
-  const overrides = given.filter(([name]) => name !== 'chains')
+  const [runOne, states] = [kind?.run ?? runHistory, kind?.states]
+  const overrides = given.filter(([name]) => kinds.every((one) => one.name !== name))
   const mix = values.with.map((text) => ` --with ${text}`).join('')
   let failed = 0
   let run = 0
@@ -103,7 +112,7 @@ async function simulate(from: number, count: number, trace: boolean): Promise<nu
     `outcomes: ${sums.committed} committed (${sums.lone} of them alone), ${sums.aborted} aborted, ${sums.forgotten} of them forgotten; ${sums.expired} expired; ${sums.clientResults} answers to clients`,
   )
   console.log(`faults: ${describe(faults)}`)
-  if (!hasChains) console.log(`operator commands: ${describe(orders)}`)
+  if (kind === undefined) console.log(`operator commands: ${describe(orders)}`)
   console.log(coverageReport(reached, states))
   const strange = unknown(reached, states)
   if (strange.length > 0) console.log(`Reached, but missing in the table of states: ${strange.join(', ')}`)

@@ -2,7 +2,7 @@ import { type Coordinator, type CoordinatorEvent, groupIdOf } from '@verdict/coo
 import type { TransactionId } from '@verdict/protocol'
 import type { SeededRandom, SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import { Administrator } from './administrator.ts'
-import { Bank, type CustomService } from './bank.ts'
+import { Bank, type CustomServices } from './bank.ts'
 import { CallOperator } from './call-operator.ts'
 import { Client, type ObservedClient, type SharedNotes, type Workload } from './clients.ts'
 import { Disaster } from './disaster.ts'
@@ -47,8 +47,7 @@ const fastestClock = 1.6
 export const bankNames = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'] as const
 
 /** Services and clients that replace the usual ones. */
-export interface CustomWorkload {
-  readonly serve: CustomService
+export interface CustomWorkload extends CustomServices {
   /** Creates the clients. A client may run in the process of an instance. */
   readonly createClients: (banks: readonly Bank[]) => readonly ObservedClient[]
 }
@@ -86,10 +85,10 @@ export class System {
     this.group = new Group(simulation, size, roles, raft)
     this.members = new Members(this.group)
     const isCustom = 'serve' in workload
-    const serve = isCustom ? workload.serve : undefined
+    const custom = isCustom ? workload : undefined
     this.banks = bankNames
       .slice(0, size.banks)
-      .map((name) => new Bank(simulation, name, size, roles.participant, serve))
+      .map((name) => new Bank(simulation, name, size, roles.participant, custom))
     this.clients = isCustom
       ? workload.createClients(this.banks)
       : Array.from(

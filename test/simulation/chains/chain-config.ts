@@ -1,5 +1,5 @@
 import type { SeededRandom } from '@verdict/runtime/simulated'
-import { drawFaultRates, type FaultRates, type RelayFaultRates } from '../fault-rates.ts'
+import { drawFaultRates, type FaultRates, lossless, type RelayFaultRates } from '../fault-rates.ts'
 import type { Overrides } from '../history-config.ts'
 import { drawRoleSettings, type RoleSettings } from '../role-settings.ts'
 import type { Size } from '../system.ts'
@@ -31,9 +31,6 @@ const stormyShare = 0.55
 const maxMildLosses = 3
 const mildBudgetMs = 30_000
 
-/** Faults that lose committed data or forge messages. They would excuse wrong effects, and other histories cover them. */
-const excluded = { failover: 0, restore: 0, copyRestored: 0, switchedAway: 0, endByHand: 0, voteLost: 0, nonsense: 0 }
-
 /**
  * A history with given rates is never mild.
  * @throws Error when a given value is not the rate of a fault
@@ -41,7 +38,7 @@ const excluded = { failover: 0, restore: 0, copyRestored: 0, switchedAway: 0, en
 export function drawChainConfig(random: SeededRandom, given: Overrides = []): ChainConfig {
   const isMild = random.chance(mildShare) && given.length === 0
   const drawn = drawRates(random.fork('rates'), isMild)
-  const unknown = given.find(([name]) => !(name in drawn) || name in excluded)
+  const unknown = given.find(([name]) => !(name in drawn) || name in lossless)
   if (unknown !== undefined) throw new Error(`Histories of call chains have no fault named ${unknown[0]}.`)
   const mix = drawTreeMix(random.fork('mix'))
   const budgetMs = isMild ? mildBudgetMs : random.pick([1_500, 6_000, 12_000])
@@ -84,7 +81,7 @@ function drawRates(random: SeededRandom, isMild: boolean): Rates {
   const some = (most: number, share: number): number => (random.chance(share) ? random.between(0, most) : 0)
   const stormy: Rates = {
     ...drawFaultRates(random),
-    ...excluded,
+    ...lossless,
     away: 0,
     lateCopies: 0,
     instanceRenewed: some(0.5, 0.2),
