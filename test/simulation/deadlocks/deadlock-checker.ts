@@ -196,18 +196,22 @@ export class DeadlockChecker {
 
 /** The names of all simple cycles. Each is found once, from its lowest id. */
 function cyclesIn(waits: ReturnType<Bank['database']['waits']>): readonly string[] {
-  const extend = (first: TransactionId, path: readonly TransactionId[]): readonly string[] =>
-    waits
-      .flatMap(({ waiter, holders }) => (waiter === path.at(-1) ? holders : []))
-      .flatMap((next) => {
-        if (next === first) return path.length > 1 ? [nameOf(path)] : []
-        return next < first || path.includes(next) ? [] : extend(first, [...path, next])
-      })
-  return waits.flatMap(({ waiter }) => extend(waiter, [waiter]))
+  const names: string[] = []
+  const extend = (first: TransactionId, path: readonly TransactionId[]): void => {
+    for (const { waiter, holders } of waits) {
+      if (waiter !== path.at(-1)) continue
+      for (const next of holders) {
+        if (next === first && path.length > 1) names.push(nameOf(path))
+        else if (next > first && !path.includes(next)) extend(first, [...path, next])
+      }
+    }
+  }
+  for (const { waiter } of waits) extend(waiter, [waiter])
+  return names
 }
 
 /** Names a cycle, whichever of its transactions comes first. */
 function nameOf(cycle: readonly TransactionId[]): string {
-  const at = cycle.indexOf(cycle.reduce((lowest, id) => (id < lowest ? id : lowest)))
+  const at = cycle.findIndex((id) => cycle.every((other) => id <= other))
   return [...cycle.slice(at), ...cycle.slice(0, at)].join(' → ')
 }

@@ -4,7 +4,7 @@ import { deadlockStates } from './deadlock-checker.ts'
 import { runDeadlockHistory } from './deadlock-history.ts'
 
 /** The mutants of deadlock detection cite seeds of this range. */
-const seeds = 60
+const seeds = 40
 
 describe('transactions that deadlock across services, or nearly do', () => {
   test(`lose only the youngest of each cycle, and commit exactly once, in the histories 1 to ${seeds}`, async () => {

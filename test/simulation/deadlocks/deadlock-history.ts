@@ -8,6 +8,7 @@ import type { Overrides } from '../history-config.ts'
 import { Invariants } from '../invariants.ts'
 import { Nemesis } from '../nemesis.ts'
 import { readMessage } from '../read-message.ts'
+import { replayerName } from '../replayer.ts'
 import { System } from '../system.ts'
 import { DeadlockChecker, silentAfterMs } from './deadlock-checker.ts'
 import { drawDeadlockConfig } from './deadlock-config.ts'
@@ -92,7 +93,7 @@ function injectDetectorFaults(system: System, nemesis: Nemesis, rates: DetectorF
   const random = simulation.random.fork('detector faults')
   const happens = (name: keyof DetectorFaultRates): boolean => nemesis.happens(name, rates[name])
   simulation.network.intercept((departing): Fate => {
-    const message = readMessage(departing)
+    const message = departing.from === replayerName ? undefined : readMessage(departing)
     const isReport = message?.type === 'lockWaits'
     if (!isReport && message?.type !== 'victim' && !(message?.type === 'announce' && message.waits)) return 'pass'
     const sender = simulation.processes.get(departing.from)

@@ -1,0 +1,55 @@
+import type { Catcher, Mutant } from '../mutant.ts'
+
+/** The histories of deadlocks that `npm test` runs without a mutant. */
+const caughtBy: readonly Catcher[] = [
+  { kind: 'histories', simulator: 'test/simulation/simulate.ts', from: 1, count: 40, given: [['deadlocks', 1]] },
+]
+
+/** Rules of deadlock detection, each taken out. The comparison with the true wait-for graph catches these mutants. */
+export const deadlockHistoryMutants: readonly Mutant[] = [
+  {
+    fault: 'in simulated deadlocks: a cycle counts without a round that confirms it',
+    package: 'coordinator',
+    code: 'if (isConfirmed(cycle)) {',
+    replacement: 'if (cycle.length > 0) {',
+    caughtBy,
+  },
+  {
+    fault: 'in simulated deadlocks: the oldest transaction of a cycle is the victim',
+    package: 'coordinator',
+    code: 'rank(edge) > rank(chosen)',
+    replacement: 'rank(edge) < rank(chosen)',
+    caughtBy,
+  },
+  {
+    fault: 'in simulated deadlocks: a session that is used again keeps the first owner that was reported',
+    package: 'participant',
+    code: 'const id = this.#source.ownerOf?.(session)',
+    replacement: `const known = (globalThis.firstOwners ??= new WeakMap())
+      if (!known.has(this)) known.set(this, new Map())
+      const id = known.get(this).get(session) ?? this.#source.ownerOf?.(session)
+      if (id !== undefined) known.get(this).set(session, id)`,
+    caughtBy,
+  },
+  {
+    fault: 'in simulated deadlocks: a wait keeps its first holder when the lock passes to another one',
+    package: 'coordinator',
+    code: "'session' in blocker ? blocker.session : blocker.transaction",
+    replacement: "''",
+    caughtBy,
+  },
+  {
+    fault: 'in simulated deadlocks: a victim is named with the token of another branch of its cycle',
+    package: 'coordinator',
+    code: 'const { token } = victim.link.wait',
+    replacement: 'const { token } = cycle.find((edge) => edge !== victim).link.wait',
+    caughtBy,
+  },
+  {
+    fault: 'in simulated deadlocks: an instance keeps reporting when no branch waits',
+    package: 'participant',
+    code: 'if (waits.length === 0 && before.length === 0) return',
+    replacement: '',
+    caughtBy,
+  },
+]
