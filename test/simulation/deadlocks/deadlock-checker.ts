@@ -161,7 +161,7 @@ export class DeadlockChecker {
   #hasRecentCycle(matches: (name: string) => boolean): boolean {
     const sinceMs = this.#system.simulation.nowMs - maxReportAgeMs
     const isRecent = (name: string, untilMs: number): boolean => untilMs >= sinceMs || this.#current.includes(name)
-    return this.#cycles.entries().some(([name, { untilMs }]) => isRecent(name, untilMs) && matches(name))
+    return [...this.#cycles].some(([name, { untilMs }]) => isRecent(name, untilMs) && matches(name))
   }
 
   #countReport({ waits = [], owners = [] }: LockWaitReport): void {

@@ -1,5 +1,5 @@
 import { connect, InDoubt, type Receipt, TransactionAborted, type Verdict } from '@verdict/client'
-import { type CallContext, defineParticipant } from '@verdict/participant'
+import { defineParticipant, type OperationContext } from '@verdict/participant'
 import type { OperationContract, TransactionId } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
 import type { SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
@@ -64,7 +64,10 @@ export class DeadlockWorkload implements CustomWorkload {
 
   readonly serve: CustomService = async (name, resource, options) => {
     const { clock } = options.world
-    const step = async ([planAt, stepAt]: StepInput, { table, id }: SimulatedSession & CallContext): Promise<void> => {
+    const step = async (
+      [planAt, stepAt]: StepInput,
+      { table, id }: SimulatedSession & OperationContext,
+    ): Promise<void> => {
       const plan = this.#plans[planAt]
       const [run, planned] = [plan && this.runs.get(plan), plan?.steps[stepAt]]
       if (run === undefined || planned === undefined) throw new Error(`${id} has no step ${planAt}/${stepAt}.`)
