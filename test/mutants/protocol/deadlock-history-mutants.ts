@@ -48,7 +48,7 @@ export const deadlockHistoryMutants: readonly Mutant[] = [
   {
     fault: 'in simulated deadlocks: an instance keeps reporting when no branch waits',
     package: 'participant',
-    code: 'if (waits.length === 0 && before.length === 0) return',
+    code: 'if (waits.length === 0 && !isDue) return',
     replacement: '',
     caughtBy,
   },
