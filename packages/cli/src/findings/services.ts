@@ -95,7 +95,7 @@ export function findingsOfService(service: ObservedService): readonly Finding[] 
 }
 
 /** Whether so many of the latest samples have failed that it is worth a finding. */
-export function isFailing(recent: RecentFailures | undefined): boolean {
+function isFailing(recent: RecentFailures | undefined): boolean {
   if (recent === undefined) return false
   const { total, failed, cause, quietMs = 0 } = recent
   return failed >= minFailures && failed >= noticedShare * total && !(cause?.retryable && quietMs > overMs)
