@@ -16,7 +16,7 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'C4: a transaction commits after an operation has caught the refusal of its call',
     package: 'client',
-    code: '        setRollbackOnly(state.branches, result.reason)\n        call.onResponse?.(result.response)',
+    code: '        setRollbackOnly(state.branches, this.#causeOf(result.reason, participant))\n        call.onResponse?.(result.response)',
     replacement:
       "        if (call.caller !== undefined) return encodePayload(undefined, 'Nothing')\n        setRollbackOnly(state.branches, result.reason)",
     caughtBy: caught('nested-calls', 'aborts the transaction although the operation catches the error'),

@@ -205,6 +205,11 @@ test('the checks page shows the findings of `verdict doctor` with their fixes', 
   expect(text).toContain('Checks passed: ')
 })
 
+test('the checks page does not say that a finding can wait if the state is unknown', async () => {
+  const { request } = await browse({ leader: 'n1', services: () => ({}) })
+  expect((await request('/checks')).text).toContain('Unknown</dt><dd>The state of the services is unknown')
+})
+
 const form = { order: 'resolve', participant: 'orders', by: 'alice', because: 'entered again' }
 
 test('the page reports that a command without a reply may have taken effect', async () => {

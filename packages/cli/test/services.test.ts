@@ -18,8 +18,9 @@ import type { DoctorReport } from '../src/commands/doctor.ts'
 import type { ServiceStatus } from '../src/commands/service-status.ts'
 import type { GroupStatus } from '../src/commands/status.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
+import { leaderReport } from '../src/findings/observation.ts'
 import { FakeGroup, type FakeGroupOptions, noServices, type ReportedServices } from './fake-group.ts'
-import { situations } from './situations.ts'
+import { runningServices, situations } from './situations.ts'
 
 const participant = participantName('payments')
 
@@ -71,6 +72,10 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
   'a restart that fails transactions': [
     { ...service([], { heardMs: 2_000 }), ...unreachable },
     ...(['unhealthy', 'act stopped payments'] as const),
+  ],
+  'a last instance that is stopping': [
+    service([instance({ isStopping: true })], { heardMs: 0 }),
+    ...(['degraded', 'wait stopped payments'] as const),
   ],
   'a service that only clients know': [{ ...noServices, ...unreachable }, 'unhealthy', 'act stopped payments'],
   'a retired service': [service([], { isRetired: true }), 'retired'],
@@ -161,6 +166,35 @@ test.each([
 ])('verdict doctor lists a problem that a check finds only under its key of 0.3.0 (%#)', async (reported, key) => {
   const { out } = await groupWith(reported).run('doctor', '--json')
   expect((JSON.parse(out) as DoctorReport).findings).toMatchObject([{ key, level: 'act' }])
+})
+
+test.each([
+  ['a hazard', 'unhealthy', 'healthy'],
+  ['a full disk', 'healthy', 'unhealthy'],
+  ['a service down', 'healthy', 'degraded'],
+  ['another database', 'healthy', 'unhealthy'],
+] as const)('with %s, orders is %s and payments is %s, although both answer', async (name, ...expected) => {
+  const report = leaderReport(situations[name])
+  const { withHazards = [], troubles = [], inDoubt = [], refusedStores = [] } = report ?? {}
+  const reports = { n1: { withHazards, troubles, inDoubt, refusedStores } }
+  const { out } = await groupWith(runningServices, { reports }).run('status', '--json')
+  expect((JSON.parse(out) as GroupStatus).services?.map(({ health }) => health)).toEqual(expected)
+})
+
+test.each([
+  [running(unexamined), true],
+  [service([earlier]), true],
+  [running({ ...unexamined, branches: failures(50) }), undefined],
+  [retried(3), undefined],
+])('verdict doctor marks a finding as unknown if something could not be checked (%#)', async (reported, unknown) => {
+  const { out } = await groupWith(reported).run('doctor', '--json')
+  expect((JSON.parse(out) as DoctorReport).findings.map((finding) => finding.unknown)).toEqual([unknown])
+})
+
+test('an error of a database does not claim that transactions fail, because a read-only default lets them commit', () => {
+  const [{ summary, blocked }] = diagnose({ ...situations.well, ...running({ condition: condition('error') }) })
+  expect(summary).toBe('The database of payments has failed the health check.')
+  expect(blocked).toMatch(/may fail/)
 })
 
 test('lock timeouts need action while the holder still has the lock, and end after it has released the lock', () => {

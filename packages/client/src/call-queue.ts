@@ -60,6 +60,7 @@ interface WaitEdge {
 /** A call that has no reply yet. */
 interface PendingCall {
   readonly label: string
+  readonly caller: ParticipantName | undefined
   readonly sinceMs: number
   /** Whether NATS has reported no responders for the last attempt. */
   hasNoResponders: boolean
@@ -251,7 +252,7 @@ export class CallQueue {
         setRollbackOnly(state.branches, { ...otherRun, participant })
         break
       case 'failed':
-        setRollbackOnly(state.branches, result.reason)
+        setRollbackOnly(state.branches, this.#causeOf(result.reason, participant))
         call.onResponse?.(result.response)
     }
     const reason = state.branches.rollbackReason ?? otherRun
@@ -277,6 +278,12 @@ export class CallQueue {
     }
   }
 
+  /** If the time ran out while an operation waited for its own call, the reason names that call, whichever timer has fired first. */
+  #causeOf(reason: Reason, participant: ParticipantName): Reason {
+    if (reason.code !== reasonCodes.budgetSpent) return reason
+    return [...this.#pendingCalls.values()].some(({ caller }) => caller === participant) ? this.budgetSpent() : reason
+  }
+
   async #send({ participant, here, begun, caller }: QueuedCall, invocation: Invocation): Promise<CallOutcome> {
     const { operation } = invocation
     const { context, plan, nonce, branches, requests } = this.#state
@@ -289,7 +296,7 @@ export class CallQueue {
     }
     const sinceMs = context.world.clock.nowMs()
     const label = `${participant}.${operation.name}${caller === undefined ? '' : ` (called by ${caller})`}`
-    const pending: PendingCall = { label, sinceMs, hasNoResponders: false }
+    const pending: PendingCall = { label, caller, sinceMs, hasNoResponders: false }
     this.#pendingCalls.set(participant, pending)
     const onReply = (): void => {
       if (this.#pendingCalls.get(participant) === pending) this.#pendingCalls.delete(participant)

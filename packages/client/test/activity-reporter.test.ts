@@ -48,6 +48,10 @@ describe('ActivityReporter', () => {
   test.each([
     ['The budget of 50 ms (budgetMs) was spent before payments.debit answered. Increase budgetMs.', 'payments'],
     ['The budget of 50 ms (budgetMs) was spent before orders.place, payments.debit answered.', 'payments'],
+    [
+      'It was spent before shop.buy, orders.place (called by shop), payments.debit (called by orders) answered.',
+      'payments',
+    ],
     ['The budget of 50 ms (budgetMs) was spent before the transaction callback had returned.', undefined],
     ['Not all have voted within the budget of 50 ms (budgetMs): payments did not answer.', 'payments'],
     ['Not all have voted within the budget (budgetMs): orders did not answer; payments did not answer.', undefined],
@@ -79,6 +83,12 @@ describe('ActivityReporter', () => {
         { id, about: 'refused', outcome: 'aborted' },
       ],
     })
+  })
+
+  test('counts an error of code in tx.local as a refusal, and does not send its message', () => {
+    const error = aborted('operation-failed', { participant: payments, operation: '(local)' })
+    const report = reportOf((reporter) => reporter.threw(error, undefined))
+    expect(report?.aborts).toEqual([{ code: 'operation-failed', participant: payments, count: 1 }])
   })
 
   test('does not count an error that means that nothing was begun', () => {

@@ -120,11 +120,13 @@ function describe({ findings, passed, skipped }: DoctorReport, paint: Paint): st
  */
 export function examine(examination: Examination, diagnosed: readonly Finding[] = []): DoctorReport {
   const results = checks.map(({ name, run }) => ({ name, found: run(examination) }))
-  const isUrgent = (key: string): boolean =>
-    diagnosed.some(({ checkKey, level }) => checkKey === key && level === 'act')
   const checked = results
     .flatMap(({ found = [] }) => found)
-    .map((found): CheckFinding => (isUrgent(found.key) ? { ...found, level: 'act' } : found))
+    .map((found): CheckFinding => {
+      const same = diagnosed.filter(({ checkKey }) => checkKey === found.key)
+      if (same.some(({ level }) => level === 'act')) return { ...found, level: 'act' }
+      return same.some(({ isUnknown }) => isUnknown) ? { ...found, unknown: true } : found
+    })
   const others = diagnosed.filter(({ checkKey }) => checked.every(({ key }) => key !== checkKey))
   const findings = [...others.flatMap(toCheckFindings), ...checked]
   return {

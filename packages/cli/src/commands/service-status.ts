@@ -24,8 +24,11 @@ export interface ServiceStatus {
   readonly branches: { readonly total: number; readonly failed: number } | null
 }
 
-/** Summarises a service for `verdict status` and the console. */
-export function serviceStatus(service: ObservedService): ServiceStatus {
+/**
+ * Summarises a service for `verdict status` and the console.
+ * @param diagnosis all findings about the group, some of which concern this service
+ */
+export function serviceStatus(service: ObservedService, diagnosis: readonly Finding[]): ServiceStatus {
   const { participant, instances, reporting } = service
   const branches = branchesOf(service)
   const sum = (field: 'open' | 'prepared'): number | null =>
@@ -34,7 +37,7 @@ export function serviceStatus(service: ObservedService): ServiceStatus {
       : instances.reduce((total, instance) => total + (instance[field] ?? 0), 0)
   return {
     name: participant,
-    health: healthOf(service),
+    health: healthOf(service, diagnosis),
     instances: reporting,
     versions: [...new Set(instances.map(({ version }) => version))],
     database: databaseOf(service),
@@ -44,10 +47,11 @@ export function serviceStatus(service: ObservedService): ServiceStatus {
   }
 }
 
-function healthOf(service: ObservedService): ServiceStatus['health'] {
+function healthOf(service: ObservedService, diagnosis: readonly Finding[]): ServiceStatus['health'] {
   const findings: readonly Pick<Finding, 'level' | 'isUnknown'>[] = [
     ...findingsOfService(service),
     ...lateCalls(service.instances),
+    ...diagnosis.filter(({ services }) => services?.includes(service.participant)),
   ]
   if (findings.some(({ level }) => level === 'act')) return 'unhealthy'
   if (findings.length > 0) return findings.every(({ isUnknown }) => isUnknown) ? 'unknown' : 'degraded'

@@ -58,7 +58,7 @@ export function addStatusCommand(commands: Command, context: CommandContext): vo
       const status: GroupStatus = {
         ...groupStatus(reports, context.wallMs()),
         findings: findings.flatMap(toCheckFindings),
-        services: servicesOf(observed)?.map(serviceStatus) ?? null,
+        services: servicesOf(observed)?.map((service) => serviceStatus(service, findings)) ?? null,
       }
       const { paint } = context.terminal
       print(context, options.json, status, (found) =>

@@ -224,8 +224,8 @@ const levels = { act: 'Action needed', wait: 'Can wait' } as const
 
 function writeReport({ findings, passed, skipped }: DoctorReport): Markup {
   const rows = findings.map(
-    ({ level, finding, cure }) =>
-      markup`<div data-level="${level}"><dt>${levels[level]}</dt><dd>${writeText(finding)}<p class="effect">${writeText(cure)}</p></dd></div>`,
+    ({ level, finding, cure, unknown }) =>
+      markup`<div data-level="${level}"><dt>${unknown ? 'Unknown' : levels[level]}</dt><dd>${writeText(finding)}<p class="effect">${writeText(cure)}</p></dd></div>`,
   )
   return markup`<dl class="checks">${rows}</dl>
 ${passed.length > 0 && markup`<p class="counts">Checks passed: ${passed.join(', ')}</p>`}

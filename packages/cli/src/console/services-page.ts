@@ -31,7 +31,8 @@ function writeHealth({ health }: ServiceStatus): Markup {
 
 /** Calls `write` with all services, the least healthy first, or explains why there are none. */
 function withServices(observed: Observation, write: (services: readonly ServiceStatus[]) => Markup): Markup {
-  const services = servicesOf(observed)?.map(serviceStatus)
+  const diagnosis = diagnose(observed)
+  const services = servicesOf(observed)?.map((service) => serviceStatus(service, diagnosis))
   if (services === undefined) return unknownServices
   if (services.length === 0) return markup`<p>No service has connected to this group yet.</p>`
   const rank = ({ health }: ServiceStatus): number => Object.keys(healths).indexOf(health)
@@ -101,8 +102,9 @@ export function writeService(observed: Observation, name: string): Markup {
 
 function writeKnown(observed: Observation, service: ObservedService): Markup {
   const { participant: name, instances, reporting, silent, heardMs, awaited, transactions } = service
-  const status = serviceStatus(service)
-  const findings = findingsAbout(observed, service)
+  const diagnosis = diagnose(observed)
+  const status = serviceStatus(service, diagnosis)
+  const findings = findingsAbout(diagnosis, service)
   const facts = writeFacts({
     Health: writeHealth(status),
     Instances: `${amount(reporting)} reporting${silent > 0 ? `, ${amount(silent)} not answering` : ''}`,
@@ -116,11 +118,10 @@ function writeKnown(observed: Observation, service: ObservedService): Markup {
 ${instances.length > 0 && markup`<section id="instances">${writeInstances(instances)}${writeOutbox(service)}${writeErrors(instances)}</section>`}`
 }
 
-/** The findings about the service's health and backlogs, and those whose command concerns its database or its deferred calls. */
-function findingsAbout(observed: Observation, service: ObservedService): readonly Finding[] {
-  const backlogs = ['waiting', 'late calls'].map((kind) => `${kind} ${service.participant}`)
-  const keys = new Set([...findingsOfService(service).map(({ key }) => key), ...backlogs])
-  return diagnose(observed).filter(({ key, command }) => keys.has(key) || command?.about?.name === service.participant)
+/** The findings that determine the health of a service. */
+function findingsAbout(diagnosis: readonly Finding[], service: ObservedService): readonly Finding[] {
+  const keys = new Set([...findingsOfService(service).map(({ key }) => key), `late calls ${service.participant}`])
+  return diagnosis.filter(({ key, services }) => keys.has(key) || services?.includes(service.participant))
 }
 
 function writeInstances(instances: readonly RunningInstance[]): Markup {

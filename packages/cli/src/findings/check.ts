@@ -10,6 +10,8 @@ export interface CheckFinding {
   readonly finding: string
   /** What to do about it. Commands stand between backticks. */
   readonly cure: string
+  /** Present if something could not be checked, so that it may or may not be a problem. The level is then `wait`. */
+  readonly unknown?: true
 }
 
 /** An observation of the group, with the databases that were passed to `verdict doctor`. */
@@ -34,6 +36,7 @@ export interface Check {
 export function toCheckFindings({
   key,
   level,
+  isUnknown,
   summary,
   quote,
   action,
@@ -43,5 +46,5 @@ export function toCheckFindings({
   if (level === 'well') return []
   const finding = quote === undefined ? summary : `${summary} ${quote.by}: "${quote.text}"`
   const cure = [action, command && `\`${command.text}\``, warning].filter((part) => part !== undefined).join(' ')
-  return [{ key, level, finding, cure }]
+  return [{ key, level, finding, cure, ...(isUnknown && { unknown: true }) }]
 }

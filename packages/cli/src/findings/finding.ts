@@ -10,6 +10,8 @@ export interface Finding {
   readonly level: Level
   /** Something could not be checked, so it may or may not be a problem. The level is `wait`. */
   readonly isUnknown?: true
+  /** The services whose health it affects. */
+  readonly services?: readonly string[]
   readonly summary: string
   /** For how long it has lasted, if that is known. */
   readonly sinceMs?: number

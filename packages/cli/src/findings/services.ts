@@ -77,7 +77,7 @@ export function findingsOfService(service: ObservedService): readonly Finding[] 
   const working = service.instances.filter(({ isStopping }) => !isStopping)
   const isListed = service.instances.length >= service.reporting
   if (working.length === 0 && isListed) {
-    if (service.isConnected || service.silent > 0) return [silent(service)]
+    if ((service.isConnected && service.reporting === 0) || service.silent > 0) return [silent(service)]
     return service.isRetired && service.awaited === 0 && !isFailing(service.transactions) ? [] : [stopped(service)]
   }
   const causes = [
@@ -215,10 +215,13 @@ function databaseErrors(service: ObservedService): readonly Finding[] {
     key: `database ${participant} ${cure}`,
     checkKey: `database ${participant} ${cure}`,
     level: 'act',
-    summary: `The database of ${participant} cannot be used.`,
+    summary: `The database of ${participant} has failed the health check.`,
     quote: { by: participant, text: what },
     data: 'A transaction that fails is rolled back in every service. Prepared branches stay in the database.',
-    blocked: describeImpact(service, `Transactions that write in ${participant} fail.`),
+    blocked: describeImpact(
+      service,
+      'No failures have been reported, but writes to this database may fail or be unsafe.',
+    ),
     recovery: 'The service recovers once the database works again. It needs no restart.',
     action: cure,
     manual: 'docs/operate/runbooks/database-unusable.md',

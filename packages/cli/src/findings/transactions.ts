@@ -39,6 +39,7 @@ export function hazards({ withHazards, hazardous }: StatusReport, atMs: number):
     const mayBeElsewhere = kind === 'effects-lost' || kind === 'committed-met-aborted'
     return {
       key,
+      services: [participant],
       level: 'act',
       summary: `The ${participant} service ${verb} its part of ${number === 1 && !isCut ? `${outcome === 'aborted' ? 'an' : 'a'} ${outcome} transaction` : `${isCut ? 'at least ' : ''}${count(number, `${outcome} transaction`)}`}.`,
       sinceMs: Math.max(0, atMs - Math.min(...[first, ...others].map(({ decidedAtMs }) => decidedAtMs))),
@@ -65,6 +66,7 @@ export function unaccounted({ unaccounted: branches = [] }: StatusReport): reado
   return [
     {
       key: 'unaccounted',
+      services: holders,
       level: 'act',
       summary: `The group was restored and has no outcome for ${count(branches.length, 'transaction')}.`,
       sinceMs: Math.max(...branches.map(({ ageMs }) => ageMs)),
@@ -154,6 +156,7 @@ export function stuck({ troubles }: StatusReport): readonly Finding[] {
       const description = `${verbs[kind]} ${count(others.length + 1, 'transaction')}`
       return {
         key,
+        ...(participant && { services: [participant] }),
         summary: `${participant === undefined ? 'The group' : `The ${participant} service`} ${description}${cause ? `: ${cause.reason}` : ''}.`,
         sinceMs: ageMs,
         quote: { by: participant ?? 'coordinator', text: note },
@@ -207,6 +210,7 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
     const description = `${isCut ? 'At least ' : ''}${count(waits, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`
     return {
       key: `waiting ${participant}`,
+      services: [participant],
       level: isUrgent ? 'act' : 'wait',
       summary: `The ${participant} service ${isRunning ? 'is behind' : 'does not answer'}. ${description}`,
       sinceMs: isRunning ? oldestMs : (silentMs ?? oldestMs),
@@ -271,6 +275,7 @@ export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[]
     const isUrgent = sinceMs > urgentBranchMs
     return {
       key,
+      services: [participant],
       level: isUrgent ? 'act' : 'wait',
       summary: `The ${participant} service has not voted. ${count(others.length + 1, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`,
       sinceMs,
@@ -294,6 +299,7 @@ export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[]
 export function refusedStores({ refusedStores: stores = [] }: StatusReport): readonly Finding[] {
   return stores.map(({ participant, known, found, ageMs }) => ({
     key: `store ${participant}`,
+    services: [participant],
     level: 'act',
     summary: `The ${participant} service does not start, because it is connected to a different database than before.`,
     sinceMs: ageMs,
@@ -320,6 +326,7 @@ export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
       ? []
       : {
           key: `unknown calls ${participant}`,
+          services: [participant],
           level: 'wait',
           summary: `The ${participant} service does not report the state of its deferred calls.`,
           quote: { by: 'verdict', text: unknown },
@@ -341,6 +348,7 @@ export function failedCalls(observed: Observation): readonly Finding[] {
     const about = { kind: 'calls', name: participant } as const
     return {
       key: `calls ${participant}`,
+      services: [participant],
       checkKey: `failed calls ${participant}`,
       level: 'act',
       summary: isOne

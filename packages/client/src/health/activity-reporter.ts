@@ -136,7 +136,7 @@ export class ActivityReporter {
 /** Messages of a spent budget, with the participant whose vote alone was missing, or that got the latest of the unanswered calls. */
 const lateMessages = [
   /^Not all have voted[^:]*: ([\w-]+) [^;]*$/,
-  /was spent before (?:\S+, )*([\w-]+)\.\S+ answered\./,
+  /was spent before (?:[^,]+, )*([\w-]+)\.\S+(?: \(called by [\w-]+\))? answered\./,
 ]
 
 /** The participant that a transaction was waiting for when its time ran out. Such a reason names it only in the message. */

@@ -7,7 +7,6 @@ import {
   type RecentError,
   type RecentFailures,
 } from '@verdict/protocol/internal'
-import { localName } from '../context/local-code.ts'
 
 /** Reasons that arise in this service. A branch that ends because its client or another service is gone is no failure here. */
 const ownCodes: readonly string[] = [
@@ -21,8 +20,6 @@ const ownCodes: readonly string[] = [
 ]
 
 function isOwn({ code, operation }: Reason): boolean {
-  // An error of code given to `tx.local` reaches its caller directly, and may be a business refusal.
-  if (code === reasonCodes.operationFailed && operation === localName) return false
   return ownCodes.includes(code) || (code === reasonCodes.budgetSpent && operation !== undefined)
 }
 

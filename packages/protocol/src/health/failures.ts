@@ -1,3 +1,4 @@
+import { localOperation } from '../messages/relay.ts'
 import { protocolErrors } from '../model/protocol-error.ts'
 import { cutText, type Reason, reasonCodes } from '../model/reason.ts'
 import type { FailureCause } from './failure-window.ts'
@@ -22,6 +23,8 @@ const failureCodes: ReadonlySet<string> = new Set(
 )
 
 /** Returns the cause if a reason is a failure that operators should see. Returns undefined for a business refusal, such as "sold out". */
-export function failureCauseOf({ code, message, retryable, status }: Reason): FailureCause | undefined {
+export function failureCauseOf({ code, message, retryable, status, operation }: Reason): FailureCause | undefined {
+  // Like an error of the transaction's callback, an error of code given to `tx.local` may be intended.
+  if (code === reasonCodes.operationFailed && operation === localOperation) return undefined
   return failureCodes.has(code) && status === undefined ? { code, message: cutText(message), retryable } : undefined
 }

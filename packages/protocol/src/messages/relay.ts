@@ -13,6 +13,9 @@ export const viaOperation = '(via)'
 /** The operation that gives an HTTP request to a participant's server. Its arguments and its value are the plain bytes of request and response. */
 export const httpOperation = '(http)'
 
+/** The reserved name of the operation that runs the code given to `tx.local`. */
+export const localOperation = '(local)'
+
 /** Only an HTTP request may be larger than a payload (rule H7). */
 export function checkArguments(context: z.RefinementCtx<unknown>, operation: string, args: Payload): void {
   if (args.length > maxPayloadBytes && operation !== httpOperation)

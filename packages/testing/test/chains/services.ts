@@ -77,6 +77,8 @@ export async function start<Name extends string>(
   }
   const client = await connectAs('shop')
   return {
+    world,
+    coordinator: verdict.coordinator,
     services,
     client,
     connectAs,

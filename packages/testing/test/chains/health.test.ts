@@ -1,0 +1,56 @@
+import { connect } from '@verdict/client'
+import { decodePacket, type Epoch, encodePacket, type InstanceReport, namespace, subjects } from '@verdict/protocol'
+import type { AbortCount } from '@verdict/protocol/internal'
+import { expect, onTestFinished, test } from 'vitest'
+import { type Context, call, open, start } from './services.ts'
+
+/** Runs a transaction in which `orders` calls `stock`, and returns the services that the client and the instances report as failing. */
+async function blamed(
+  inStock: (context: Context) => unknown,
+  { afterwards = (): void => undefined, budgetMs = 30_000 } = {},
+) {
+  const { world, coordinator, idle } = await start({ orders: open, stock: open })
+  const aborts: AbortCount[] = []
+  const reports = new Map<string | undefined, InstanceReport>()
+  const subscription = world.bus.subscribe('>', ({ subject, payload }) => {
+    if (!/\.(hello|vote)\./.test(subject)) return
+    const { message } = decodePacket(payload)
+    if (message.type === 'hello') aborts.push(...(message.activity?.aborts ?? []))
+    if (message.type === 'instanceReport') reports.set(subject.split('.').at(-1), message)
+  })
+  onTestFinished(() => subscription.unsubscribe())
+  const client = await connect({ world: { ...world, process: 'here' }, owner: 'shop' })
+  const place = (orders: Context) => call(orders, 'stock', inStock).then(afterwards)
+  await expect(client.transaction((tx) => call(tx, 'orders', place), { budgetMs })).rejects.toThrow()
+  await client.close()
+  await idle()
+  const { group, term } = coordinator.status()
+  const message = { type: 'announce', term, epoch: 0 as Epoch, horizon: 0 as Epoch, report: true } as const
+  world.bus.publish(subjects(namespace()).news(group), encodePacket({ request: 0, message }))
+  await expect.poll(() => reports.size).toBe(2)
+  return {
+    byClient: aborts.map(({ participant }) => participant),
+    byInstances: [...reports].filter(([, { branches }]) => branches?.failed).map(([name]) => name),
+  }
+}
+
+function fail(): never {
+  throw new Error('a bug')
+}
+
+test('an error in a nested call counts only against the service that has thrown it', async () => {
+  expect(await blamed(fail)).toEqual({ byClient: ['stock'], byInstances: ['stock'] })
+})
+
+test('an error after a nested call has returned counts against the caller', async () => {
+  expect(await blamed(() => 1, { afterwards: fail })).toEqual({ byClient: ['orders'], byInstances: ['orders'] })
+})
+
+test('a nested call that hangs does not count against the service that waits for it', async () => {
+  const { byClient, byInstances } = await blamed(
+    ({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
+    { budgetMs: 1_500 },
+  )
+  expect(byClient).toEqual(['stock'])
+  expect(byInstances).not.toContain('orders')
+})
