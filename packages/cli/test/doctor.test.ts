@@ -179,7 +179,7 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
   [
     'a call that has failed',
     group({}, {}, { instances: [instance('orders', '0.3.0', { calls: { failed: 2, dueForMs: 0 } })] }),
-    ...(['act', /^orders: 2 calls after a commit have failed permanently/, /`verdict call list orders`/] as const),
+    ...(['act', /^orders: 2 deferred calls have failed permanently/, /`verdict call list orders`/] as const),
   ],
   [
     'a call that is late',

@@ -80,7 +80,7 @@ The group resends the outcomes every 5 s. Once payments is back, it catches up, 
 Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If the database is permanently lost, follow the runbook to resolve the transactions. To list them:
 $ verdict txn list --in-doubt
 ${warning}`,
-  'a failed call': `act: A call from orders has failed permanently: mailer.send.
+  'a failed call': `act: A deferred call from orders has failed permanently: mailer.send.
 The databases are safe: its transaction stays committed. An attempt may have taken effect in an external system, for example by charging a card.
 None.
 None. The call is not retried automatically.

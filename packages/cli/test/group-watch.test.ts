@@ -45,7 +45,7 @@ test('the last known deferred calls stay visible while their service is down, an
   watch.follow(() => {})
   await pass(40_000)
   expect(diagnose(await watch.look())).toMatchObject([
-    { summary: 'A call from orders has failed permanently: mailer.send.' },
+    { summary: 'A deferred call from orders has failed permanently: mailer.send.' },
     { level: 'wait', quote: { text: 'orders is down' } },
   ])
 })

@@ -70,7 +70,7 @@ async function retire(
     if (!names.includes(participant) && survey.known === names.length)
       throw new CommandError(
         'notFound',
-        `${group} knows no service ${participant}. It knows: ${names.join(', ') || 'none'}. Nothing was changed.`,
+        `The group ${group} has no service named ${participant}. Its services: ${names.join(', ') || 'none'}. Nothing was changed.`,
       )
     const key = retiredKey(participant)
     const { version, occupants } = await readKey(client, group, key)

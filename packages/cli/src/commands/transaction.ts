@@ -203,6 +203,7 @@ const nothingRecorded = {
     'that participant decides, and the group has no record. No participant has reported such a commit, but one that is down or slow, ' +
     "or runs 0.3.0 or older, cannot report it. Check that participant's own data, " +
     'or let the client ask for the outcome with the `doubt` that it received. ' +
+    '`verdict txn search` with this id shows whether the client has reported an outcome. ' +
     'Repeating the work without knowing the outcome could apply it twice.',
   expired:
     'nothing is recorded, and the records of its epoch have expired. The transaction may have been committed, but the group no longer knows. ' +

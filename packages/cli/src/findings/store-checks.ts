@@ -90,7 +90,7 @@ export function lateCalls(instances: readonly RunningInstance[]): readonly Check
     if (failed > 0)
       found.set(`failed ${participant}`, {
         ...{ key: `failed calls ${participant}`, level: 'act', cure },
-        finding: `${participant}: ${count(failed, 'call')} after a commit ${failed === 1 ? 'has' : 'have'} failed permanently.`,
+        finding: `${participant}: ${count(failed, 'deferred call')} ${failed === 1 ? 'has' : 'have'} failed permanently.`,
       })
     const isUrgent = dueForMs > urgentCallMs
     if (dueForMs > lateCallMs)

@@ -352,8 +352,8 @@ export function failedCalls(observed: Observation): readonly Finding[] {
       checkKey: `failed calls ${participant}`,
       level: 'act',
       summary: isOne
-        ? `A call from ${participant} has failed permanently${first === undefined ? '' : `: ${first.operation}`}.`
-        : `${count(failed, 'call')} from ${participant} have failed permanently.`,
+        ? `A deferred call from ${participant} has failed permanently${first === undefined ? '' : `: ${first.operation}`}.`
+        : `${count(failed, 'deferred call')} from ${participant} have failed permanently.`,
       ...(first?.reason && { quote: { by: first.operation, text: first.reason } }),
       data:
         `The databases are safe: ${isOne ? 'its transaction stays' : 'their transactions stay'} committed. ` +
