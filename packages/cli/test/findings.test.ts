@@ -82,7 +82,7 @@ $ verdict txn list --in-doubt
 ${warning}`,
   'a failed call': `act: A deferred call from orders has failed permanently: mailer.send.
 The databases are safe: its transaction stays committed. An attempt may have taken effect in an external system, for example by charging a card.
-None.
+The work of this call is not done.
 None. The call is not retried automatically.
 Fix the cause, and check whether the call took effect in the external system. Then retry:
 $ verdict call retry orders ${id(1)}.1`,

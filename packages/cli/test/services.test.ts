@@ -204,10 +204,10 @@ test('lock timeouts need action while the holder still has the lock, and end aft
   const findingAfter = (quietMs: number, ...locks: Viewed[]): string => {
     const reported = activity({ locks: [{ key, ...failures(3, 'lease-unavailable', quietMs) }] })
     const [finding] = diagnose({ ...situations.well, ...reported, locks })
-    return `${finding.level} ${finding.key}`
+    return `${finding.level} ${finding.key}${finding.command ? ', may be ended' : ''}`
   }
   expect([findingAfter(60_000, held), findingAfter(0), findingAfter(60_000)]).toEqual([
-    'act lock timeouts stock',
+    'act lock timeouts stock, may be ended',
     'wait lock timeouts stock',
     'well well',
   ])

@@ -148,6 +148,9 @@ function stopped(service: ObservedService): Finding {
     recovery: `Once an instance of ${participant} starts, it finishes its prepared branches and accepts calls.`,
     action:
       `Start ${participant}. If it is running, check its log: it may not reach NATS or its database, or lack a NATS permission.` +
+      (isRetired
+        ? ` Run \`verdict service restore ${participant}\` if it is to stay. Otherwise remove the calls to it from your services.`
+        : '') +
       (isNeeded ? '' : ' If you have removed the service permanently, retire it:'),
     ...(!isNeeded && {
       command: {
@@ -285,7 +288,7 @@ function failing(service: ObservedService): readonly Finding[] {
         remedies[cause.code]?.(participant) ??
         (cause.code === reasonCodes.resourceRefused && cause.retryable
           ? `Check the database of ${participant}. If you have already repaired it, this finding ends within 30 s.`
-          : `Fix this error. The log of ${participant} has the details. If it is an expected result, such as "sold out", throw a Refusal instead.`),
+          : `Fix this error. The log of ${participant} has the details. If it is an expected result, such as "sold out", throw refuse('sold-out') instead.`),
       manual: 'docs/operate/runbooks/transactions-failing.md',
     },
   ]
@@ -382,11 +385,20 @@ export function lockTimeouts({ activity, locks = [] }: Observation): readonly Fi
       data: 'Safe.',
       blocked: 'The work that needs this lock is not done.',
       recovery: 'The lock is released when its holder finishes, or when the process of the holder ends.',
-      action: `Check what ${holder?.process ?? 'the holder'} is doing. If it is only slow, raise waitMs. If it hangs, take the lock away:`,
-      command: {
-        text: `verdict lock end ${name} --by NAME --because TEXT`,
-        effect: 'The uncommitted work of the holder cannot commit any more. Without `--yes` it only shows the holder.',
-      },
+      // The lock must not be taken from a later holder, which has caused no timeout.
+      ...(isStillHeld
+        ? {
+            action: `Check what ${holder.owner}${holder.process ? ` (${holder.process})` : ''} is doing. If it is only slow, raise waitMs. If it hangs, take the lock away:`,
+            command: {
+              text: `verdict lock end ${name} --by NAME --because TEXT`,
+              effect:
+                'The uncommitted work of the holder cannot commit any more. Without `--yes` it only shows the holder.',
+            },
+          }
+        : {
+            action:
+              'The lock has been released since. If the timeouts continue, hold it for less time, or raise waitMs.',
+          }),
       manual: 'docs/operate/runbooks/lock-timeouts.md',
     }
   })

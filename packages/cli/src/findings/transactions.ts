@@ -358,7 +358,7 @@ export function failedCalls(observed: Observation): readonly Finding[] {
       data:
         `The databases are safe: ${isOne ? 'its transaction stays' : 'their transactions stay'} committed. ` +
         'An attempt may have taken effect in an external system, for example by charging a card.',
-      blocked: 'None.',
+      blocked: `The work of ${isOne ? 'this call' : 'these calls'} is not done.`,
       recovery: `None. ${isOne ? 'The call is' : 'The calls are'} not retried automatically.`,
       ...(first === undefined
         ? {
