@@ -57,7 +57,7 @@ export function lacksOf({ lacks }: TestedResource): readonly Capability[] {
   return Object.keys(lacks) as Capability[]
 }
 
-/** Runs the rules on a resource. The rules about deferred calls pass trivially if it stores none, so the table's entry for them is tested too. */
+/** Runs the rules on a resource. Those about deferred calls and lock waits pass trivially without the feature, so the table's entries for them are tested too. */
 export function describeTested<Session extends object>(
   name: keyof typeof testedResources,
   harness: Omit<ResourceHarness<Session>, 'lacks'>,
@@ -69,4 +69,8 @@ export function describeTested<Session extends object>(
   const title = `${name} keeps ${keepsCalls ? '' : 'no '}calls after the commit, as listed in the table of resources`
   const check: Rule['check'] = async ({ facts }) => assert.equal(facts.calls !== undefined, keepsCalls)
   runner.test(title, () => checkRule({ sentence: title, check }, tested))
+  const sentence = `${name} has lockWaits unless the table of resources says otherwise`
+  const checkWaits: Rule['check'] = async ({ facts }) =>
+    assert.equal(facts.lockWaits === undefined, tested.lacks.includes('lockWaits'))
+  runner.test(sentence, () => checkRule({ sentence, check: checkWaits }, tested))
 }
