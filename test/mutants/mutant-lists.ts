@@ -12,7 +12,7 @@ import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
-import { deadlockHistoryMutants } from './protocol/deadlock-history-mutants.ts'
+import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
@@ -21,7 +21,7 @@ import { valueMutants } from './value-mutants.ts'
 /** All mutants, by the names that `npm run mutants` takes. */
 export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   raft: raftMutants,
-  protocol: [...protocolMutants, ...chainHistoryMutants, ...deadlockHistoryMutants],
+  protocol: [...protocolMutants, ...chainHistoryMutants, ...deadlockMutants],
   model: modelMutants,
   formats: formatMutants,
   values: valueMutants,

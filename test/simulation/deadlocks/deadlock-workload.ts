@@ -26,7 +26,7 @@ export interface Run {
   readonly aborts: TransactionAborted[]
 }
 
-export const budgetMs = 30_000
+const budgetMs = 30_000
 
 /** How long a step waits for the step that it follows, which a fault may have prevented. It is above the lock timeout of a first attempt. */
 const maxFollowMs = 2_000

@@ -1,10 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { type MysqlSession, mysql } from '@verdict/mysql'
 import type { Resource } from '@verdict/participant'
-import type { ResourceHarness } from '@verdict/testing'
+import { checkRule, type ResourceHarness, rulesFor } from '@verdict/testing'
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type MysqlPrograms, type MysqlServer, startMysql } from '../../../../infra/servers/mysql.ts'
+import { stallsToListLocks } from '../../../mysql/src/server/server-kind.ts'
 import { Wire } from '../../../postgres/test/wire.ts'
 import { describeCrashKit } from '../crash-kit/mysql-bank.ts'
 import { describeTested } from './tested-resources.ts'
@@ -114,6 +115,21 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
   },
 }
 
+/** MySQL shows its lock waits in the performance schema. That slows every start of the server, so it is on only for these rules. */
+function describeLockWaits(): void {
+  describe('and the performance schema', () => {
+    const tested = { ...harness, lacks: [] }
+    beforeAll(() => server.restart({ settings: ['--performance-schema=ON'] }))
+    test('mysql has lockWaits unless its version stalls to list them', async () => {
+      const [row] = await query<{ version: string }>('', 'select version() as version')
+      const stalls = stallsToListLocks(row?.version ?? '')
+      await checkRule({ sentence: '', check: async ({ facts }) => expect(!facts.lockWaits).toBe(stalls) }, tested)
+    })
+    for (const rule of rulesFor(tested))
+      if (rule.needs === 'lockWaits') test(rule.sentence, () => checkRule(rule, tested))
+  })
+}
+
 /** Runs every rule on one kind of server, if that server is available. */
 export function describeMysql(name: 'mysql' | 'mariadb', programs: MysqlPrograms | undefined): void {
   describe.skipIf(programs === undefined)(`with ${name}`, () => {
@@ -140,5 +156,6 @@ export function describeMysql(name: 'mysql' | 'mariadb', programs: MysqlPrograms
       expect(await query('', 'xa recover')).toEqual([])
     })
     describeCrashKit(name, () => server.url)
+    if (name === 'mysql') describeLockWaits()
   })
 }

@@ -69,6 +69,7 @@ export function describeTested<Session extends object>(
   const title = `${name} keeps ${keepsCalls ? '' : 'no '}calls after the commit, as listed in the table of resources`
   const check: Rule['check'] = async ({ facts }) => assert.equal(facts.calls !== undefined, keepsCalls)
   runner.test(title, () => checkRule({ sentence: title, check }, tested))
+  if (name === 'mysql') return // it shows its lock waits only with the performance schema, which its suite turns on for these rules
   const sentence = `${name} has lockWaits unless the table of resources says otherwise`
   const checkWaits: Rule['check'] = async ({ facts }) =>
     assert.equal(facts.lockWaits === undefined, tested.lacks.includes('lockWaits'))

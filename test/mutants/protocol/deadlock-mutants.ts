@@ -1,12 +1,12 @@
-import type { Catcher, Mutant } from '../mutant.ts'
+import { type Catcher, type Mutant, test } from '../mutant.ts'
 
 /** The histories of deadlocks that `npm test` runs without a mutant. */
 const caughtBy: readonly Catcher[] = [
   { kind: 'histories', simulator: 'test/simulation/simulate.ts', from: 1, count: 40, given: [['deadlocks', 1]] },
 ]
 
-/** Rules of deadlock detection, each taken out. The comparison with the true wait-for graph catches these mutants. */
-export const deadlockHistoryMutants: readonly Mutant[] = [
+/** Rules of deadlock detection, each taken out. The comparison with the true wait-for graph catches most of these mutants. */
+export const deadlockMutants: readonly Mutant[] = [
   {
     fault: 'in simulated deadlocks: a cycle counts without a round that confirms it',
     package: 'coordinator',
@@ -51,5 +51,22 @@ export const deadlockHistoryMutants: readonly Mutant[] = [
     code: 'if (waits.length === 0 && !isDue) return',
     replacement: '',
     caughtBy,
+  },
+  {
+    fault: 'in deadlocks: the owner of a session counts without a round that confirms it',
+    package: 'coordinator',
+    code: '(link.owner === undefined ? [link] : [link, link.owner])',
+    replacement: '[link]',
+    caughtBy: [test('coordinator/wait-graph', 'closes no cycle if the session has passed to another transaction')],
+  },
+  {
+    fault: 'in deadlocks: an instance rolls back a victim whose token is that of another branch',
+    package: 'participant',
+    code: 'const runner = this.#table.live(victim.id)',
+    replacement: `const runner = this.#table.live(victim.id)
+    victim = { ...victim, token: runner?.branch.token }`,
+    caughtBy: [
+      test('participant/wait-reporter', 'is spared if it is another branch of the transaction, or no longer waits'),
+    ],
   },
 ]
