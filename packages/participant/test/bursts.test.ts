@@ -83,6 +83,15 @@ describe('a burst', () => {
   )
 })
 
+test('a burst is served although the queue stands still while the resource opens its connections', async () => {
+  const load = new Load(1_500)
+  load.arrive(180)
+  await load.pass(1)
+  load.workMs = 250
+  await load.pass(budgetMs)
+  expect([load.servedMs.length, load.refusedMs]).toEqual([180, []])
+})
+
 describe('a stalled queue', () => {
   test('refuses its branches within the lock timeout, and those beyond its length at once', async () => {
     const load = new Load(60_000)

@@ -73,3 +73,10 @@ test('R10, R11: a transaction that cannot be settled blocks no other transaction
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 80, beta: 110, gamma: 110 })
 })
+
+test('a burst of 400 transfers from one client, all on the same rows, commits without a retry', async () => {
+  const stage = await Stage.set({ services: { alpha: { capacity: 64 }, beta: { capacity: 64 } } })
+  const runs = Array.from({ length: 400 }, () => stage.client.transfer('alpha', 'beta', { amount: 0 }))
+  await stage.until(() => runs.every(({ done }) => done))
+  expect(new Set(runs.map(({ result, reason }) => reason ?? result))).toEqual(new Set(['committed']))
+})

@@ -39,8 +39,11 @@ const recentMs = 60_000
 /** The part of its remaining budget that a branch may spend in a queue that advances. It needs the rest for its work. */
 const maxShareOfBudget = 0.8
 
-/** A branch must also keep this many times the time for which a slot is usually held, because a statement may wait for half of what is left. */
-const minHoldTimes = 2
+/** A branch must also keep this many times the time for which a slot is usually held. */
+const minHoldTimes = 1.5
+
+/** A burst starts slowly, because the resource opens its connections. So the first check of a branch also measures the queue without this part of the wait. */
+const warmUpShare = 2 / 3
 
 /** The bytes of input that one owner may have in the queue. This is the size of 256 of the largest requests. */
 export const maxWaitingBytes: number = 128 * 1024 * 1024
@@ -135,27 +138,41 @@ export class AdmissionQueue<Item extends Admittable> {
       const timeoutMs = admissionTimeoutMs(this.#context, leftMs)
       const endsAtMs = clock.nowMs() + leftMs
       const mayExtend = !queue.isOverloaded
-      const wait = (forMs: number): Timer => {
-        const before = queue.admitted
-        return clock.after(forMs, () => {
-          const stepMs = forMs / (queue.admitted - before)
-          // By Little's law, a slot is held for as many steps of the queue as the owner has slots.
-          const workMs = Math.max((1 - maxShareOfBudget) * leftMs, minHoldTimes * stepMs * this.#slotsOf(owner))
-          const spareMs = endsAtMs - clock.nowMs() - workMs
-          const position = [...queue.items.keys()].indexOf(item) + 1
-          if (mayExtend && position * stepMs <= spareMs) waiting.timer = wait(Math.min(timeoutMs, spareMs))
-          else {
-            queue.isOverloaded = true
-            this.cancel(item)
-          }
+      /** Returns a function that gives the average time between two admissions from now until it is called. */
+      const measure = (): (() => number) => {
+        const [sinceMs, before] = [clock.nowMs(), queue.admitted]
+        return () => (queue.admitted === before ? Infinity : (clock.nowMs() - sinceMs) / (queue.admitted - before))
+      }
+      const checkAfter = (forMs: number, ...earlier: readonly (() => number)[]): void => {
+        const measurements = [...earlier, measure()]
+        waiting.timer = clock.after(forMs, () => {
+          const stepMs = Math.min(...measurements.map((read) => read()))
+          const moreMs = mayExtend ? this.#extensionMs(item, stepMs, endsAtMs - clock.nowMs(), leftMs) : 0
+          if (moreMs >= 1) return checkAfter(Math.min(timeoutMs, moreMs))
+          queue.isOverloaded = true
+          this.cancel(item)
         })
       }
-      const waiting = { timer: wait(timeoutMs), bytes, resolve }
+      const [whole, warmUpMs] = [measure(), Math.floor(warmUpShare * timeoutMs)]
+      const waiting = { timer: clock.after(warmUpMs, () => checkAfter(timeoutMs - warmUpMs, whole)), bytes, resolve }
       queue.items.set(item, waiting)
       this.#queues.set(owner, queue)
       this.#queued.take(owner)
       this.#queuedBytes.take(owner, bytes)
     })
+  }
+
+  /**
+   * How much longer a branch may wait. It is 0 or less if the branch cannot get a slot in time.
+   * @param stepMs the time between two admissions from its queue
+   * @param budgetMs what was left of its budget when it joined the queue
+   */
+  #extensionMs(item: Item, stepMs: number, leftMs: number, budgetMs: number): number {
+    const position = [...(this.#queues.get(item.owner)?.items.keys() ?? [])].indexOf(item) + 1
+    const spareMs = leftMs - (1 - maxShareOfBudget) * budgetMs
+    // By Little's law, a slot is held for as many steps of the queue as the owner has slots.
+    const holdMs = stepMs * this.#slotsOf(item.owner)
+    return position * stepMs <= spareMs ? Math.min(spareMs, leftMs - minHoldTimes * holdMs) : 0
   }
 
   /** Removes a branch from its queue. It has no effect on one that has a slot. */
