@@ -83,13 +83,25 @@ describe('a burst', () => {
   )
 })
 
-test('a burst is served although the queue stands still while the resource opens its connections', async () => {
+test('a burst is served although its first branches are slow', async () => {
   const load = new Load(1_500)
   load.arrive(180)
   await load.pass(1)
   load.workMs = 250
   await load.pass(budgetMs)
   expect([load.servedMs.length, load.refusedMs]).toEqual([180, []])
+})
+
+test('a slow opening postpones the first check of a waiting branch, by less than one lock timeout', async () => {
+  const env = await TestEnvironment.set()
+  const connected = env.store.hold('open')
+  for (let n = 0; n <= env.store.capacity; n += 1) env.call({ operation: 'write', id: idOf(n) }, { value: 'a' })
+  await env.advance(1_000)
+  connected()
+  await env.advance(lockTimeoutMs - 800)
+  expect(env.results).toHaveLength(env.store.capacity)
+  await env.advance(2_000)
+  expect(env.results.slice(env.store.capacity)).toMatchObject([{ reason: { code: 'overloaded' } }])
 })
 
 describe('a stalled queue', () => {

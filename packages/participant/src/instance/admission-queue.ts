@@ -42,8 +42,11 @@ const maxShareOfBudget = 0.8
 /** A branch must also keep this many times the time for which a slot is usually held. */
 const minHoldTimes = 1.5
 
-/** A burst starts slowly, because the resource opens its connections. So the first check of a branch also measures the queue without this part of the wait. */
+/** A burst starts slowly, here or in the services that it calls next. So the first check of a branch also measures the queue without this part of the wait. */
 const warmUpShare = 2 / 3
+
+/** If the resource needs longer to open a branch, it is probably opening many connections. The speed of the queue then says little about its later speed. */
+const slowOpeningMs = 100
 
 /** The bytes of input that one owner may have in the queue. This is the size of 256 of the largest requests. */
 export const maxWaitingBytes: number = 128 * 1024 * 1024
@@ -90,6 +93,7 @@ export class AdmissionQueue<Item extends Admittable> {
   readonly #queuedBytes = new FairQuota(maxWaitingBytes)
   /** The last two owners that requested a slot. They show whether another owner is active. */
   #recentOwners: readonly RecentOwner[] = []
+  #slowOpenings = 0
 
   constructor(context: Pick<InstanceContext, 'facts' | 'settings' | 'world' | 'instrumentation'>) {
     this.#context = context
@@ -138,6 +142,7 @@ export class AdmissionQueue<Item extends Admittable> {
       const timeoutMs = admissionTimeoutMs(this.#context, leftMs)
       const endsAtMs = clock.nowMs() + leftMs
       const mayExtend = !queue.isOverloaded
+      const slowOpenings = this.#slowOpenings
       /** Returns a function that gives the average time between two admissions from now until it is called. */
       const measure = (): (() => number) => {
         const [sinceMs, before] = [clock.nowMs(), queue.admitted]
@@ -154,12 +159,21 @@ export class AdmissionQueue<Item extends Admittable> {
         })
       }
       const [whole, warmUpMs] = [measure(), Math.floor(warmUpShare * timeoutMs)]
-      const waiting = { timer: clock.after(warmUpMs, () => checkAfter(timeoutMs - warmUpMs, whole)), bytes, resolve }
+      const afterWarmUp = (): void => {
+        const isCold = mayExtend && this.#slowOpenings > slowOpenings
+        checkAfter(isCold ? Math.min(timeoutMs, maxShareOfBudget * leftMs - warmUpMs) : timeoutMs - warmUpMs, whole)
+      }
+      const waiting = { timer: clock.after(warmUpMs, afterWarmUp), bytes, resolve }
       queue.items.set(item, waiting)
       this.#queues.set(owner, queue)
       this.#queued.take(owner)
       this.#queuedBytes.take(owner, bytes)
     })
+  }
+
+  /** The resource has opened a branch, which took this long. A slow opening postpones the first check of the branches that wait. */
+  opened(tookMs: number): void {
+    if (tookMs >= slowOpeningMs) this.#slowOpenings += 1
   }
 
   /**

@@ -518,9 +518,13 @@ export class Branches {
   }
 
   async #open(runner: BranchRunner, effect: Effect<'open'>): Promise<BranchEvent> {
-    const leftMs = effect.endsAtMs - this.#context.world.clock.nowMs()
-    const entered = await this.#admission.admit(runner, leftMs, runner.inputBytes)
-    if (entered) return runner.open(effect)
+    const { clock } = this.#context.world
+    if (await this.#admission.admit(runner, effect.endsAtMs - clock.nowMs(), runner.inputBytes)) {
+      const admittedAtMs = clock.nowMs()
+      const event = await runner.open(effect)
+      if (event.kind === 'opened') this.#admission.opened(clock.nowMs() - admittedAtMs)
+      return event
+    }
     if (runner.branch.stage === 'opening') this.#context.instrumentation.refused('capacity')
     return { kind: 'not-opened', reason: this.#admission.overloaded(runner.owner) }
   }
