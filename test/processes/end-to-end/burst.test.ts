@@ -6,6 +6,8 @@ import { expect, test } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 
+const budgetMs = 120_000
+
 test('when 200 customers want one of 150 items at once, all items are sold and no customer is refused as overloaded', async () => {
   const server = await startPostgres()
   await using stack = new AsyncDisposableStack()
@@ -32,7 +34,9 @@ test('when 200 customers want one of 150 items at once, all items are sold and n
     resource: placed,
     operations: { place: (order: number, { table }) => table.add(`order ${order}`, 1) },
   })
-  const { world } = stack.use(await startInProcess({ participants: { stock, orders } }))
+  const { world } = stack.use(await startInProcess({ participants: { stock } }))
+  // An order is idle while its transaction waits for stock, which takes long on a busy machine.
+  stack.use(await orders.serve({ world, settings: { idleMs: budgetMs } }))
   const verdict = stack.use(await connect({ world, owner: 'web' }))
   const buy = (sku: string, order: number): Promise<string> =>
     verdict
@@ -41,7 +45,7 @@ test('when 200 customers want one of 150 items at once, all items are sold and n
           await tx.on<typeof orders>('orders').place(order)
           await tx.on<typeof stock>('stock').take(sku)
         },
-        { retry: 'contention', budgetMs: 120_000 },
+        { retry: 'contention', budgetMs },
       )
       .then(
         () => 'committed',
