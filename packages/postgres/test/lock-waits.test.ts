@@ -107,3 +107,30 @@ test('a holder of another process and role is named by its session', async () =>
   expect((await waiting(update('a3'))).blockers).toEqual([{ session: expect.stringMatching(`/${pid}$`) }])
   await client.end()
 })
+
+async function pidOfNextBranch(): Promise<unknown> {
+  const { run } = await open()
+  const result = await run('select pg_backend_pid() as pid')
+  await branches.pop()?.rollback()
+  return (result as pg.QueryResult).rows[0].pid
+}
+
+test('the rollback of a waiting branch releases its locks and keeps its session', async () => {
+  await holding(update('a4'))
+  // On a stalled machine the cancellation can take so long that the session is terminated.
+  await until(async () => {
+    const pid = await pidOfNextBranch()
+    await waiting(update('a5'), update('a4'))
+    await branches.pop()?.rollback()
+    await testDb.sql("select from account where id = 'a5' for update nowait")
+    return (await pidOfNextBranch()) === pid
+  }, 'a session is kept')
+})
+
+test('the rollback of a statement that catches its cancellation terminates the session', async () => {
+  await holding(update('a6'))
+  const pid = await pidOfNextBranch()
+  await waiting(`do $$ begin loop begin ${update('a6')}; exception when query_canceled then end; end loop; end $$`)
+  await branches.pop()?.rollback()
+  expect(await testDb.sql(`select from pg_stat_activity where pid = ${Number(pid)}`)).toEqual([])
+})

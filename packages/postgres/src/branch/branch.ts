@@ -20,6 +20,7 @@ import {
   reasonCodes,
   type TransactionId,
 } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
 import {
   attempt,
   BranchEnd,
@@ -54,6 +55,9 @@ import { BranchSession, type Sql } from './session.ts'
 /** How long the row of a branch waits for another one of the same id: some flushes. If the other one takes longer, its branch is prepared. */
 export const rowTimeoutMs = 100
 
+/** A statement that waits for a lock ends at once when it is cancelled. One that goes on for this long has caught or missed the cancellation. */
+const cancelTimeoutMs = 250
+
 /** What a branch needs from the resource that opened it. */
 export interface BranchContext extends BranchStart {
   readonly participant: ParticipantName
@@ -81,6 +85,8 @@ export interface BranchContext extends BranchStart {
    * @throws what the database throws
    */
   readonly locateCall: (key: CallKey) => Promise<string | undefined>
+  /** Cancels the statement that runs in a session. Returns false if the signal was not sent, or if that is unknown. */
+  cancel(connection: Connection): Promise<boolean>
   /** Terminates a session at the server while a statement runs in it. */
   terminate(connection: Connection): Promise<void>
   /** Takes the connection back. Called once. */
@@ -206,8 +212,19 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   }
 
   async #undo(): Promise<void> {
-    if (this.#sql.running > 0) await this.#context.terminate(this.#connection)
-    else await this.#run('rollback')
+    if (this.#sql.running === 0 || (await this.#cancel())) await this.#run('rollback')
+    else {
+      this.#connection.markUnusable()
+      await this.#context.terminate(this.#connection)
+    }
+  }
+
+  /** Cancels the running statement, which saves a new connection for each victim of a deadlock. Returns whether all statements have ended. */
+  async #cancel(): Promise<boolean> {
+    if (!(await this.#context.cancel(this.#connection))) return false
+    const late = Promise.withResolvers<boolean>()
+    const timer = timers.setTimeout(() => late.resolve(false), cancelTimeoutMs)
+    return Promise.race([this.#connection.waitUntilIdle(), late.promise]).finally(() => timers.clearTimeout(timer))
   }
 
   #endOnce<K extends string>(work: () => Promise<Ended<K>>): Promise<Ended<K>> {

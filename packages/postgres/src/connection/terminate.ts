@@ -4,7 +4,7 @@ import type { Connection } from './connection.ts'
 
 const terminateTimeoutMs = 2_000 // a statement notices at its next interrupt; none of PostgreSQL's own takes longer
 
-// The server can wait for the end of the process itself, but checks only every 100 ms. A few victims of deadlocks would then occupy all look-up sessions.
+// The server can wait for the end of the process itself, but checks only every 100 ms. A few rollbacks would then occupy all look-up sessions.
 const pollSeconds = 0.002
 
 /** For each session, a time of the server's clock at which the session existed, in seconds since 1970. */
@@ -35,14 +35,29 @@ export function terminable(connector: Connector<Connection>): Connector<Connecti
  * still hold the branch's tag.
  */
 export async function terminate(lookupSession: Connection, victim: Connection): Promise<void> {
-  if (lookupSession.history !== victim.history) return
-  // The server hides the start of a session from some roles.
-  const text = `select pg_terminate_backend(pid), pg_sleep($2) from pg_stat_get_activity($1)
-    where extract(epoch from coalesce(backend_start, pg_postmaster_start_time())) <= $3::numeric
-      and ($4::bigint is null or exists (select from pg_locks tag
-        where tag.pid = $1 and locktype = 'advisory' and objsubid = 1 and (classid::bigint << 32 | objid::bigint) = $4))`
-  const values = [victim.pid, pollSeconds, aliveAt.get(victim), victim.proxied?.tag ?? null]
   const endMs = timers.nowMs() + terminateTimeoutMs
   for (let exists = true; exists && timers.nowMs() < endMs; )
-    exists = (await lookupSession.query({ text, values })).rows.length > 0
+    exists = await signal(lookupSession, victim, `pg_terminate_backend(pid), pg_sleep(${pollSeconds})`)
+}
+
+/**
+ * Cancels the running statement of an open branch, with the same checks as `terminate`. Returns whether the signal was sent.
+ *
+ * Once this has returned, the signal is pending in the process, and a process discards a cancellation before it begins its next statement. So a statement
+ * that is sent afterwards cannot be cancelled. If this throws, the signal may still come, and the session must not be used again.
+ */
+export function cancel(lookupSession: Connection, victim: Connection): Promise<boolean> {
+  return signal(lookupSession, victim, 'pg_cancel_backend(pid)')
+}
+
+/** Evaluates `calls` for the process of a session, if it still belongs to that session. */
+async function signal(lookupSession: Connection, victim: Connection, calls: string): Promise<boolean> {
+  if (lookupSession.history !== victim.history) return false
+  // The server hides the start of a session from some roles.
+  const text = `select ${calls} from pg_stat_get_activity($1)
+    where extract(epoch from coalesce(backend_start, pg_postmaster_start_time())) <= $2::numeric
+      and ($3::bigint is null or exists (select from pg_locks tag
+        where tag.pid = $1 and locktype = 'advisory' and objsubid = 1 and (classid::bigint << 32 | objid::bigint) = $3))`
+  const values = [victim.pid, aliveAt.get(victim), victim.proxied?.tag ?? null]
+  return (await lookupSession.query({ text, values })).rows.length > 0
 }
