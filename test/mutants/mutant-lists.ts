@@ -14,6 +14,7 @@ import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
 import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
+import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
@@ -22,7 +23,7 @@ import { valueMutants } from './value-mutants.ts'
 /** All mutants, by the names that `npm run mutants` takes. */
 export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   raft: raftMutants,
-  protocol: [...protocolMutants, ...chainHistoryMutants],
+  protocol: [...protocolMutants, ...chainHistoryMutants, ...deadlockMutants],
   model: modelMutants,
   formats: formatMutants,
   values: valueMutants,
