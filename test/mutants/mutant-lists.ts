@@ -18,6 +18,7 @@ import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
+import { snapshotMutants } from './snapshot-mutants.ts'
 import { valueMutants } from './value-mutants.ts'
 
 /** All mutants, by the names that `npm run mutants` takes. */
@@ -32,6 +33,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   functions: ownBranchMutants,
   chains: chainMutants,
   http: httpMutants,
+  snapshots: snapshotMutants,
   tables: [
     ...lostTableMutants,
     ...outboxTableMutants,

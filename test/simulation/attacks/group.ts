@@ -126,8 +126,7 @@ export class Group {
   }
 
   /** Loses all disks, and restores the group with one replica from a copy of the leader's disk, as `verdict group restore` does. */
-  async loseAndRestore(epochMs: number): Promise<void> {
-    const backup = this.leader.disk.snapshot()
+  async loseAndRestore(epochMs: number, backup = this.leader.disk.snapshot()): Promise<void> {
     for (const lost of this.replicas) lost.powerCut()
     const replica = newReplicaId(this.replicas[0]?.name ?? '', this.#simulation.random.fork('restore')) as ReplicaId
     const restored = this.#simulation.process(replica, (world) => this.#coordinate(world))

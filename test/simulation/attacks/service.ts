@@ -41,6 +41,8 @@ export interface ServiceOptions {
   readonly tick?: (instance: number) => string | undefined
   /** An instance whose connections to the database have gone silent: it opens no branch, ever. */
   readonly silentStore?: number
+  /** Changes the resource of each instance before it is served. */
+  readonly adapt?: (resource: ReturnType<typeof simulatedResource>) => void
 }
 
 /** A participant on its own database, with instances that a script may kill. */
@@ -129,6 +131,7 @@ export class Service {
           Object.defineProperty(await open(options), 'endReadOnly', { value: undefined })
       }
       if (!prepares) disablePreparing(resource)
+      this.#options.adapt?.(resource)
       if (name === `${this.name}-${silentStore}`) resource.open = () => new Promise(() => {})
       try {
         const note = (what: string): number => this.executed.push(`${name} ${what}`)

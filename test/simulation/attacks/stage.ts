@@ -24,6 +24,8 @@ export function gate(): Gate {
 export interface Cast extends GroupOptions {
   /** Decides what the script leaves to chance. */
   readonly seed?: number
+  /** Called before any process starts. */
+  readonly onSimulation?: (simulation: Simulation) => void
   /** Names of services, with what is special about each. */
   readonly services?: Readonly<Record<string, ServiceOptions>>
 }
@@ -68,6 +70,7 @@ export class Stage {
   /** Starts all, and returns once a client is connected and every instance serves. */
   static async set(cast: Cast = {}): Promise<Stage> {
     const stage = new Stage(cast)
+    cast.onSimulation?.(stage.simulation)
     for (const replica of stage.group.replicas) replica.start()
     for (const { instances } of stage.#services.values()) for (const instance of instances) instance.start()
     stage.client.process.start()

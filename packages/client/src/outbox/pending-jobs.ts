@@ -12,6 +12,7 @@ import { type CallQueue, plannedOperation } from '../call-queue.ts'
 import type { LocalBranches } from '../context/local-work.ts'
 import { setRollbackOnly } from '../core/enlisted-branches.ts'
 import { ClientError } from '../core/errors.ts'
+import { neverCommitted } from '../snapshots/snapshot-api.ts'
 import type { TransactionState } from '../transaction-state.ts'
 import { deferringOperations, numberCalls, readAfterOptions } from './core/deferred-calls.ts'
 
@@ -50,6 +51,7 @@ export class PendingJobs {
     const state = this.#state
     try {
       state.checkNotAborted()
+      if (state.plan.only !== undefined) throw neverCommitted()
       checkOneArgument(`${participant}.${name}`, input, others)
       const { args } = plannedOperation(participant, name, input, state.plan.id)
       if (state.phase === 'ending' || state.branches.sealed) {

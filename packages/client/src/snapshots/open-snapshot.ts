@@ -1,4 +1,11 @@
-import { type GroupId, groupOf, type ParticipantName, type Token, type TransactionId } from '@verdict/protocol'
+import {
+  type GroupId,
+  groupOf,
+  type ParticipantName,
+  reasonCodes,
+  type Token,
+  type TransactionId,
+} from '@verdict/protocol'
 import {
   type Lift,
   type Lifted,
@@ -22,7 +29,9 @@ const holdTiming = persistentTiming(300, 300)
 const stepsMs = 3 * maxBarrierMs
 
 /** The local snapshots of an attempt are not known to be consistent. Another attempt may succeed. */
-export class Spoiled extends Error {}
+export class Spoiled extends Error {
+  readonly code: string = reasonCodes.snapshotSpoiled
+}
 
 /** One attempt, which has its own id and branches. */
 export interface Attempt {
@@ -54,7 +63,7 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
   const { context, group, plan, id } = attempt
   let isLifted = false
   try {
-    const token = await hold(attempt)
+    const token = await context.instrumentation.snapshotStep('hold', id, () => hold(attempt))
     const endsAtMs = context.world.clock.nowMs() + stepsMs
     const lists = await everywhere<readonly TransactionId[]>(attempt, 'close', endsAtMs)
     await everywhere(attempt, 'pin', endsAtMs)
@@ -63,7 +72,7 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
       throw new Spoiled(`more than ${maxPreparedPerSnapshot} transactions were prepared (not configurable).`)
     isLifted = true
     const [answer, facts] = await Promise.all([
-      lift(attempt, { type: 'lift', id, token, prepared }),
+      context.instrumentation.snapshotStep('lift', id, () => lift(attempt, { type: 'lift', id, token, prepared })),
       everywhere<Facts>(attempt, 'reopen', context.world.clock.nowMs() + stepsMs),
     ])
     if (answer.kind === 'ended')
@@ -84,10 +93,14 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
 }
 
 /** Runs a step at all participants. */
-export async function everywhere<T>(
+export function everywhere<T>(attempt: Attempt, step: SnapshotStep, endsAtMs?: number): Promise<readonly T[]> {
+  return attempt.context.instrumentation.snapshotStep(step, attempt.id, () => callAll<T>(attempt, step, endsAtMs))
+}
+
+async function callAll<T>(
   { context, plan, call, onWaiting }: Attempt,
   step: SnapshotStep,
-  endsAtMs?: number,
+  endsAtMs: number | undefined,
 ): Promise<readonly T[]> {
   const { clock } = context.world
   const missing = new Set(plan.participants)

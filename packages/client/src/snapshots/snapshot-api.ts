@@ -63,6 +63,14 @@ export interface SnapshotPlan {
   readonly signal: AbortSignal | undefined
 }
 
+/** The error for a callback that defers a call or waits for the commit. */
+export function neverCommitted(): ClientError {
+  return new ClientError(
+    'bad-option',
+    'A snapshot is never committed, so its callback can use neither after nor afterCommit. Use a transaction instead.',
+  )
+}
+
 const optionNames: OptionNames<SnapshotOptions> = { budgetMs: true, signal: true, ignoreGroups: true }
 
 /** @throws ClientError `bad-option`, ProtocolError `bad-name` */

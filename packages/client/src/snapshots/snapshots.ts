@@ -8,13 +8,10 @@ import { InteractiveTransaction } from '../interactive-transaction.ts'
 import type { ClientContext, Group } from '../requests/group.ts'
 import { TransactionState } from '../transaction-state.ts'
 import { type Attempt, everywhere, openSnapshot, Spoiled } from './open-snapshot.ts'
-import type { Snapshot, SnapshotPlan, SnapshotResult } from './snapshot-api.ts'
+import { neverCommitted, type Snapshot, type SnapshotPlan, type SnapshotResult } from './snapshot-api.ts'
 
 /** The first and the longest pause between two attempts. */
 const [pauseMs, maxPauseMs] = [20, 1_000]
-
-const neverCommitted =
-  'A snapshot is never committed, so its callback can use neither after nor afterCommit. Use a transaction instead.'
 
 interface Run<T> extends SnapshotPlan {
   readonly work: (snapshot: Snapshot) => Promise<T> | T
@@ -47,7 +44,11 @@ export class Snapshots {
    * Opens snapshots until they are known to be consistent, and then runs the callback once.
    * @throws ClientError if no snapshot could be opened, TransactionAborted if the callback or one of its calls failed
    */
-  async run<T>(run: Run<T>): Promise<SnapshotResult<T>> {
+  run<T>(run: Run<T>): Promise<SnapshotResult<T>> {
+    return this.#context.instrumentation.snapshot(run.participants, () => this.#retry(run))
+  }
+
+  async #retry<T>(run: Run<T>): Promise<SnapshotResult<T>> {
     const { clock, random } = this.#context.world
     const progress: Progress = { stage: 'joining' }
     for (let attempts = 1; ; attempts += 1) {
@@ -81,7 +82,12 @@ export class Snapshots {
       ...{ context, group, plan: run, id, signal: state.requests.signal },
       // Only a branch in this process can run the caller's own code later.
       call: (participant, input) =>
-        tx.callReserved({ participant, name: snapshotOperation, input, here: context.localInstance(participant)?.instance }),
+        InteractiveTransaction.callReserved(tx, {
+          participant,
+          name: snapshotOperation,
+          input,
+          here: context.localInstance(participant)?.instance,
+        }),
       onWaiting: (why) => {
         progress.waiting = why
       },
@@ -102,9 +108,8 @@ export class Snapshots {
         progress.stage = 'reading'
         return { heldMs, value: await work({ marks, on: tx.on.bind(tx), local: tx.local.bind(tx) }) }
       }, signal)
-      const isWaitingForCommit = !state.callbacks.isEmpty || state.branches.lastCall !== undefined
-      const aborted = tx.giveUp(isWaitingForCommit ? new ClientError('bad-option', neverCommitted) : undefined)
-      if (isWaitingForCommit) throw aborted
+      if (!state.callbacks.isEmpty) throw tx.giveUp(neverCommitted())
+      tx.giveUp(undefined)
       return result
     } finally {
       opened.resolve()
@@ -120,11 +125,13 @@ function failureOf({ cause, reason }: TransactionAborted, progress: Progress, { 
   const { code, message, retryable, participant } = reason
   if (cause instanceof ClientError) throw cause
   if (cause instanceof Spoiled) return cause.message
+  if (code === reasonCodes.snapshotSpoiled) return message
   if (code === reasonCodes.budgetSpent) return progress.failure ?? progress.waiting ?? message
   const why = participant === undefined ? message : `${participant} failed (${code}). ${message}`
-  // After all have joined, any error may come from a gate that has timed out and ended its session.
-  if (progress.stage === 'pinning' || (retryable && code !== reasonCodes.unknownOperation)) return why
   const isOlder = code === reasonCodes.unknownOperation
+  // After all have joined, only a resource can know that another attempt is useless.
+  const mayPass = retryable || (progress.stage === 'pinning' && code !== reasonCodes.resourceRefused)
+  if (mayPass && !isOlder) return why
   const refusal = isOlder ? `an instance of ${participant} runs a release of Verdict before 0.4. Upgrade it.` : why
   throw new ClientError('snapshot-refused', `No snapshot of ${participants.join(', ')} can be taken: ${refusal}`)
 }

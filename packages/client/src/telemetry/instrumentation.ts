@@ -1,5 +1,6 @@
 import { context, type Span, SpanKind, SpanStatusCode, TraceFlags, trace } from '@opentelemetry/api'
 import type { Request, TraceContext, TransactionId } from '@verdict/protocol'
+import { snapshotOperation } from '@verdict/protocol/internal'
 import {
   contextOf,
   conventions,
@@ -101,6 +102,27 @@ export class Instrumentation {
     )
   }
 
+  /** Runs a snapshot in a span, which is active meanwhile. */
+  snapshot<T extends { readonly attempts: number; readonly heldMs: number }>(
+    participants: readonly string[],
+    run: () => Promise<T>,
+  ): Promise<T> {
+    const attributes = { [spanAttributes.snapshotParticipants]: [...participants] }
+    const span = this.#tracer.startSpan(spanNames.snapshot, { attributes })
+    return this.#within(span, async () => {
+      const result = await run()
+      span.setAttribute(spanAttributes.snapshotAttempts, result.attempts)
+      span.setAttribute(spanAttributes.snapshotHeldMs, result.heldMs)
+      return result
+    })
+  }
+
+  /** Runs a step of the active snapshot in a span. `id` is that of the attempt. */
+  snapshotStep<T>(step: string, id: TransactionId, run: () => Promise<T>): Promise<T> {
+    const options = () => ({ attributes: { [spanAttributes.transaction]: id } })
+    return this.#within(startChildSpan(this.#tracer, `${spanNames.snapshot} ${step}`, context.active(), options), run)
+  }
+
   /** Makes a call in a span, a child of the active one. The request that the call opens in this event-loop turn belongs to it. */
   call<T extends Answered>({ service, method, id }: CallSite, run: () => Promise<T>): Promise<T> {
     const name = methodName(service, method)
@@ -115,7 +137,8 @@ export class Instrumentation {
     this.#beginning = { span, trace: traceField(span.spanContext()), sent: 0 }
     const answer = this.#during(span, run, resultOf, (durationMs, ending) => {
       if (this.#commits.get(id) === span) this.#commits.delete(id)
-      this.metrics.call(durationMs, name, ending)
+      // A step of a snapshot that fails is retried, and is no error of the service.
+      if (method !== snapshotOperation) this.metrics.call(durationMs, name, ending)
     })
     this.#beginning = undefined
     return answer
@@ -159,6 +182,12 @@ export class Instrumentation {
   requestClosed(request: number): void {
     this.metrics.requestClosed()
     this.#calls.delete(request)
+  }
+
+  /** Runs work in a span that has no metric. */
+  #within<T>(span: Span, run: () => Promise<T>): Promise<T> {
+    const nothing = (): SpanResult => ({})
+    return context.with(trace.setSpan(context.active(), span), () => this.#during(span, run, nothing, nothing))
   }
 
   async #during<T>(

@@ -48,6 +48,7 @@ export class Barriers {
   pass(decision: Decision, propose: () => Promise<unknown>): void {
     const { held } = this.#queue
     if (held !== undefined && commitsAt(decision, held).length > 0) {
+      this.#context.instrumentation.held(decision.id)
       this.#parked.push(() => this.pass(decision, propose))
       return
     }

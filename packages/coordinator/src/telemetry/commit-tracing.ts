@@ -42,6 +42,7 @@ export class CommitTracing {
   readonly #takeUp: Span | undefined
   #votes: Span | undefined
   readonly #prepares = new Map<ParticipantName, Prepare>()
+  #barrier: Span | undefined
   #decide: Span | undefined
   /** Spans of requests that are linked with this commit. */
   #linkedRequests: Set<Span> | undefined
@@ -117,9 +118,15 @@ export class CommitTracing {
     this.#votes.end()
   }
 
+  /** The decision waits for the barrier of a snapshot. */
+  held(): void {
+    this.#barrier ??= startChildSpan(this.#tracer, spanNames.barrier, this.context)
+  }
+
   /** Runs `propose` inside the span of the decision. */
   deciding<T>(decision: Decision, propose: () => T): T {
     this.decision = decision
+    this.#barrier?.end()
     const options = () => ({ attributes: { [labels.outcome]: decision.outcome } })
     this.#decide = startChildSpan(this.#tracer, spanNames.decide, this.context, options)
     return context.with(trace.setSpan(ROOT_CONTEXT, this.#decide), propose)
@@ -140,6 +147,7 @@ export class CommitTracing {
   /** The decision was not recorded, or that is unknown here. */
   abandoned(why: string): void {
     const open = [...this.#prepares.values()].map(({ span }) => span)
-    for (const span of [...open, this.#votes, this.#decide, this.#takeUp]) if (span?.isRecording()) abandon(span, why)
+    for (const span of [...open, this.#votes, this.#barrier, this.#decide, this.#takeUp])
+      if (span?.isRecording()) abandon(span, why)
   }
 }

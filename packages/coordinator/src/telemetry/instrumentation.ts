@@ -169,6 +169,11 @@ export class Instrumentation {
     if (record?.settled === false && !this.#deliveries.has(record.id)) this.#deliver(record.id, tracing.context)
   }
 
+  /** The decision of a commit waits for the barrier of a snapshot. */
+  held(id: TransactionId): void {
+    this.#commits.get(id)?.held()
+  }
+
   /** The decision of a commit was not recorded, or that is unknown. */
   undecided(id: TransactionId, { message }: Error): void {
     this.#notes?.undecided(id, message)

@@ -1,12 +1,19 @@
 import {
   decodePayload,
+  describeError,
   type Operation,
   type ParticipantName,
   type Reason,
   reasonCodes,
   type TransactionId,
 } from '@verdict/protocol'
-import { maxBarrierMs, maxPreparedPerParticipant, snapshotOperation, snapshotSteps } from '@verdict/protocol/internal'
+import {
+  maxBarrierMs,
+  maxPreparedPerParticipant,
+  type SnapshotStep,
+  snapshotOperation,
+  snapshotSteps,
+} from '@verdict/protocol/internal'
 import { type OpenBranch, type Resource, ResourceRefusal } from '../contract/resource.ts'
 import type { BranchSnapshot } from '../contract/snapshot.ts'
 
@@ -43,8 +50,20 @@ export class SnapshotBranch {
           `The resource of ${this.#participant} does not support snapshots.`,
           false,
         )
-      return step === 'close' ? await this.#close(this.#snapshot) : await this.#snapshot[step]()
+      if (step === 'join') return await this.#snapshot.join()
+      try {
+        return step === 'close' ? await this.#close(this.#snapshot) : await this.#snapshot[step]()
+      } catch (error) {
+        throw this.#spoiled(step, error)
+      }
     }
+  }
+
+  /** Any error behind the gate may come from its timeout. That is no failure of the service, so it gets a code that is neither logged nor counted. */
+  #spoiled(step: SnapshotStep, error: unknown): ResourceRefusal {
+    if (error instanceof ResourceRefusal && !error.reason.retryable) return error
+    const message = `${this.#participant} could not complete the step ${step}. ${describeError(error)}`
+    return refusal(reasonCodes.snapshotSpoiled, message, true)
   }
 
   /** Closes the gate, and lists the prepared branches. The list is read before the pin, so a decided commit is either in the list or in the snapshot. */
@@ -54,8 +73,8 @@ export class SnapshotBranch {
       snapshot.close(maxBarrierMs),
     ])
     if (prepared.length <= maxPreparedPerParticipant) return prepared.map(({ id }) => id)
-    const message = `${this.#participant} has more than ${maxPreparedPerParticipant} prepared branches, which is the limit for a snapshot (not configurable).`
-    throw refusal(reasonCodes.overloaded, message, true)
+    const message = `It has more than ${maxPreparedPerParticipant} prepared branches, which is the limit for a snapshot (not configurable).`
+    throw new Error(message)
   }
 }
 

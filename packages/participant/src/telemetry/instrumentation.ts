@@ -8,6 +8,7 @@ import type {
   TraceContext,
   TransactionId,
 } from '@verdict/protocol'
+import { snapshotOperation } from '@verdict/protocol/internal'
 import { labels, otherLabel, spanEvents, traceField } from '@verdict/protocol/telemetry'
 import type { Clock } from '@verdict/runtime'
 import { type ArrivedCall, type Branch, type BranchEffect, type BranchEvent, tooManyWaiting } from '../core/branch.ts'
@@ -112,7 +113,9 @@ export class Instrumentation {
       const { id, n, result } = message
       const call = this.#answered(id, n, replyTo)
       if (call === undefined) return
-      this.#metrics.called(call.operation, this.#sinceMs(call.arrivedAtMs), result)
+      // A step of a snapshot that fails is retried, and is no error of the service.
+      if (call.operation !== snapshotOperation)
+        this.#metrics.called(call.operation, this.#sinceMs(call.arrivedAtMs), result)
       if (result.kind === 'refused' && result.reason.message === tooManyWaiting(this.#instance.settings).message) {
         this.refused('maxWaitingCalls')
       }

@@ -45,6 +45,12 @@ export const spanAttributes = {
   about: 'verdict.transaction.about',
   /** Number of participants. */
   branches: 'verdict.transaction.branches',
+  /** The participants that a snapshot reads. */
+  snapshotParticipants: 'verdict.snapshot.participants',
+  /** How many attempts it took to open a snapshot. */
+  snapshotAttempts: 'verdict.snapshot.attempts',
+  /** How long the last attempt of a snapshot held commits back, in milliseconds. */
+  snapshotHeldMs: 'verdict.snapshot.held_ms',
   /** Name and incarnation of the group. */
   group: 'verdict.group',
   /** Token of the instance. */
@@ -113,6 +119,13 @@ export const spanNames = {
   transaction: 'transaction',
   /** A root span that lasts as long as this client holds a lock or leadership. It has error status if the lease was lost. */
   hold: 'hold',
+  /**
+   * A whole `snapshot()` on the client. This span is active while your callback runs. Each attempt adds a child for each of its steps: `snapshot join`,
+   * `snapshot hold`, `snapshot close`, `snapshot pin`, `snapshot lift` and `snapshot reopen`.
+   */
+  snapshot: 'snapshot',
+  /** The leader holds a commit back while a snapshot opens. This span lies between `votes` and `decide`. */
+  barrier: 'barrier',
   /** The leader collects votes, from the first `prepare` until the last vote that it needs. */
   votes: 'votes',
   /** The leader records the decision, from proposing the log entry until the entry is applied. */

@@ -1,0 +1,138 @@
+import { attack, type Catcher, type Mutant, test } from './mutant.ts'
+
+function mutant(home: string, fault: string, code: string, replacement: string, catcher: Catcher): Mutant {
+  return { fault, package: home, code, replacement, caughtBy: [catcher] }
+}
+
+const rule = (name: string): Catcher => attack('snapshots', name)
+const pinAll = "await everywhere(attempt, 'pin', endsAtMs)"
+
+/** The twelve rules of docs/internals/snapshots.md, and what keeps snapshots fair and honest. */
+export const snapshotMutants: readonly Mutant[] = [
+  mutant(
+    'coordinator',
+    'S1: a commit is decided behind the barrier of a snapshot',
+    'if (held !== undefined && commitsAt(decision, held).length > 0) {',
+    'if (false) {',
+    rule('a commit that is requested between two pins is not decided until the snapshot is open'),
+  ),
+  mutant(
+    'coordinator',
+    'S2: a barrier that has ended is confirmed',
+    'return { heldMs: undefined, effects: [] }',
+    'return { heldMs: 0, effects: [] }',
+    rule('a barrier that has timed out between two pins spoils the attempt'),
+  ),
+  mutant(
+    'coordinator',
+    'S3: any barrier of a snapshot is confirmed, whatever its token',
+    'barrier.token === token ?',
+    'token !== undefined ?',
+    rule('a second barrier, which a late copy of hold has raised, is not confirmed in place of the first'),
+  ),
+  mutant(
+    'coordinator',
+    'S4: a barrier is confirmed without a leadership check',
+    "afterLeadershipCheck(() => reply({ kind: 'confirmed', heldMs }), replyTo)",
+    "reply({ kind: 'confirmed', heldMs })",
+    rule('a deposed leader does not confirm its barrier while its successor commits'),
+  ),
+  mutant(
+    'coordinator',
+    'S5: a barrier is confirmed although a listed branch is committed',
+    "if (record !== undefined) return record.outcome === 'committed'\n    return parseId(id)",
+    'if (record !== undefined) return false\n    return parseId(id)',
+    rule('a prepared branch of a committed transaction spoils the attempt, also if an operator has resolved it'),
+  ),
+  mutant(
+    'participant',
+    'S6: the prepared branches are listed after the pin',
+    "return step === 'close' ? await this.#close(this.#snapshot) : await this.#snapshot[step]()",
+    `if (step !== 'close') return step === 'pin' ? undefined : await this.#snapshot.reopen()
+    await this.#snapshot.close(maxBarrierMs)
+    await this.#snapshot.pin()
+    return (await this.#resource.inDoubt(0, maxPreparedPerParticipant + 1)).map(({ id }) => id)`,
+    rule('a branch that commits just before the list is read is in the snapshot'),
+  ),
+  mutant(
+    'coordinator',
+    'S7: a barrier is confirmed although the record of a listed branch may be lost',
+    'return parseId(id).epoch <= horizonOf(space) || isUnaccounted(space, id)',
+    'return false',
+    rule('a prepared branch whose record a restored group has lost spoils the attempt'),
+  ),
+  mutant(
+    'client',
+    'S8: a snapshot may have rows of another group',
+    '...(facts[at]?.groups ?? [])',
+    '',
+    rule('a commit of another group between two pins refuses the snapshot, unless that group is ignored'),
+  ),
+  mutant(
+    'client',
+    'S8: a snapshot may have prepared branches of another group',
+    '...(lists[at] ?? []).map(groupOf), ',
+    '',
+    rule('a prepared branch of another group refuses the snapshot'),
+  ),
+  mutant(
+    'testing',
+    'S9: a one-phase commit passes the closed gate of a simulated database',
+    'const granted = isFree ? undefined',
+    'const granted = isFree || isShared ? undefined',
+    rule('one-phase commits between two pins wait until the snapshot is open'),
+  ),
+  mutant(
+    'testing',
+    'S10: the gate of a simulated database times out unnoticed',
+    '#keepClosed(): void {',
+    '#keepClosed(): void {\n    if (this.#timer === undefined) return',
+    rule('a gate that has timed out between two pins spoils the attempt'),
+  ),
+  mutant(
+    'client',
+    'S11: a participant pins before all gates are closed',
+    `await everywhere<readonly TransactionId[]>(attempt, 'close', endsAtMs)\n    ${pinAll}`,
+    `await Promise.all(plan.participants.map(async (participant) => {
+      const list = await attempt.call(participant, 'close')
+      await attempt.call(participant, 'pin')
+      return list
+    }))`,
+    rule('a one-phase commit before the last gate closes is seen with the write that came before it'),
+  ),
+  mutant(
+    'client',
+    'S12: a gate reopens before all participants have pinned',
+    pinAll,
+    `const early = new Map(await Promise.all(plan.participants.map(async (participant) => {
+      await attempt.call(participant, 'pin')
+      return [participant, await attempt.call(participant, 'reopen')]
+    })))
+    attempt = { ...attempt, call: async (participant) => early.get(participant) }`,
+    rule('a one-phase commit waits for the last pin, so a write that follows it is not seen without it'),
+  ),
+  mutant(
+    'client',
+    'a snapshot reads a participant that it has not pinned',
+    'plan.only?.includes(participant) === false',
+    'false',
+    attack('snapshot-client', 'by a call of an unlisted participant'),
+  ),
+  mutant(
+    'client',
+    'a snapshot drops a deferred call silently',
+    'if (state.plan.only !== undefined) throw neverCommitted()',
+    '',
+    attack('snapshot-client', 'by after in local'),
+  ),
+  mutant(
+    'coordinator',
+    'one owner keeps the snapshots of others waiting',
+    'this.#servedAtMs.set(ownerOf(request.id), nowMs)',
+    '',
+    test(
+      'coordinator/barrier-queue',
+      "an owner with many requests cannot delay another by more than one turn, and each owner's requests stay in order",
+    ),
+  ),
+]
