@@ -11,7 +11,7 @@ export class Gate {
 
   /** Returns undefined if the lock is granted at once. */
   acquire(owner: object, isShared: boolean): Promise<void> | undefined {
-    const isFree = this.#requests.values().every((other) => isShared && other.isShared)
+    const isFree = [...this.#requests.values()].every((other) => isShared && other.isShared)
     const granted = isFree ? undefined : Promise.withResolvers<void>()
     this.#requests.set(owner, { isShared, ...(granted && { grant: granted.resolve }) })
     return granted?.promise
@@ -58,7 +58,7 @@ export class SessionSnapshot {
   pin(): void {
     this.#keepClosed()
     const { values, rows, applied } = this.#tables
-    const own = rows.values().filter((row) => row.participant === this.#participant && row.state === 'committed')
+    const own = [...rows.values()].filter((row) => row.participant === this.#participant && row.state === 'committed')
     this.values = new Map(values)
     this.#facts = { groups: [...new Set(own.map(({ id }) => groupOf(id)))], marks: { position: `${applied}` } }
   }
