@@ -3,6 +3,7 @@
 import type {
   BranchKey,
   BranchNote,
+  BranchSnapshot,
   CallTry,
   CommitNote,
   CommitResult,
@@ -12,15 +13,8 @@ import type {
   PrepareResult,
   ReadOnlyResult,
 } from '@verdict/participant'
-import {
-  type CallKey,
-  groupOf,
-  type ParticipantName,
-  type PassedCall,
-  type Reason,
-  reasonCodes,
-  type TransactionId,
-} from '@verdict/protocol'
+import { type CallKey, groupOf, type PassedCall, type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
 import {
   attempt,
   BranchEnd,
@@ -46,6 +40,8 @@ import { branchPrefix, callPrefix, insertRow, newBranchName } from '../journal/j
 import { deleteGapGuard, type GapGuard, gapGuardOf } from '../outbox/gap-guard.ts'
 import { deleteCall, insertCalls } from '../outbox/jobs.ts'
 import { takeCalls } from '../outbox/relay.ts'
+import { gateTimeoutS } from '../snapshots/gate.ts'
+import { MysqlSnapshot, type SnapshotContext } from '../snapshots/snapshot.ts'
 import { operations } from '../tracing.ts'
 import { poolOf } from './branch-pool.ts'
 import { findHiddenCommand, hasTriedToWrite, trackTransaction } from './hidden-writes.ts'
@@ -57,8 +53,7 @@ export interface MysqlSession {
 }
 
 /** What a branch needs from the resource that opened it. */
-export interface BranchContext {
-  readonly participant: ParticipantName
+export interface BranchContext extends SnapshotContext {
   /** The transaction, if it is known. */
   readonly id: TransactionId | undefined
   /** How long a statement waits for a lock, in whole seconds, as the server takes it. */
@@ -150,6 +145,10 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
 
   get hasWritten(): boolean {
     return this.#sql.wrote
+  }
+
+  snapshot(): BranchSnapshot {
+    return new MysqlSnapshot(this.#connection, this.#sql, this.#xa, this.#context)
   }
 
   async endReadOnly(): Promise<ReadOnlyResult> {
@@ -331,14 +330,15 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
    * earlier row of the id to be deleted (rule R12). A failed statement does not keep the transaction from being prepared, so each reply is awaited.
    */
   async #writeRow(note: BranchNote, mode: Mode): Promise<Ended<never> | undefined> {
-    const { participant, lockTimeoutS } = this.#context
+    const { participant, lockTimeoutS, gate } = this.#context
     const connection = this.#connection
     if (lockTimeoutS > rowTimeoutS) void attempt(connection.query(`set innodb_lock_wait_timeout = ${rowTimeoutS}`)) // without it the row only waits longer
-    const written = await attempt(insertRow(connection, participant, note, { xa: this.#xa, mode }))
+    const sentAtMs = timers.nowMs()
+    const written = await attempt(insertRow(connection, participant, note, { xa: this.#xa, mode, gate }))
     if (written instanceof Error) return this.#afterRow(written, note.id)
     if (written !== 1) {
-      await this.#rollBack()
-      return { kind: 'refused', reason: stoppedFlushing }
+      const hasWaited = mode === 'lone' && timers.nowMs() - sentAtMs > (gateTimeoutS * 1_000) / 2
+      return this.#refuseWith(hasWaited ? gateStayedClosed : stoppedFlushing)
     }
     const refusal = await this.#writeCalls(note.calls, { group: groupOf(note.id), trace: note.trace })
     if (refusal !== undefined) return refusal
@@ -441,6 +441,12 @@ const sharedLocks = reason(
   reasonCodes.resourceRefused,
   'MariaDB does not hold the locks of LOCK IN SHARE MODE until the outcome. Use FOR UPDATE instead.',
   false,
+)
+
+const gateStayedClosed = reason(
+  reasonCodes.lockTimeout,
+  `The one-phase commit waited ${gateTimeoutS} s for a named lock (verdict-gate_…) that Verdict holds only while a snapshot opens or a commit runs. Find the session that holds it, and end that session.`,
+  true,
 )
 
 const stoppedFlushing = reason(

@@ -110,6 +110,14 @@ export interface SessionOptions {
   readonly restart: readonly string[]
 }
 
+/** The checks of a branch that is a snapshot across participants. */
+interface SnapshotChecks {
+  /** Why a statement must not be sent. */
+  faultIn(text: string): string | undefined
+  /** Returns the result of a statement that was just sent, or throws if it must not be used. */
+  verify<T>(answer: Promise<T>): Promise<T>
+}
+
 /** The session of one branch. It forwards statements, and records what `prepare` has to know about them. */
 export class BranchSession implements Sql, ClientSession {
   readonly #connection: Connection
@@ -119,8 +127,9 @@ export class BranchSession implements Sql, ClientSession {
   readonly #inner: Subtransactions
   readonly #shared: SharedSession
   readonly #lastInsertIds: LastInsertIds
-  /** Undefined at other isolations than REPEATABLE READ. */
-  readonly #snapshot: Snapshot | undefined
+  /** Undefined at other isolations than REPEATABLE READ, and in a snapshot across participants, which is never renewed. */
+  #snapshot: Snapshot | undefined
+  #checks: SnapshotChecks | undefined
   readonly #restart: readonly string[]
   /** No statement is sent while the snapshot is renewed, because the restart would undo it. */
   #renewing: Promise<void> | undefined
@@ -149,6 +158,16 @@ export class BranchSession implements Sql, ClientSession {
 
   get shared(): SharedSession {
     return this.#shared
+  }
+
+  /** The transaction has become a snapshot across participants. Each statement now has to pass these checks. */
+  enterSnapshot(checks: SnapshotChecks): void {
+    this.#snapshot = undefined
+    this.#checks = checks
+  }
+
+  get hasEnded(): boolean {
+    return this.#ended
   }
 
   /** Whether a statement certainly changed rows. */
@@ -292,6 +311,7 @@ export class BranchSession implements Sql, ClientSession {
     try {
       this.#refuseIfUnfit(text)
       const command = transactionCommand(text)
+      if (this.#checks && command?.kind === 'isolate') return done // the isolation of a snapshot is fixed
       const commands = command && this.#inner.translate(command, client)
       if (command && client) this.#snapshot?.noteCommand(client, command)
       if (commands !== undefined) return await this.#sendAll(commands, command?.kind === 'roll back')
@@ -302,6 +322,8 @@ export class BranchSession implements Sql, ClientSession {
       }
       // A connection of a pool has `autocommit` on already, and the server would refuse the change.
       if (client && enablesAutocommit(text) && !this.#savepoints.isInTransaction(client)) return done
+      const fault = this.#checks?.faultIn(text)
+      if (fault !== undefined) throw new BranchMisuseError(`${fault} The statement was not run: ${labelOf(text)}.`)
       this.#checkSharing(turnOf, text, call, isRead)
       const snapshot = this.#snapshot?.noteStatement(client, text)
       if (snapshot === 'stale') this.#shared.check(oldSnapshot)
@@ -373,7 +395,8 @@ export class BranchSession implements Sql, ClientSession {
     this.#running += 1
     this.#lockMonitor.begin()
     try {
-      const answer = await this.#connection.send(call)
+      const sent = this.#connection.send(call)
+      const answer = await (this.#checks?.verify(sent) ?? sent)
       if (changesRows(answer[0])) this.#wrote = true
       return answer
     } catch (error) {

@@ -4,6 +4,7 @@ import type { BranchNote, Mode } from '@verdict/participant'
 import type { Digest, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import { isFlushing } from '../server/flush-settings.ts'
+import { passGate } from '../snapshots/gate.ts'
 import { operations } from '../tracing.ts'
 
 const branchNameBytes = 10 // enough that random names never collide
@@ -41,18 +42,21 @@ export interface JournalRow {
   readonly ageMs: number
 }
 
-/** Writes the row of a branch in its own transaction. Returns how many were written: none on a server that no longer flushes its commits. */
+/**
+ * Writes the row of a branch in its own transaction. For a one-phase commit the same statement passes the gate of snapshots. Returns how many rows were
+ * written: none on a server that no longer flushes its commits, or if the gate stayed closed.
+ */
 export function insertRow(
   connection: Connection,
   participant: ParticipantName,
   { id, digest, token, results, trace }: BranchNote,
-  { xa, mode }: { readonly xa: string; readonly mode: Mode },
+  { xa, mode, gate }: { readonly xa: string; readonly mode: Mode; readonly gate: string },
 ): Promise<number> {
   const encoded = results?.map((value) => Buffer.from(value).toString('base64'))
   const values = [id, participant, mode, digest, token, xa, connection.history, json(encoded), json(trace)]
   return connection.change(
     `insert into ${connection.database}.verdict_branch (id, participant, state, mode, digest, token, xa, history, results, trace)
-      select ?, ?, 'committed', ?, ?, ?, ?, ?, ?, ? from dual where not ? or ${isFlushing}`,
+      select ?, ?, 'committed', ?, ?, ?, ?, ?, ?, ? from dual where (not ? or ${isFlushing})${mode === 'lone' ? ` and ${passGate(gate)}` : ''}`,
     [...values, connection.isDurable],
     operations.insertRow,
   )

@@ -1,5 +1,5 @@
 import type { HeldRow, History, Mode, Row } from '@verdict/participant'
-import type { Digest, Token, TraceContext, TransactionId } from '@verdict/protocol'
+import type { Digest, ParticipantName, Token, TraceContext, TransactionId } from '@verdict/protocol'
 import { ownerOf, type PreparedBranches } from '../branch/prepared-branches.ts'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
@@ -53,6 +53,15 @@ async function endLone(connection: Connection, branches: PreparedBranches, xa: s
   } catch (error) {
     if (errorNumber(error) !== errorNumbers.unknownBranch) throw error // another instance has done it
   }
+}
+
+/** Whether a one-phase commit of the participant is between its two steps on MariaDB. */
+export async function hasPreparedLone(connection: Connection, participant: ParticipantName): Promise<boolean> {
+  const names = (await listPrepared(connection)).filter((xa) => xa.startsWith(branchPrefix(participant)))
+  if (names.length === 0) return false
+  await connection.query(seeUncommitted)
+  const text = `select 1 from verdict_branch where participant = ? and xa in (?) and mode = 'lone' limit 1`
+  return (await connection.query(text, [participant, names])).length > 0
 }
 
 /** The names of all prepared transactions of the server. */
@@ -115,15 +124,16 @@ export async function listInDoubt(
   const names = prepared.filter((xa) => xa.startsWith(branchPrefix(participant)))
   if (names.length === 0) return []
   await connection.query(seeUncommitted)
+  // Snapshots rely on the list for the age 0. So it does not depend on the clock, and one-phase commits do not count towards the limit.
   const rows = await connection.query<HeldJournalRow>(
     `select id, mode, xa, digest, token, history, trace from verdict_branch where participant = ? and xa in (?)
-      and written_at not between now(6) - interval if(mode = 'lone', ?, ?) microsecond and now(6) order by written_at limit ?`,
-    [participant, names, maxLoneMs * 1_000, Math.round(minAgeMs * 1_000), limit],
+      and (written_at <= now(6) - interval if(mode = 'lone', ?, ?) microsecond or written_at > now(6)) order by written_at limit ?`,
+    [participant, names, maxLoneMs * 1_000, Math.round(minAgeMs * 1_000), names.length],
   )
   for (const { mode, xa } of rows) if (mode === 'lone') await endLone(connection, branches, xa)
-  return rows.flatMap(({ id, mode, digest, token, history, trace }) => {
-    if (mode === 'lone') return []
+  const logged = rows.filter(({ mode }) => mode === 'logged').slice(0, limit)
+  return logged.map(({ id, digest, token, history, trace }) => {
     const key = { id, digest, token, history: historyOf(connection, { history }) }
-    return [{ ...key, ...(trace !== null && { trace: JSON.parse(trace) as TraceContext }) }]
+    return { ...key, ...(trace !== null && { trace: JSON.parse(trace) as TraceContext }) }
   })
 }

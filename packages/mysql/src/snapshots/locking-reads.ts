@@ -1,0 +1,72 @@
+// InnoDB reads the latest rows, and not those of the snapshot, whenever it locks what it reads. A read-only transaction refuses FOR UPDATE, but allows shared
+// locks. These are taken by FOR SHARE, and by every read outside a SELECT: in SET, DO, INSERT … SELECT into a temporary table, and the expressions of a
+// procedure. The server cannot be asked whether that has happened: `innodb_trx` is a cache, and MySQL's InnoDB status omits read-only transactions.
+import type { Connection } from '../connection/connection.ts'
+
+const lineComment = String.raw`(?:--(?=\s)|#)[^\n]*\n`
+const commentEnd = String.raw`(?:[^*]|\*(?!/))*\*/`
+
+/** What may stand between two keywords. The server may run or skip a version comment. */
+const gap = String.raw`(?:\s|${lineComment}|/\*${commentEnd}|/\*M?!\d*|\*/)+`
+
+const rowLock = new RegExp(String.raw`for${gap}(?:share|update)\b|share${gap}mode\b`, 'i')
+
+const start = String.raw`^(?:[\s(]|${lineComment}|/\*(?!M?!)${commentEnd})*`
+const query = new RegExp(String.raw`${start}(?:select|with|values|table|show|explain|describe|desc)\b`, 'i')
+
+/** Without a parenthesis it has neither a subquery nor a function. MariaDB's SET STATEMENT … FOR runs any statement. */
+const setting = new RegExp(String.raw`${start}(?:use|set)\b(?![^]*(?:\(|\bfor\b))`, 'i')
+
+/** The views and stored routines that a snapshot must not use, by their names in lower case, and why. */
+export type LockingObjects = ReadonlyMap<string, string>
+
+/**
+ * Why a statement could read past the snapshot. Undefined if it cannot.
+ * @param text without string literals
+ */
+export function faultInRead(text: string, objects: LockingObjects): string | undefined {
+  if (rowLock.test(text))
+    return 'A snapshot takes no row locks, because a locking read would show a later moment. Remove FOR UPDATE, FOR SHARE or LOCK IN SHARE MODE: the rows of a snapshot never change.'
+  if (!(query.test(text) || setting.test(text)) || /;\s*[^\s;]/.test(text))
+    return 'A snapshot is read-only, and runs only single queries, USE, and SET with plain values. Other statements, such as CALL, could read a later moment. Read with SELECT, and use a transaction to write.'
+  return faultInNames(text, objects)
+}
+
+function faultInNames(text: string, objects: LockingObjects): string | undefined {
+  if (objects.size === 0) return undefined
+  const lower = text.toLowerCase()
+  for (const [name, fault] of objects) {
+    if (!lower.includes(name)) continue
+    const escaped = name.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`)
+    if (new RegExp(String.raw`(?<![a-z_$])${escaped}(?![\w$])`).test(lower)) return fault
+  }
+  return undefined
+}
+
+// The limit overrides `sql_select_limit`.
+const selectDefinitions = `
+  select routine_name as name, routine_definition as definition from information_schema.routines where routine_schema not in ('sys', 'mysql')
+  union all select table_name, view_definition from information_schema.views where table_schema not in ('sys', 'mysql') limit 4294967295`
+
+/** Finds the views and routines that lock rows, those whose definition the user may not read, and those that use any of these. */
+export async function findLockingObjects(connection: Connection): Promise<LockingObjects> {
+  const rows = await connection.query<{ name: string | Buffer; definition: string | Buffer | null }>(selectDefinitions)
+  const objects = new Map<string, string>()
+  for (let known = -1; known < objects.size; ) {
+    known = objects.size
+    for (const row of rows) {
+      const name = String(row.name)
+      const fault = faultInDefinition(name, String(row.definition ?? ''), objects)
+      if (fault !== undefined && !objects.has(name.toLowerCase())) objects.set(name.toLowerCase(), fault)
+    }
+  }
+  return objects
+}
+
+function faultInDefinition(name: string, definition: string, objects: LockingObjects): string | undefined {
+  if (definition === '')
+    return `The statement may use the view or routine ${name}, whose definition the database user may not read. If it locks rows, it would show a later moment than the snapshot. Read the tables directly, or allow the user to read the definition: docs/guides/snapshots.md#mysql-and-mariadb.`
+  if (rowLock.test(definition))
+    return `The statement may use the view or routine ${name}, which locks rows, and would show a later moment than the snapshot. Read the tables directly.`
+  return faultInNames(definition, objects)
+}
