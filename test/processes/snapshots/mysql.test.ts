@@ -103,7 +103,8 @@ describe.each([
 
   async function administer(text: string): Promise<void> {
     const admin = await createConnection({ uri: server.url, multipleStatements: true })
-    await admin.query(text).finally(() => admin.end())
+    await admin.query(text)
+    await admin.end()
   }
 
   /** Returns the address of a new database with one account. */
