@@ -56,8 +56,8 @@ export class MysqlSnapshot implements BranchSnapshot {
     const settings = [
       '@verdict_silence = @@wait_timeout',
       ...(connection.kind === 'MariaDB' ? ofMariaDb.map((name) => `${name} = 0`) : []),
-      ...(connection.knowsSnapshotIsolation ? ['innodb_snapshot_isolation = 1'] : []), // a locking read of a newer row fails
     ]
+    if (connection.knowsSnapshotIsolation) settings.push('innodb_snapshot_isolation = 1') // a locking read of a newer row fails
     await connection.begin([`set ${settings.join(', ')}`])
     this.#lockingObjects = await findLockingObjects(this.#use())
   }
