@@ -179,7 +179,10 @@ test('a commit that waits at the gate goes before a later snapshot, and is seen 
   const resource = await testStore.start()
   const [first, second] = [await joined(resource), await joined(resource)]
   await first.steps.close(longMs)
-  const committed = (await written(resource, 'a')).commit(loneNote())
+  const note = loneNote()
+  const committed = (await written(resource, 'a')).commit(note)
+  await resource.raiseFloor(groupOf(note.id), 1 as Epoch) // a later write, which does not wait at the gate
+  expect(await resource.look(note.id)).toEqual({ state: 'nothing' })
   const pinning = second.steps.close(longMs).then(() => second.steps.pin())
   await first.steps.pin()
   await first.steps.reopen()
