@@ -167,10 +167,11 @@ test('close waits until a one-phase commit in progress is visible, and fails if 
   const closing = first.steps.close(250)
   await new Promise(setImmediate)
   clock.expire()
-  await expect(closing).rejects.toThrow('took longer than 250 ms')
+  await Promise.allSettled([closing])
   const pinning = second.steps.close(250).then(() => second.steps.pin())
   resume()
   await Promise.all([pinning, committed])
+  await expect(closing).rejects.toThrow('took longer than 250 ms')
   expect(await second.store.get('a')).toBe('new')
 })
 
