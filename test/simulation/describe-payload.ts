@@ -33,6 +33,9 @@ function describeMessage(message: Message): string {
       return `outcome${id} ${message.outcome}`
     case 'ack':
       return `ack${id} ${message.applied}`
+    case 'held':
+    case 'lifted':
+      return `${message.type}${id} ${message.answer.kind}`
     case 'hazard':
       return `hazard${id} ${message.kind}`
     case 'operate':

@@ -120,6 +120,32 @@ export const lossless = {
   nonsense: 0,
 }
 
+/** Faults that are aimed at snapshots, which open within milliseconds. All are probabilities, for each message or each history that they apply to. */
+export interface SnapshotFaultRates {
+  /** That a request or reply of a step, `hold` or `lift` is late. */
+  readonly stepLate: number
+  /** That a `close` or `pin` is late, while writers commit at that participant and at another one. */
+  readonly pinLate: number
+  /** That `held` arrives when its barrier has ended, or is about to. */
+  readonly heldLate: number
+  /** That a request or reply of a step, `hold` or `lift` is lost. */
+  readonly stepLost: number
+  /** That a copy of such a message arrives later. */
+  readonly stepRepeated: number
+  /** That a client, an instance or a leader dies or freezes after it has sent such a message. */
+  readonly readerFails: number
+  readonly instanceFails: number
+  readonly leaderFails: number
+  /** That the readers reach only a leader that has a successor, and has not noticed. */
+  readonly leaderDeposed: number
+  /** That the clocks of the replicas are so slow in the whole history that a barrier outlasts a gate. */
+  readonly slowBarrier: number
+  /** That a commit reaches a participant late. */
+  readonly outcomeLate: number
+  /** That an operator resolves the branch whose commit is late. */
+  readonly resolvedEarly: number
+}
+
 /**
  * Draws the rates for one seed: most faults are absent, others have a random rate (swarm testing, Groce and others,
  * 2012). A frequent fault hides others, so most histories have few.

@@ -10,6 +10,8 @@ import { deadlockStates } from './deadlocks/deadlock-checker.ts'
 import { runDeadlockHistory } from './deadlocks/deadlock-history.ts'
 import { draw } from './draw.ts'
 import { runHistory } from './history.ts'
+import { snapshotStates } from './snapshots/snapshot-coverage.ts'
+import { runSnapshotHistory } from './snapshots/snapshot-history.ts'
 
 const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within SECONDS] [--first] [--trace] [--with NAME=VALUE ...]
 
@@ -25,12 +27,14 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
   --with N=V set a fault's rate, or a value of the workload or the size (fault-rates.ts, clients.ts, system.ts)
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
   --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults
+  --with snapshots=1  run histories of snapshots instead; further --with set the rates of their faults
 `
 
 /** The separate kinds of histories, by the name that selects them. */
 const kinds = [
   { name: 'chains', run: runChainHistory, states: chainStates },
   { name: 'deadlocks', run: runDeadlockHistory, states: deadlockStates },
+  { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },
 ]
 
 const { values, positionals } = parseArgs({

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type {
   BranchNote,
+  BranchSnapshot,
   CommitNote,
   CommitResult,
   LockWait,
@@ -97,6 +98,20 @@ function reporting(
       const source = facts.lockWaits ?? assert.fail()
       const bound: LockWaitSource = { read: (ms) => source.read(ms), ownerOf: (session) => source.ownerOf?.(session) }
       return { ...facts, lockWaits: { ...bound, ...change(source) } }
+    },
+  }
+}
+
+/** Changes `snapshot` of all branches. */
+function snapshotting(
+  correct: Simulated,
+  change: (snapshot: BranchSnapshot) => Partial<BranchSnapshot>,
+): Partial<Simulated> {
+  return {
+    async open(options) {
+      const branch = await correct.open(options)
+      const snapshot = branch.snapshot?.() ?? assert.fail()
+      return { ...endsOf(branch), session: branch.session, snapshot: () => ({ ...snapshot, ...change(snapshot) }) }
     },
   }
 }
@@ -356,6 +371,36 @@ const defects: readonly {
         return { ...endsOf(branch), session: { table: { ...table, notify: async () => {} } } }
       },
     }),
+  },
+  {
+    defect: 'pins a snapshot only when its gate reopens',
+    caughtBy: /^snapshot: shows the commits before the pin/,
+    change: (correct) =>
+      snapshotting(correct, (steps) => ({ pin: async () => {}, reopen: () => steps.pin().then(() => steps.reopen()) })),
+  },
+  {
+    defect: 'closes the gate only at the pin',
+    caughtBy: /^snapshot: the gate delays a one-phase commit/,
+    change: (correct) =>
+      snapshotting(correct, (steps) => ({
+        close: async () => {},
+        pin: () => steps.close(20_000).then(() => steps.pin()),
+      })),
+  },
+  {
+    defect: 'hides that the gate has timed out',
+    caughtBy: /^snapshot: the gate opens by itself/,
+    change: (correct) =>
+      snapshotting(correct, (steps) => ({
+        pin: () => steps.pin().catch(() => {}),
+        reopen: () => steps.reopen().catch(() => ({ groups: [], marks: {} })),
+      })),
+  },
+  {
+    defect: 'reports no groups in a snapshot',
+    caughtBy: /^snapshot: reopen reports the groups/,
+    change: (correct) =>
+      snapshotting(correct, (steps) => ({ reopen: async () => ({ ...(await steps.reopen()), groups: [] }) })),
   },
   {
     defect: 'lets a read-only branch write',
