@@ -2,3 +2,4 @@
 export { faultInAddress, unreached } from './connection/address.ts'
 export { schemaSql } from './journal/schema.ts'
 export { examineServer } from './server/server-condition.ts'
+export { serverMark } from './snapshots/server-mark.ts'

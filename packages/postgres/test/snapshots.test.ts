@@ -232,7 +232,7 @@ test('a server that refuses its log position gives a snapshot without that mark'
   const resource = await testDb.start({ connectionString: wire.url })
   wire.spoil('pg_current_wal_insert_lsn')
   const { branch, marks } = await snapshot(resource)
-  expect([Object.keys(marks), await centsIn(branch)]).toEqual([['snapshot'], 100])
+  expect([Object.keys(marks), await centsIn(branch)]).toEqual([['snapshot', 'server'], 100])
   await resource.stop()
 })
 

@@ -17,7 +17,7 @@ const typed = join(folder.path, 'typed')
 
 /** Stub programs that record their arguments, one call per line, and print one word. */
 const noted = ['chown', 'cp', 'curl', 'date', 'docker', 'helm', 'install', 'jq', 'kubectl', 'nats-server', 'node']
-const others = ['npm', 'openssl', 'psql', 'rm', 'sh', 'systemctl', 'tr', 'useradd', 'verdict']
+const others = ['npm', 'openssl', 'pg_restore', 'psql', 'rm', 'sh', 'systemctl', 'tr', 'useradd', 'verdict']
 const note = `#!/bin/sh
 { printf '%s' "\${0##*/}"; for word; do printf '\\t%s' "$word"; done; echo; } >> ${calls}
 echo ID

@@ -6,11 +6,12 @@ import { replicaName } from '../replica/replica-id.ts'
 import { leaderStatus } from '../requests/group.ts'
 import { describeAge } from '../terminal/age.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
-import { type RestoredReplica, restoreReplica, type SavedGroup, saveGroup } from './backup.ts'
+import { type RestoredReplica, restoreReplica, type SavedGroup, type SavedReplica, saveGroup } from './backup.ts'
 import { type GroupOptions, jsonOption, minutes, withGroupOptions } from './options.ts'
 import { describeRights, program } from './start-command.ts'
 
-interface SaveOptions {
+/** Options of a command that saves a group. */
+export interface SaveOptions {
   readonly to: string
   readonly dataFolder?: string
   readonly groupFile?: string
@@ -37,40 +38,17 @@ const staleBackupMs = 5 * 60_000
 
 /** Adds `verdict group save`, `restore` and `reconcile`. */
 export function addBackupCommands(groups: Command, context: CommandContext): void {
-  groups
-    .command('save')
+  withSaveOptions(groups.command('save'))
     .description('back up a group by copying the store of a replica on this machine; the replica can keep running')
-    .requiredOption('--to <dir>', 'folder for the backup; must be empty or not exist yet')
-    .option('--data-folder <dir>', `the replica's data folder (env: ${settings.dataFolder.variable})`)
-    .option('--group-file <file>', `the group's manifest (env: ${settings.groupFile.variable})`)
-    .option(
-      '--max-age <minutes>',
-      'fail if the last decision is older than this, which can mean that the replica lags',
-      minutes,
-    )
     .addOption(jsonOption())
     .addHelpText(
       'after',
       '\nExample:\n  verdict group save --to /backup/main --data-folder /var/lib/verdict/n1 --group-file /var/lib/verdict/manifest.json',
     )
-    .action(async ({ to, json, ...options }: SaveOptions) => {
-      const dataFolder = options.dataFolder ?? process.env[settings.dataFolder.variable]
-      const groupFile = options.groupFile ?? process.env[settings.groupFile.variable]
-      if (dataFolder === undefined || groupFile === undefined)
-        throw new CommandError(
-          'usage',
-          'Pass --data-folder DIR and --group-file FILE, with the values that the replica was started with.',
-        )
-      const sinceMs = options.maxAge === undefined ? undefined : context.wallMs() - options.maxAge * 60_000
-      const saved = await saveGroup({ dataFolder, groupFile }, to, sinceMs)
-      print(context, json, saved, describeSaved)
-      const ageMs = context.wallMs() - Date.parse(saved.lastDecision ?? '')
-      if (ageMs > staleBackupMs) {
-        context.terminal.err(
-          `The last decision in the backup is ${describeAge(ageMs)} old. If the group has decided transactions since then, ` +
-            `${saved.replica} lags behind, and you should save from another replica.\n`,
-        )
-      }
+    .action(async (options: SaveOptions) => {
+      const saved = await saveGroup(replicaToSave(options), options.to, oldestDecisionMs(context, options))
+      print(context, options.json, saved, describeSaved)
+      warnIfStale(context, saved)
     })
   groups
     .command('restore <name>')
@@ -101,6 +79,46 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
       })
       print(context, options.json, result, describeUnaccounted)
     })
+}
+
+/** Adds the options of `SaveOptions`, except for `--json`. */
+export function withSaveOptions(command: Command): Command {
+  return command
+    .requiredOption('--to <dir>', 'folder for the backup; must be empty or not exist yet')
+    .option('--data-folder <dir>', `the replica's data folder (env: ${settings.dataFolder.variable})`)
+    .option('--group-file <file>', `the group's manifest (env: ${settings.groupFile.variable})`)
+    .option(
+      '--max-age <minutes>',
+      'fail if the last decision is older than this, which can mean that the replica lags',
+      minutes,
+    )
+}
+
+/** @throws CommandError if neither the options nor the environment name a replica */
+export function replicaToSave(options: SaveOptions): SavedReplica {
+  const dataFolder = options.dataFolder ?? process.env[settings.dataFolder.variable]
+  const groupFile = options.groupFile ?? process.env[settings.groupFile.variable]
+  if (dataFolder === undefined || groupFile === undefined)
+    throw new CommandError(
+      'usage',
+      'Pass --data-folder DIR and --group-file FILE, with the values that the replica was started with.',
+    )
+  return { dataFolder, groupFile }
+}
+
+/** The earliest time that `--max-age` accepts for the last decision. */
+export function oldestDecisionMs(context: CommandContext, { maxAge }: SaveOptions): number | undefined {
+  return maxAge === undefined ? undefined : context.wallMs() - maxAge * 60_000
+}
+
+export function warnIfStale(context: CommandContext, saved: SavedGroup): void {
+  const ageMs = context.wallMs() - Date.parse(saved.lastDecision ?? '')
+  if (ageMs > staleBackupMs) {
+    context.terminal.err(
+      `The last decision in the backup is ${describeAge(ageMs)} old. If the group has decided transactions since then, ` +
+        `${saved.replica} lags behind, and you should save from another replica.\n`,
+    )
+  }
 }
 
 function describeSaved({ group, replica, folder, lastDecision }: SavedGroup): string {

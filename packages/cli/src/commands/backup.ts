@@ -53,13 +53,7 @@ export async function saveGroup(
 ): Promise<SavedGroup> {
   const manifest = readManifest(groupFile)
   const target = resolve(to)
-  if (`${target}${sep}`.startsWith(`${resolve(dataFolder)}${sep}`)) {
-    throw new CommandError(
-      'usage',
-      `${target} is inside the replica's data folder, so the backup would be lost with it. Choose another folder.`,
-    )
-  }
-  const draft = await createStagingFolder(target)
+  const draft = await createStagingFolder(target, dataFolder)
   return await withStagingFolder(draft, async () => {
     const store = join(draft, storeFolder)
     await copyStore(dataFolder, store)
@@ -84,8 +78,17 @@ export async function saveGroup(
   })
 }
 
-/** @throws CommandError if the target is not empty, or cannot be written */
-async function createStagingFolder(target: string): Promise<string> {
+/**
+ * Creates the folder in which a backup is written, beside its target.
+ * @throws CommandError if the target is not empty, is inside the replica's data folder, or cannot be written
+ */
+export async function createStagingFolder(target: string, dataFolder: string): Promise<string> {
+  if (`${target}${sep}`.startsWith(`${resolve(dataFolder)}${sep}`)) {
+    throw new CommandError(
+      'usage',
+      `${target} is inside the replica's data folder, so the backup would be lost with it. Choose another folder.`,
+    )
+  }
   const parent = dirname(target)
   try {
     const [found] = (await readdir(target).catch(ignoreMissing)) ?? []

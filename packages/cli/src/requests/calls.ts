@@ -1,4 +1,4 @@
-import { connect, isTransactionAborted } from '@verdict/client'
+import { connect, isTransactionAborted, type Verdict } from '@verdict/client'
 import {
   type CallEnded,
   type CallReport,
@@ -96,7 +96,14 @@ export async function sendEndCall(
   return reply.message
 }
 
-async function connectClient({ world, owner, namespace, timeoutMs }: GroupClient, group: string) {
+/**
+ * Connects a client that uses the command's connection to NATS.
+ * @throws CommandError
+ */
+export async function connectClient(
+  { world, owner, namespace, timeoutMs }: GroupClient,
+  group: string,
+): Promise<Verdict> {
   process.env['OTEL_SDK_DISABLED'] = 'true' // a command exports nothing, so a replica's variables must not cause a warning
   const signal = AbortSignal.timeout(timeoutMs)
   return await connect({ world, owner, namespace, group, signal }).catch((cause: unknown) => {

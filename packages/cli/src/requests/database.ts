@@ -1,6 +1,7 @@
 import { examineServer, faultInAddress, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
+import type { Client } from 'pg'
 import type { ExaminedDatabase } from '../findings/check.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 
@@ -8,10 +9,13 @@ import { CommandError } from '../terminal/exit-codes.ts'
 const timeoutMs = 5_000
 
 /**
- * Examines the PostgreSQL database whose address is in a variable. It only reads.
+ * Creates a client, not yet connected, for the PostgreSQL database whose address is in a variable.
  * @throws CommandError if the variable has no address, or the driver is not installed
  */
-export async function examineDatabase(variable: string): Promise<ExaminedDatabase> {
+export async function databaseClient(
+  variable: string,
+  application: string,
+): Promise<{ readonly client: Client; readonly address: { readonly connectionString: string } }> {
   const address = { connectionString: envText(process.env[variable] ?? '') }
   const fault = address.connectionString === '' ? 'It is not set.' : faultInAddress(address, address)
   if (fault !== undefined)
@@ -21,10 +25,19 @@ export async function examineDatabase(variable: string): Promise<ExaminedDatabas
     throw new CommandError('failure', `The option --database needs the package pg: npm install pg (${why})`, { cause })
   })
   const client = new pg.Client({
-    ...{ ...address, application_name: 'verdict doctor' },
+    ...{ ...address, application_name: application },
     ...{ connectionTimeoutMillis: timeoutMs, query_timeout: timeoutMs },
   })
   client.on('error', () => {}) // the statement that runs has the error, too
+  return { client, address }
+}
+
+/**
+ * Examines the PostgreSQL database whose address is in a variable. It only reads.
+ * @throws as `databaseClient`
+ */
+export async function examineDatabase(variable: string): Promise<ExaminedDatabase> {
+  const { client, address } = await databaseClient(variable, 'verdict doctor')
   try {
     await client.connect()
   } catch (error) {

@@ -56,7 +56,8 @@ function unanswered(error: unknown): undefined {
   throw error
 }
 
-async function requestServices(
+/** Requests the services and their instances from the leader. */
+export async function requestServices(
   client: GroupClient,
   group: GroupId,
   leader: string,

@@ -15,7 +15,7 @@ export const exitCodes = {
   unavailable: 4,
   /**
    * Refused: `--yes` is missing, the transaction to abort is already committed, a replica does not support the new format, the backup would be older
-   * than `--max-age`, the group rejects a membership change, or the setting was changed concurrently.
+   * than `--max-age` or would omit a participant, the group rejects a membership change, or the setting was changed concurrently.
    */
   unsafe: 5,
   /** An operator command timed out and may have taken effect. It is safe to repeat the command. */

@@ -7,17 +7,21 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /**
  * Runs `use`, then removes the staging folder, also if a signal interrupts the command: a copy of a group may have gigabytes. `use` moves out of it
- * what is to stay.
+ * what is to stay. Its `AbortSignal` is aborted before the folder is removed, so that it can stop its child processes.
  */
-export async function withStagingFolder<T>(draft: string, use: () => Promise<T>): Promise<T> {
-  const clear = (): void => rmSync(draft, { recursive: true, force: true })
+export async function withStagingFolder<T>(draft: string, use: (ended: AbortSignal) => Promise<T>): Promise<T> {
+  const ended = new AbortController()
+  const clear = (): void => {
+    ended.abort()
+    rmSync(draft, { recursive: true, force: true })
+  }
   const end = (signal: NodeJS.Signals): void => {
     clear()
     process.kill(process.pid, signal) // the listener is gone now, so the signal ends the process
   }
   for (const signal of signals) process.once(signal, end)
   try {
-    return await use()
+    return await use(ended.signal)
   } finally {
     for (const signal of signals) process.off(signal, end)
     clear()

@@ -11,6 +11,7 @@ import { type BranchStart, beginBranch } from '../journal/journal.ts'
 import { schemaCommand } from '../journal/migrate.ts'
 import { version } from '../journal/schema.ts'
 import { gateLock, gateOf } from './gate.ts'
+import { serverMark } from './server-mark.ts'
 
 const selectGate = `
   select from pg_trigger join pg_proc on pg_proc.oid = tgfoid
@@ -27,7 +28,7 @@ const selectFacts = `
     union all
     select (select ${groupOfRow} from verdict.branch where id > group_id || '\`' order by id limit 1) from found where group_id is not null
   )
-  select pg_export_snapshot() as snapshot, ${moment} as moment, array(
+  select pg_export_snapshot() as snapshot, ${serverMark} as server, ${moment} as moment, array(
     select group_id from found, lateral (
       select from verdict.branch where id > group_id || '_' and id < group_id || '\`' and participant = $1 and state = 'committed' order by id limit 1
     ) as committed
@@ -35,6 +36,7 @@ const selectFacts = `
 
 interface Facts {
   readonly snapshot: string
+  readonly server: string
   readonly moment: string
   readonly groups: readonly GroupId[]
 }
@@ -118,7 +120,10 @@ export class PostgresSnapshot implements BranchSnapshot {
     const [facts] = rows
     if (facts === undefined) throw new Error('broken invariant: the facts of a snapshot are one row')
     this.#session.enterSnapshot((answer) => this.#verify(answer, facts.moment))
-    return { groups: facts.groups, marks: { snapshot: facts.snapshot, ...(this.#lsn && { lsn: this.#lsn }) } }
+    return {
+      groups: facts.groups,
+      marks: { snapshot: facts.snapshot, server: facts.server, ...(this.#lsn && { lsn: this.#lsn }) },
+    }
   }
 
   /**

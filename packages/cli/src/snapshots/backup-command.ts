@@ -1,0 +1,244 @@
+import { writeFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { ClientError, isTransactionAborted, outside } from '@verdict/client'
+import { groupIdOf } from '@verdict/coordinator'
+import { type GroupId, groupName, participantName, type RunningInstance } from '@verdict/protocol'
+import { messageOf, type ServiceSurvey } from '@verdict/protocol/internal'
+import type { Command } from 'commander'
+import { type CommandContext, print } from '../command-context.ts'
+import { createStagingFolder, saveGroup } from '../commands/backup.ts'
+import {
+  oldestDecisionMs,
+  replicaToSave,
+  type SaveOptions,
+  warnIfStale,
+  withSaveOptions,
+} from '../commands/backup-commands.ts'
+import { type GroupOptions, list, withGroupOptions } from '../commands/options.ts'
+import { connectClient } from '../requests/calls.ts'
+import { findGroup } from '../requests/group.ts'
+import { type GroupClient, permissionError } from '../requests/group-client.ts'
+import { requestServices } from '../requests/instances.ts'
+import { readManifest } from '../requests/manifest.ts'
+import { CommandError } from '../terminal/exit-codes.ts'
+import { moveIntoPlace, withStagingFolder } from '../terminal/staging-folder.ts'
+import { type DumpSource, openDumpSource, otherStores } from './dump-source.ts'
+
+interface BackupOptions extends GroupOptions, SaveOptions {
+  /** The variable with each participant's address. */
+  readonly database: ReadonlyMap<string, string>
+  readonly exclude?: readonly string[]
+  readonly ignoreGroups?: readonly string[]
+}
+
+/**
+ * What `verdict backup --json` prints, and what the file `backup.json` in the backup contains.
+ * @since 0.4
+ */
+export interface SystemBackup {
+  /** The group's name and incarnation, such as `main_ct7ikp4z5ebxm`. */
+  readonly group: string
+  /** When the snapshot was taken, by the clock of the machine that ran the command. */
+  readonly takenAt: string
+  /** When the last decision in the saved group was made, or null if that is no longer known. */
+  readonly lastDecision: string | null
+  /** One entry for each database: its `file` in the backup, its name (`database`), and the `participants` that use it. */
+  readonly dumps: readonly {
+    readonly file: string
+    readonly database: string
+    readonly participants: readonly string[]
+  }[]
+  /** The participants from `--exclude`. */
+  readonly excluded: readonly string[]
+  /** The groups from `--ignore-groups`. */
+  readonly ignoredGroups: readonly string[]
+}
+
+/** The time for opening the snapshot, which outlasts an election or the restart of a service. The dumps have no time limit. */
+const budgetMs = 60_000
+
+/** How often the command checks whether NATS has denied one of its messages. */
+const permissionPollMs = 200
+
+/** Adds `verdict backup`. */
+export function addBackupCommand(program: Command, context: CommandContext): void {
+  const names = (text: string, others: readonly string[] = []): readonly string[] => [...others, ...list(text)]
+  const command = withSaveOptions(program.command('backup'))
+    .description('back up the group and the PostgreSQL databases of its participants, all consistent with each other')
+    .requiredOption(
+      '--database <pairs...>',
+      'PARTICIPANT=VARIABLE for each participant, where the environment variable has the URL of its database',
+      databaseVariables,
+    )
+    .option(
+      '--exclude <participants...>',
+      'participants to leave out; a restore will not be consistent with them',
+      names,
+    )
+    .option('--ignore-groups <ids...>', 'other groups whose transactions the backup may contain in part', names)
+  withGroupOptions(command)
+    .addHelpText(
+      'after',
+      '\nExample:\n  verdict backup --to /backup/shop --database orders=ORDERS_DATABASE_URL payments=PAYMENTS_DATABASE_URL',
+    )
+    .action(async (options: BackupOptions) => {
+      const backup = await backUp(context, options)
+      print(context, options.json, backup, (data) => describeBackup(data, resolve(options.to)))
+    })
+}
+
+function databaseVariables(text: string, others: ReadonlyMap<string, string> = new Map()): ReadonlyMap<string, string> {
+  const variables = new Map(others)
+  for (const pair of list(text)) {
+    const [, participant, variable] = /^([\w-]+)=([a-z_]\w*)$/i.exec(pair) ?? []
+    if (participant === undefined || variable === undefined || variables.has(participant))
+      throw new CommandError(
+        'usage',
+        '--database takes each participant once, with the name of an environment variable and not a URL, as in orders=ORDERS_DATABASE_URL.',
+      )
+    variables.set(participantName(participant), variable)
+  }
+  return variables
+}
+
+/** Writes the backup. Its folder appears complete or not at all. */
+async function backUp(context: CommandContext, options: BackupOptions): Promise<SystemBackup> {
+  const { exclude: excluded = [], ignoreGroups: ignoredGroups = [] } = options
+  const [replica, target] = [replicaToSave(options), resolve(options.to)]
+  const savedGroup = groupIdOf(readManifest(replica.groupFile))
+  await using sessions = new AsyncDisposableStack()
+  const sources: DumpSource[] = []
+  for (const [participant, variable] of options.database)
+    sources.push(await openDumpSource(participant, variable, sessions))
+  const draft = await createStagingFolder(target, replica.dataFolder)
+  return await withStagingFolder(draft, async (ended) => {
+    const moment = await context.withGroupClient(options, async (client) => {
+      const { group, leader } = await findGroup(client, groupName(options.group))
+      if (group !== savedGroup)
+        throw new CommandError(
+          'usage',
+          `${replica.groupFile} belongs to the group ${savedGroup}, but the running group is ${group}. Pass the files of one of its replicas, or correct --group.`,
+        )
+      const { survey, instances = [] } = await requestServices(client, group, leader, false)
+      checkParticipants(survey, [...options.database.keys()], excluded)
+      // A group that was saved after the snapshot would report commits that the dumps lack.
+      const saved = await saveGroup(replica, join(draft, 'group'), oldestDecisionMs(context, options))
+      warnIfStale(context, saved)
+      using denied = watchPermissions(client, group, instances)
+      await keepSnapshot(client, options, sources, AbortSignal.any([ended, denied.signal]))
+      return { group, takenAt: new Date(context.wallMs()).toISOString(), lastDecision: saved.lastDecision }
+    })
+    const backup = { ...moment, dumps: await dumpAll(sources, draft, ended), excluded, ignoredGroups }
+    await writeFile(join(draft, 'backup.json'), `${JSON.stringify(backup, undefined, 2)}\n`, { flush: true })
+    await moveIntoPlace(target, draft)
+    return backup
+  })
+}
+
+/** @throws CommandError unless the named and the excluded participants are all that the group knows */
+export function checkParticipants(
+  survey: ServiceSurvey | undefined,
+  named: readonly string[],
+  excluded: readonly string[],
+): void {
+  const both = named.filter((name) => excluded.includes(name))
+  if (both.length > 0) throw new CommandError('usage', `Remove ${both.join(', ')} from either --database or --exclude.`)
+  if (survey === undefined || !survey.isAnswered || survey.known > survey.services.length)
+    throw new CommandError(
+      'unavailable',
+      'No backup was made, because the leader has not listed all participants. Its release must be 0.4 or later. Check `verdict status`.',
+    )
+  const unknown = named.filter((name) => survey.services.every(({ participant }) => participant !== name))
+  if (unknown.length > 0)
+    throw new CommandError(
+      'notFound',
+      `The group does not know ${unknown.join(', ')}. Correct the name, or start the service.`,
+    )
+  // A service that is only restarting must not be left out either.
+  const omitted = survey.services
+    .filter(({ isRetired, reporting, silent }) => !isRetired || reporting + silent > 0)
+    .map(({ participant }) => participant)
+    .filter((name) => !named.includes(name) && !excluded.includes(name))
+  if (omitted.length === 0) return
+  throw new CommandError(
+    'unsafe',
+    `No backup was made, because it would omit ${omitted.join(', ')}. Add each participant to --database, or to --exclude. ` +
+      `After a restore, a transaction that involved an excluded participant may be applied only in part. ${otherStores}`,
+  )
+}
+
+/** Aborts its signal when NATS denies a message of a snapshot. The client would otherwise retry until its budget is spent. */
+function watchPermissions(
+  { world, subjects, owner }: GroupClient,
+  group: GroupId,
+  instances: readonly RunningInstance[],
+): Disposable & { readonly signal: AbortSignal } {
+  const calls = instances.flatMap(({ participant, instance }) => [
+    subjects.firstCall(participant, owner),
+    subjects.call(participant, instance, owner),
+  ])
+  const denied = new AbortController()
+  const timer = setInterval(() => {
+    void world.bus.refusalOf?.([...calls, subjects.group(group, owner)]).then((refusal) => {
+      if (refusal === undefined) return
+      const { message } = permissionError(refusal, owner)
+      denied.abort(new CommandError('unavailable', `${message} For a backup, list the login under --clients as well.`))
+    })
+  }, permissionPollMs)
+  return { signal: denied.signal, [Symbol.dispose]: () => clearInterval(timer) }
+}
+
+/** Takes one snapshot of all participants, and ends it as soon as the command's own sessions have imported it. */
+async function keepSnapshot(
+  client: GroupClient,
+  { group, ignoreGroups = [] }: BackupOptions,
+  sources: readonly DumpSource[],
+  signal: AbortSignal,
+): Promise<void> {
+  await using verdict = await connectClient(client, group)
+  try {
+    await verdict.snapshot(
+      sources.map(({ participant }) => participant),
+      ({ marks }) =>
+        outside(() => Promise.all(sources.map((source) => source.keepSnapshot(marks[source.participant] ?? {})))),
+      { budgetMs, ignoreGroups, signal },
+    )
+  } catch (cause) {
+    signal.throwIfAborted()
+    if (isTransactionAborted(cause) && cause.cause instanceof CommandError) throw cause.cause
+    const isUnavailable = cause instanceof ClientError && cause.code === 'snapshot-unavailable'
+    const message = messageOf(cause).replace(/ignoreGroups: \['(.*)'\]/, '--ignore-groups $1')
+    throw new CommandError(isUnavailable ? 'unavailable' : 'failure', message, { cause })
+  }
+}
+
+/**
+ * Dumps each database once. The snapshot of any of its participants will do, because all were pinned while no transaction could commit.
+ * The dumps start together, since a table can be truncated or rewritten until `pg_dump` has locked it.
+ */
+async function dumpAll(
+  sources: readonly DumpSource[],
+  folder: string,
+  ended: AbortSignal,
+): Promise<SystemBackup['dumps']> {
+  const failed = new AbortController()
+  const dumps = sources
+    .filter((source) => sources.find(({ identity }) => identity === source.identity) === source)
+    .map(async ({ participant, database, identity, dump }) => {
+      const file = `${participant}.dump`
+      await dump(join(folder, file), AbortSignal.any([ended, failed.signal])).catch((error: unknown) =>
+        failed.abort(error),
+      )
+      const participants = sources.filter((each) => each.identity === identity).map((each) => each.participant)
+      return { file, database, participants }
+    })
+  const written = await Promise.all(dumps)
+  failed.signal.throwIfAborted()
+  return written
+}
+
+function describeBackup({ group, takenAt, dumps, excluded }: SystemBackup, folder: string): string {
+  const lines = dumps.map(({ file, participants }) => `dump      ${file} (${participants.join(', ')})\n`)
+  const omitted = excluded.length === 0 ? '' : `excluded  ${excluded.join(', ')}\n`
+  return `backed up ${group} and its databases as of ${takenAt}\nfolder    ${folder}\n${lines.join('')}${omitted}`
+}

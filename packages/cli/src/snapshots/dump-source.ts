@@ -1,0 +1,122 @@
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { open } from 'node:fs/promises'
+import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import { serverMark, unreached } from '@verdict/postgres/internal'
+import { messageOf } from '@verdict/protocol/internal'
+import type { Client } from 'pg'
+import { databaseClient } from '../requests/database.ts'
+import { CommandError } from '../terminal/exit-codes.ts'
+
+/** Reads the server's facts, and turns off the timeouts that would end a session while it keeps a snapshot. */
+const selectServer = `
+  select ${serverMark} as server, current_database() as database, current_setting('server_version_num')::int / 10000 as version,
+    array(select set_config(name, '0', false) from pg_settings
+      where name in ('idle_session_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout'))`
+
+interface Server {
+  readonly server: string
+  readonly database: string
+  readonly version: number
+}
+
+/** SQLSTATE of an attempt to import a snapshot of another database on the same server. */
+const featureNotSupported = '0A000'
+
+/** The PostgreSQL database of one participant, with a session that can keep its snapshot for any length of time. */
+export interface DumpSource {
+  readonly participant: string
+  readonly database: string
+  /** Equal for participants that share a database. */
+  readonly identity: string
+  /** Imports the participant's snapshot, so that the participant can end its branch. */
+  keepSnapshot(marks: Readonly<Record<string, string>>): Promise<void>
+  /** Dumps the kept snapshot to a new file. Settles only after `pg_dump` has ended. */
+  readonly dump: (file: string, signal: AbortSignal) => Promise<void>
+}
+
+/**
+ * Connects to the database whose address is in a variable, and checks that `pg_dump` can dump it.
+ * @param sessions closes the connection
+ * @throws CommandError
+ */
+export async function openDumpSource(
+  participant: string,
+  variable: string,
+  sessions: AsyncDisposableStack,
+): Promise<DumpSource> {
+  const { client, address } = await databaseClient(variable, 'verdict backup')
+  await client.connect().catch((error: unknown) => {
+    throw new CommandError('failure', `${variable}: ${messageOf(unreached(error, address))}`)
+  })
+  sessions.defer(() => client.end())
+  const [facts] = (await client.query<Server>(selectServer)).rows
+  if (facts === undefined) throw new Error('broken invariant: the facts of a server are one row')
+  const env = libpqEnvironment(client, address.connectionString)
+  await checkPgDump(env, variable, facts.version)
+  const otherDatabase = new CommandError(
+    'usage',
+    `${variable} points to another database than the one that ${participant} uses. Set it to the participant's database on the primary server.`,
+  )
+  let kept: string | undefined
+  return {
+    participant,
+    database: facts.database,
+    identity: `${facts.server} ${facts.database}`,
+    async keepSnapshot({ snapshot, server }) {
+      if (snapshot === undefined)
+        throw new CommandError(
+          'usage',
+          `${participant} does not use PostgreSQL, so this command cannot dump it. ${otherStores}`,
+        )
+      if (server !== facts.server) throw otherDatabase
+      await client.query('begin isolation level repeatable read, read only')
+      await client.query(`set transaction snapshot ${client.escapeLiteral(snapshot)}`).catch((error: unknown) => {
+        throw error instanceof Error && 'code' in error && error.code === featureNotSupported ? otherDatabase : error
+      })
+      kept = (await client.query<{ name: string }>('select pg_export_snapshot() as name')).rows[0]?.name
+    },
+    async dump(file, signal) {
+      if (kept === undefined) throw new Error('broken invariant: a snapshot is kept before it is dumped')
+      await using output = await open(file, 'wx', 0o600)
+      signal.throwIfAborted()
+      const args = ['--format=custom', '--no-password', `--snapshot=${kept}`]
+      const child = spawn('pg_dump', args, { env, stdio: ['ignore', output.fd, 'pipe'] })
+      signal.addEventListener('abort', () => child.kill())
+      const [errors] = await Promise.all([child.stderr && text(child.stderr), once(child, 'close')])
+      if (child.exitCode !== 0)
+        throw new CommandError(
+          'failure',
+          `No backup was made, because the dump of ${participant} failed: ${errors?.trim() || `pg_dump ended with ${child.signalCode ?? child.exitCode}.`}`,
+        )
+      await output.sync()
+    },
+  }
+}
+
+export const otherStores = 'For MySQL and LMDB, see "Systems with MySQL or LMDB" in docs/operate/backup-and-restore.md.'
+
+/** The client's address as variables of libpq. Every user of the machine could read an address in the arguments of `pg_dump`. */
+function libpqEnvironment({ host, port, user, password, database, ssl }: Client, url: string): NodeJS.ProcessEnv {
+  const parameters = new URLSearchParams(url.split('?')[1])
+  const { PGSERVICE: _service, PGHOSTADDR: _address, ...env } = process.env // these would override the address
+  for (const name of ['sslmode', 'sslrootcert', 'sslcert', 'sslkey', 'options']) {
+    const value = parameters.get(name)
+    if (value !== null) env[`PG${name.toUpperCase()}`] = value
+  }
+  // libpq has no mode `no-verify`, and would fall back to an unencrypted connection by default.
+  if (ssl && !['verify-ca', 'verify-full'].includes(env['PGSSLMODE'] ?? '')) env['PGSSLMODE'] = 'require'
+  return { ...env, PGHOST: host, PGPORT: String(port), PGUSER: user, PGPASSWORD: password ?? '', PGDATABASE: database }
+}
+
+/** @throws CommandError if `pg_dump` is missing, or older than the server */
+async function checkPgDump(env: NodeJS.ProcessEnv, variable: string, needed: number): Promise<void> {
+  const advice = `Install the client programs of PostgreSQL ${needed} or later, and put them first in PATH.`
+  const { stdout } = await promisify(execFile)('pg_dump', ['--version'], { env }).catch((cause: unknown) => {
+    throw new CommandError('failure', `pg_dump cannot be run (${messageOf(cause).trim()}). ${advice}`, { cause })
+  })
+  const version = Number(/\d+/.exec(stdout)?.[0])
+  if (version >= needed) return
+  throw new CommandError('failure', `pg_dump ${version} is too old for the server in ${variable}. ${advice}`)
+}

@@ -1,0 +1,322 @@
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import type { SystemBackup } from '@verdict/cli'
+import { connect, type Verdict } from '@verdict/client'
+import { defineParticipant, operation } from '@verdict/participant'
+import { type PostgresSession, postgres } from '@verdict/postgres'
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { z } from 'zod'
+import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
+import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { type PostgresServer, postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
+import { cleanEnvironment, startOptions } from '../../../infra/servers/process.ts'
+import { query } from '../../../infra/servers/query.ts'
+import { documentedFields } from '../../../packages/cli/test/reference.ts'
+import { type Ended, ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { documentedCommands } from '../end-to-end/documented-commands.ts'
+
+// Follows docs/operate/backup-and-restore.md. `orders` has its own database, and `payments` shares one with `ledger`.
+
+const patience = { timeout: 60_000, interval: 50 }
+const programs = postgresPrograms()
+const password = 'hunter2'
+const databases = { orders: 'orders', payments: 'payments', ledger: 'payments' } as const
+
+/** Logins that each lack one permission of a client. */
+const deniedSubjects = { first: 'call.*.cli', later: 'call.*.*.cli', leader: 'group.*.cli' }
+const limited = Object.entries(deniedSubjects).map(([user, subject]) => ({
+  ...{ user, password },
+  permissions: { publish: { deny: [`verdict.v1.${subject}`] } },
+}))
+const natsUsers = `no_auth_user: all\nauthorization: ${JSON.stringify({ users: [{ user: 'all', password }, ...limited] })}`
+
+const stack = new AsyncDisposableStack()
+const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-backup-')))
+const [backups, data, tools] = [join(folder, 'backup'), join(folder, 'data'), join(folder, 'tools')]
+let server: PostgresServer
+let servers: string
+/** The replica, the services and the client. */
+let system: AsyncDisposableStack
+let verdict: Verdict
+
+/** The keys that jobs have sent to an external system. While it is down, its requests fail. */
+const external = { isUp: false, keys: [] as string[] }
+
+const at = (database: string) => ({ url: `postgres://postgres:${password}@127.0.0.1:${server.port}/${database}` })
+
+function service(name: keyof typeof databases) {
+  return defineParticipant({
+    name,
+    resource: postgres({ connectionString: at(databases[name]).url }),
+    // A job that is running at the snapshot is repeated only after this time.
+    outbox: { mail: { budgetMs: 3_000 } },
+    operations: {
+      add: operation({
+        input: z.number(),
+        async run(transfer, { sql }: PostgresSession) {
+          await sql.query(`insert into ${name} values ($1)`, [transfer])
+        },
+      }),
+      mail: operation({
+        input: z.number(),
+        async run(transfer, { sql, key }: PostgresSession & { readonly key: string }) {
+          if (!external.isUp) throw new Error('The mail server is down.')
+          external.keys.push(key)
+          await sql.query('insert into mailed values ($1)', [transfer])
+        },
+      }),
+    },
+  })
+}
+
+type Service = ReturnType<typeof service>
+
+let lastTransfer = 0
+
+/** Writes one number to all three services. */
+async function transfer(hasJob = false): Promise<void> {
+  const id = ++lastTransfer
+  await verdict.transaction(
+    async (tx) => {
+      await Promise.all(Object.keys(databases).map((name) => tx.on<Service>(name).add(id)))
+      if (hasJob) tx.after<Service>('orders').mail(id)
+    },
+    { budgetMs: 60_000 },
+  )
+}
+
+const idsIn = async (database: string, table: string): Promise<number[]> =>
+  (await query<{ id: number }>(at(database), `select id from ${table} order by id`)).map(({ id }) => id)
+
+/** Returns the transfers, which must be the same in all services. */
+async function balancedBooks(): Promise<number[]> {
+  const ids = await idsIn('orders', 'orders')
+  expect([await idsIn('payments', 'payments'), await idsIn('payments', 'ledger')]).toEqual([ids, ids])
+  return ids
+}
+
+const environment = (): Record<string, string> => ({
+  PATH: tools,
+  VERDICT_NATS_URL: servers,
+  VERDICT_DATA_FOLDER: join(data, 'n1'),
+  VERDICT_GROUP_FILE: join(data, 'manifest.json'),
+  ORDERS_DATABASE_URL: at('orders').url,
+  PAYMENTS_DATABASE_URL: at('payments').url,
+})
+
+const commandsUnder = (marker: string): string[][] =>
+  documentedCommands(marker).map((words) =>
+    words.map((word) => word.replace(/^\/backup/, backups).replace('/var/lib/verdict', data)),
+  )
+
+/** Runs the commands under a marker of the manual, and returns the output of each. */
+async function follow(marker: string): Promise<string[]> {
+  const outputs: string[] = []
+  for (const [program = '', ...words] of commandsUnder(marker)) {
+    if (program === 'verdict') {
+      const { code, out, err } = await verdictUnder(environment(), ...words)
+      expect({ code, err }).toEqual({ code: 0, err: '' })
+      outputs.push(out)
+    } else {
+      const env = { PGHOST: '127.0.0.1', PGPORT: String(server.port), PGUSER: 'postgres' }
+      await promisify(execFile)(join(programs, program), words, { env })
+    }
+  }
+  return outputs
+}
+
+async function startReplica(): Promise<void> {
+  const replica = new ReplicaProcess({ ...environment(), VERDICT_REPLICA: 'n1' })
+  system = stack.use(new AsyncDisposableStack())
+  system.defer(() => replica.discard())
+  await replica.start()
+}
+
+async function startServices(): Promise<void> {
+  for (const name of ['orders', 'payments', 'ledger'] as const)
+    system.use(await service(name).serve({ servers, onEvent: () => {} }))
+  verdict = system.use(await connect({ servers, owner: 'shop' }))
+}
+
+/** Installs a `pg_dump` that runs this shell code before each dump. */
+function beforeDump(code: string): void {
+  const script = `#!/bin/sh\nPATH=/usr/bin:/bin\nif [ "$1" != --version ]; then\n${code}\nfi\nexec '${programs}/pg_dump' "$@"\n`
+  writeFileSync(join(tools, 'pg_dump'), script, { mode: 0o755 })
+}
+
+const sessions = async (condition: string): Promise<number> =>
+  (await query(server, `select from pg_stat_activity where pid <> pg_backend_pid() and ${condition}`)).length
+
+async function expectNothingLeft(): Promise<void> {
+  expect(readdirSync(backups)).toEqual([])
+  await vi.waitFor(
+    async () => expect(await sessions(`application_name in ('verdict backup', 'pg_dump')`)).toBe(0),
+    patience,
+  )
+}
+
+const [orders, payments, ledger] = [
+  'orders=ORDERS_DATABASE_URL',
+  'payments=PAYMENTS_DATABASE_URL',
+  'ledger=PAYMENTS_DATABASE_URL',
+]
+const backupOf = (...words: string[]): string[] => [
+  'backup',
+  '--to',
+  join(backups, 'new'),
+  '--timeout',
+  '30',
+  '--database',
+  ...words,
+]
+
+async function expectRefusal(running: Promise<Ended>, code: number, message: string): Promise<void> {
+  const ended = await running
+  expect(ended).toEqual({ code, out: '', err: expect.stringContaining(message) })
+  expect(ended.err).not.toContain(password)
+  await expectNothingLeft()
+}
+
+// The PostgreSQL from npm has no client programs, and the small broker has no permissions.
+const isSkipped = !existsSync(join(programs, 'pg_dump')) || whyNoNatsServer() !== undefined
+
+describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
+  beforeAll(async () => {
+    server = stack.use(await startPostgres())
+    servers = `nats://127.0.0.1:${stack.use(await startConfiguredNats(natsUsers)).port}`
+    for (const path of [backups, tools]) mkdirSync(path)
+    for (const name of ['orders', 'payments']) await query(server, `create database ${name}`)
+    await query(at('orders'), 'create table orders (id int); create table mailed (id int)')
+    await query(at('payments'), 'create table payments (id int); create table ledger (id int)')
+    await verdictUnder({}, 'group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', data)
+    await startReplica()
+    await startServices()
+    await transfer()
+  }, 180_000)
+  afterAll(() => stack.disposeAsync())
+  beforeEach(() => beforeDump(':'))
+
+  test.each([
+    ['a URL as an argument', [`orders=postgres://app:${password}@127.0.0.1/orders`], 2, 'not a URL'],
+    ['an omitted participant', [orders, payments], 5, 'it would omit ledger'],
+    ['a misspelled participant', [orders, payments, 'leger=PAYMENTS_DATABASE_URL'], 3, 'does not know leger'],
+    ['another database', [orders, payments, 'ledger=ORDERS_DATABASE_URL'], 2, 'than the one that ledger uses'],
+  ])('refuses %s', async (_, words, code, message) => {
+    await expectRefusal(verdictUnder(environment(), ...backupOf(...words)), code, message)
+  })
+
+  test.each(Object.keys(deniedSubjects))('names the NATS permission that the login %s lacks', async (user) => {
+    const login = { ...environment(), VERDICT_NATS_URL: servers.replace('//', `//${user}:${password}@`) }
+    const running = verdictUnder(login, ...backupOf(orders, payments, ledger))
+    await expectRefusal(running, 4, `NATS does not let the user ${user} publish on verdict.v1.`)
+    expect((await running).err).toContain('under --clients')
+  })
+
+  test('refuses a database with the same name on another server', async () => {
+    await using other = await startPostgres()
+    await query(other, 'create database orders')
+    const wrong = { ...environment(), ORDERS_DATABASE_URL: other.url.replace(/postgres$/, 'orders') }
+    await expectRefusal(verdictUnder(wrong, ...backupOf(orders, payments, ledger)), 2, 'than the one that orders uses')
+  })
+
+  test('refuses a pg_dump that is too old or missing', async () => {
+    writeFileSync(join(tools, 'pg_dump'), '#!/bin/sh\necho "pg_dump (PostgreSQL) 9.6.24"\n')
+    await expectRefusal(verdictUnder(environment(), ...backupOf(orders)), 1, 'pg_dump 9 is too old')
+    rmSync(join(tools, 'pg_dump'))
+    await expectRefusal(verdictUnder(environment(), ...backupOf(orders)), 1, 'pg_dump cannot be run')
+  })
+
+  test('refuses transactions of another group unless it is ignored, and records what it leaves out', async () => {
+    const other = 'old_ct7ikp4z5ebxm'
+    const row = `'${other}_aaaaaae_shop_kbs2hzn5wd3f6kq4x7u3a', 'orders', 'committed', '1', '', ''`
+    await query(at('orders'), `insert into verdict.branch (id, participant, state, xid, digest, token) values (${row})`)
+    const words = backupOf(orders, '--exclude', 'payments,ledger', '--json')
+    await expectRefusal(verdictUnder(environment(), ...words), 1, `pass --ignore-groups ${other}.`)
+    const { out } = await verdictUnder(environment(), ...words, '--ignore-groups', other)
+    await query(at('orders'), `delete from verdict.branch where id like 'old%'`)
+    rmSync(join(backups, 'new'), { recursive: true })
+    expect(JSON.parse(out)).toMatchObject({ excluded: ['payments', 'ledger'], ignoredGroups: [other] })
+  })
+
+  test('a failed dump stops the other dumps, and leaves nothing behind', async () => {
+    beforeDump('if [ $PGDATABASE = orders ]; then exec sleep 600; fi; echo "disk full" >&2; exit 1')
+    const running = verdictUnder(environment(), ...backupOf(orders, payments, ledger))
+    await expectRefusal(running, 1, 'the dump of payments failed: disk full')
+  })
+
+  test('SIGTERM stops a dump that waits for a lock, and leaves nothing behind', async () => {
+    await query(at('orders'), `begin; lock table mailed; prepare transaction 'migration'`)
+    const main = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
+    const args = [...startOptions, main, ...backupOf(orders, payments, ledger)]
+    const command = spawn(process.execPath, args, { env: cleanEnvironment(environment()), stdio: 'inherit' })
+    stack.defer(() => void command.kill())
+    const isWaiting = `application_name = 'pg_dump' and wait_event_type = 'Lock'`
+    await vi.waitFor(async () => expect(await sessions(isWaiting)).toBe(1), patience)
+    command.kill('SIGTERM')
+    expect(await once(command, 'exit')).toEqual([null, 'SIGTERM'])
+    await expectNothingLeft()
+    await query(at('orders'), `rollback prepared 'migration'`)
+  })
+
+  test('a backup that was taken under load restores balanced books, and the jobs that were waiting', async () => {
+    const [started, mayDump] = [join(folder, 'started'), join(folder, 'may-dump')]
+    beforeDump(`echo "$PGPASSWORD $*" > ${started}; while [ ! -e ${mayDump} ] && [ -e ${folder} ]; do sleep 0.1; done`)
+    const waiting = [lastTransfer + 1, lastTransfer + 2]
+    for (const _ of waiting) await transfer(true)
+    let isLoaded = true
+    const load = [1, 2].map(async () => {
+      for (let isFirst = true; isFirst || isLoaded; isFirst = false) await transfer()
+    })
+    const backingUp = follow('system backup')
+    await Promise.race([backingUp, vi.waitFor(() => expect(existsSync(started)).toBe(true), patience)])
+    isLoaded = false
+    await Promise.all(load)
+
+    // The dumps begin only after the participants have ended the snapshot, so neither its budget nor `idleMs` can limit them.
+    const isInSnapshot = `state like 'idle in%' and backend_xmin is not null and application_name <> 'verdict backup'`
+    await vi.waitFor(async () => expect(await sessions(isInSnapshot)).toBe(0), patience)
+    await transfer(true)
+    const late = lastTransfer
+    external.isUp = true
+    await vi.waitFor(async () => expect(await idsIn('orders', 'mailed')).toEqual([...waiting, late]), patience)
+    expect(readdirSync(backups)).toEqual([expect.stringContaining('.draft-')])
+    writeFileSync(mayDump, '')
+    expect(await backingUp).toEqual([expect.stringContaining('payments.dump (payments, ledger)')])
+    expect(readFileSync(started, 'utf8')).toMatch(new RegExp(`^${password} (?!.*${password})`))
+    const [name = ''] = readdirSync(backups)
+    const manifest = JSON.parse(readFileSync(join(backups, name, 'backup.json'), 'utf8')) as SystemBackup
+    expect(Object.keys(manifest)).toEqual(documentedFields('SystemBackup'))
+    expect(readdirSync(join(backups, name))).toEqual(['backup.json', 'group', 'orders.dump', 'payments.dump'])
+
+    await system.disposeAsync()
+    await server.stop()
+    rmSync(data, { recursive: true })
+    const sentBefore = external.keys.splice(0)
+
+    server = stack.use(await startPostgres())
+    await follow('system restore databases')
+    const restored = await balancedBooks()
+    expect(restored).toEqual(expect.arrayContaining([1, ...waiting]))
+    expect(restored).not.toContain(late)
+    expect(await idsIn('orders', 'mailed')).toEqual([])
+    await follow('system restore group')
+    await startReplica()
+    await follow('system restore stores')
+    await startServices()
+    await transfer()
+    expect(await balancedBooks()).toEqual([...restored, lastTransfer])
+
+    await vi.waitFor(async () => expect(await query(at('orders'), 'select from verdict.call')).toEqual([]), patience)
+    expect(await idsIn('orders', 'mailed')).toEqual(waiting)
+    expect(new Set(external.keys).size).toBe(waiting.length)
+    expect(sentBefore).toEqual(expect.arrayContaining(external.keys))
+    expect(await follow('system restore check')).toEqual([
+      expect.stringContaining('has an outcome for every transaction'),
+      expect.stringContaining(': 0 with an open hazard, 0 in trouble'),
+    ])
+  })
+})
