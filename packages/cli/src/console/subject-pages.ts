@@ -139,7 +139,7 @@ function writeInstances({ observed: { instances = [] } }: SubjectOptions): Marku
 }
 
 /** Shown instead of the commands. */
-const noCommands: Markup = markup`<p class="effect">Commands are unavailable, because the login of this console lacks operator permissions or the group has no leader.</p>`
+const noCommands: Markup = markup`<p class="effect">Commands are unavailable, because the login of this console lacks operator permissions, the group has no leader, or this page was not opened through the link that <code>verdict console</code> printed.</p>`
 
 function writeServiceWithCommands(name: string, { observed, maySendOrders }: SubjectOptions): Markup {
   const service = servicesOf(observed)?.find(({ participant }) => participant === name)

@@ -65,7 +65,7 @@ export async function findLockingObjects(connection: Connection): Promise<Lockin
 
 function faultInDefinition(name: string, definition: string, objects: LockingObjects): string | undefined {
   if (definition === '')
-    return `The statement may use the view or routine ${name}, whose definition the database user may not read. If it locks rows, it would show a later moment than the snapshot. Read the tables directly, or allow the user to read the definition: docs/guides/snapshots.md#mysql-and-mariadb.`
+    return `The statement may use the view or routine ${name}, whose definition the database user may not read. If it locks rows, it would show a later moment than the snapshot. Read the tables directly, or allow the user to read the definition: docs/guides/snapshots.md#snapshots-on-mysql-and-mariadb.`
   if (rowLock.test(definition))
     return `The statement may use the view or routine ${name}, which locks rows, and would show a later moment than the snapshot. Read the tables directly.`
   return faultInNames(definition, objects)
