@@ -180,7 +180,7 @@ describe('the reason of a victim', () => {
   test('names the remedy, and the transactions, services and tables of the cycle', () => {
     expect(deadlockReason(victimOf(tokenOf(1)))).toEqual({
       code: 'deadlock',
-      message: `This transaction was rolled back to break a deadlock of 2 transactions. To avoid deadlocks, call services and lock rows in the same order in all transactions, or use submit with ordered: true. This transaction waits in payments (account) for ${holder}, which waits in orders (orders) for this transaction.`,
+      message: `This transaction was rolled back to break a deadlock of 2 transactions. To avoid deadlocks, call services and lock rows in the same order in all transactions. A submit needs ordered: true, which calls services in the order of their names. This transaction waits in payments (account) for ${holder}, which waits in orders (orders) for this transaction.`,
       retryable: true,
       heldBy: [{ what: 'account', transaction: holder }],
     })

@@ -256,7 +256,8 @@ function unexamined(service: ObservedService): readonly Finding[] {
 const remedies: Readonly<Partial<Record<string, (participant: string) => string>>> = {
   [reasonCodes.lockTimeout]: (name) =>
     `Find the session or transaction that holds the lock in the database of ${name}, and end it if it hangs. The message names the holder if it is known.`,
-  [reasonCodes.deadlock]: () => "Make transactions lock rows in the same order, and set retry: 'contention'.",
+  [reasonCodes.deadlock]: () =>
+    "Call services and lock rows in the same order in all transactions, and set retry: 'contention'.",
   [reasonCodes.notSerializable]: () => "Keep transactions short, and set retry: 'contention'.",
   [reasonCodes.overloaded]: (name) =>
     `Check whether a lock or a slow statement holds up the branches of ${name}. Otherwise run more instances.`,

@@ -2,7 +2,7 @@ import { cutReason, type Reason, reasonCodes } from '@verdict/protocol'
 import type { Victim } from '@verdict/protocol/internal'
 
 const remedy =
-  'To avoid deadlocks, call services and lock rows in the same order in all transactions, or use submit with ordered: true.'
+  'To avoid deadlocks, call services and lock rows in the same order in all transactions. A submit needs ordered: true, which calls services in the order of their names.'
 
 /** The reason of a branch that was rolled back to break a deadlock across services. */
 export function deadlockReason({ cycle, length }: Victim): Reason {
