@@ -43,8 +43,8 @@ let servers: string
 let system: AsyncDisposableStack
 let verdict: Verdict
 
-/** The keys that jobs have sent to an external system. While it is down, its requests fail. */
-const external = { isUp: false, keys: [] as string[] }
+/** The keys that jobs have sent to an external system. */
+const sentKeys: string[] = []
 
 const at = (database: string) => ({ url: `postgres://postgres:${password}@127.0.0.1:${server.port}/${database}` })
 
@@ -52,8 +52,6 @@ function service(name: keyof typeof databases) {
   return defineParticipant({
     name,
     resource: postgres({ connectionString: at(databases[name]).url }),
-    // A job that is running at the snapshot is repeated only after this time.
-    outbox: { mail: { budgetMs: 3_000 } },
     operations: {
       add: operation({
         input: z.number(),
@@ -64,8 +62,7 @@ function service(name: keyof typeof databases) {
       mail: operation({
         input: z.number(),
         async run(transfer, { sql, key }: PostgresSession & { readonly key: string }) {
-          if (!external.isUp) throw new Error('The mail server is down.')
-          external.keys.push(key)
+          sentKeys.push(key)
           await sql.query('insert into mailed values ($1)', [transfer])
         },
       }),
@@ -77,13 +74,13 @@ type Service = ReturnType<typeof service>
 
 let lastTransfer = 0
 
-/** Writes one number to all three services. */
-async function transfer(hasJob = false): Promise<void> {
+/** Writes one number to all three services, and optionally defers a call. */
+async function transfer(job?: { readonly delayMs: number }): Promise<void> {
   const id = ++lastTransfer
   await verdict.transaction(
     async (tx) => {
       await Promise.all(Object.keys(databases).map((name) => tx.on<Service>(name).add(id)))
-      if (hasJob) tx.after<Service>('orders').mail(id)
+      if (job !== undefined) tx.after<Service>('orders', job).mail(id)
     },
     { budgetMs: 60_000 },
   )
@@ -91,6 +88,9 @@ async function transfer(hasJob = false): Promise<void> {
 
 const idsIn = async (database: string, table: string): Promise<number[]> =>
   (await query<{ id: number }>(at(database), `select id from ${table} order by id`)).map(({ id }) => id)
+
+/** Skips the delay of the jobs. Until then no job is running, so none is restored as an interrupted attempt, which would have to time out first. */
+const makeJobsDue = () => query(at('orders'), 'update verdict.call set due = now(), at = null')
 
 /** Returns the transfers, which must be the same in all services. */
 async function balancedBooks(): Promise<number[]> {
@@ -153,10 +153,9 @@ const sessions = async (condition: string): Promise<number> =>
 
 async function expectNothingLeft(): Promise<void> {
   expect(readdirSync(backups)).toEqual([])
-  await vi.waitFor(
-    async () => expect(await sessions(`application_name in ('verdict backup', 'pg_dump')`)).toBe(0),
-    patience,
-  )
+  const isLeft = `(application_name in ('verdict backup', 'pg_dump') or state like 'idle in%')`
+  // A participant would end an abandoned branch by itself after 30 s.
+  await vi.waitFor(async () => expect(await sessions(isLeft)).toBe(0), { ...patience, timeout: 20_000 })
 }
 
 const [orders, payments, ledger] = [
@@ -266,7 +265,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     const [started, mayDump] = [join(folder, 'started'), join(folder, 'may-dump')]
     beforeDump(`echo "$PGPASSWORD $*" > ${started}; while [ ! -e ${mayDump} ] && [ -e ${folder} ]; do sleep 0.1; done`)
     const waiting = [lastTransfer + 1, lastTransfer + 2]
-    for (const _ of waiting) await transfer(true)
+    for (const _ of waiting) await transfer({ delayMs: 3_600_000 })
     let isLoaded = true
     const load = [1, 2].map(async () => {
       for (let isFirst = true; isFirst || isLoaded; isFirst = false) await transfer()
@@ -279,9 +278,9 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     // The dumps begin only after the participants have ended the snapshot, so neither its budget nor `idleMs` can limit them.
     const isInSnapshot = `state like 'idle in%' and backend_xmin is not null and application_name <> 'verdict backup'`
     await vi.waitFor(async () => expect(await sessions(isInSnapshot)).toBe(0), patience)
-    await transfer(true)
+    await transfer({ delayMs: 3_600_000 })
     const late = lastTransfer
-    external.isUp = true
+    await makeJobsDue()
     await vi.waitFor(async () => expect(await idsIn('orders', 'mailed')).toEqual([...waiting, late]), patience)
     expect(readdirSync(backups)).toEqual([expect.stringContaining('.draft-')])
     writeFileSync(mayDump, '')
@@ -295,7 +294,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     await system.disposeAsync()
     await server.stop()
     rmSync(data, { recursive: true })
-    const sentBefore = external.keys.splice(0)
+    const sentBefore = sentKeys.splice(0)
 
     server = stack.use(await startPostgres())
     await follow('system restore databases')
@@ -303,6 +302,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     expect(restored).toEqual(expect.arrayContaining([1, ...waiting]))
     expect(restored).not.toContain(late)
     expect(await idsIn('orders', 'mailed')).toEqual([])
+    await makeJobsDue()
     await follow('system restore group')
     await startReplica()
     await follow('system restore stores')
@@ -312,8 +312,8 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
 
     await vi.waitFor(async () => expect(await query(at('orders'), 'select from verdict.call')).toEqual([]), patience)
     expect(await idsIn('orders', 'mailed')).toEqual(waiting)
-    expect(new Set(external.keys).size).toBe(waiting.length)
-    expect(sentBefore).toEqual(expect.arrayContaining(external.keys))
+    expect(sentKeys).toHaveLength(waiting.length)
+    expect(sentBefore).toEqual(expect.arrayContaining(sentKeys))
     expect(await follow('system restore check')).toEqual([
       expect.stringContaining('has an outcome for every transaction'),
       expect.stringContaining(': 0 with an open hazard, 0 in trouble'),

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { ClientError, isTransactionAborted, outside } from '@verdict/client'
 import { groupIdOf } from '@verdict/coordinator'
-import { type GroupId, groupName, participantName, type RunningInstance } from '@verdict/protocol'
+import { type GroupId, groupName, type InstanceId, type ParticipantName, participantName } from '@verdict/protocol'
 import { messageOf, type ServiceSurvey } from '@verdict/protocol/internal'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
@@ -119,12 +119,13 @@ async function backUp(context: CommandContext, options: BackupOptions): Promise<
           'usage',
           `${replica.groupFile} belongs to the group ${savedGroup}, but the running group is ${group}. Pass the files of one of its replicas, or correct --group.`,
         )
-      const { survey, instances = [] } = await requestServices(client, group, leader, false)
-      checkParticipants(survey, [...options.database.keys()], excluded)
+      const { survey } = await requestServices(client, group, leader, false)
+      const named = [...options.database.keys()].map(participantName)
+      checkParticipants(survey, named, excluded)
       // A group that was saved after the snapshot would report commits that the dumps lack.
       const saved = await saveGroup(replica, join(draft, 'group'), oldestDecisionMs(context, options))
       warnIfStale(context, saved)
-      using denied = watchPermissions(client, group, instances)
+      using denied = await watchPermissions(client, group, named)
       await keepSnapshot(client, options, sources, AbortSignal.any([ended, denied.signal]))
       return { group, takenAt: new Date(context.wallMs()).toISOString(), lastDecision: saved.lastDecision }
     })
@@ -167,24 +168,29 @@ export function checkParticipants(
   )
 }
 
-/** Aborts its signal when NATS denies a message of a snapshot. The client would otherwise retry until its budget is spent. */
-function watchPermissions(
-  { world, subjects, owner }: GroupClient,
+/**
+ * Returns a signal that is aborted when NATS denies a message of a snapshot. The client would otherwise retry until its budget is spent.
+ * @throws CommandError if the login could open branches, but not release them
+ */
+async function watchPermissions(
+  { world: { bus }, subjects, owner }: GroupClient,
   group: GroupId,
-  instances: readonly RunningInstance[],
-): Disposable & { readonly signal: AbortSignal } {
-  const calls = instances.flatMap(({ participant, instance }) => [
-    subjects.firstCall(participant, owner),
-    subjects.call(participant, instance, owner),
-  ])
+  participants: readonly ParticipantName[],
+): Promise<Disposable & { readonly signal: AbortSignal }> {
   const denied = new AbortController()
-  const timer = setInterval(() => {
-    void world.bus.refusalOf?.([...calls, subjects.group(group, owner)]).then((refusal) => {
-      if (refusal === undefined) return
-      const { message } = permissionError(refusal, owner)
-      denied.abort(new CommandError('unavailable', `${message} For a backup, list the login under --clients as well.`))
-    })
-  }, permissionPollMs)
+  const check = async (used: readonly string[]): Promise<void> => {
+    const refusal = await bus.refusalOf?.(used)
+    if (refusal === undefined) return
+    const { message } = permissionError(refusal, owner)
+    denied.abort(new CommandError('unavailable', `${message} For a backup, list the login under --clients as well.`))
+  }
+  // No instance has this id, so only NATS sees these messages.
+  const probes = participants.map((participant) => subjects.call(participant, '_' as InstanceId, owner))
+  for (const subject of probes) bus.publish(subject, new Uint8Array())
+  await check(probes)
+  denied.signal.throwIfAborted()
+  const others = [...participants.map((each) => subjects.firstCall(each, owner)), subjects.group(group, owner)]
+  const timer = setInterval(() => void check(others), permissionPollMs)
   return { signal: denied.signal, [Symbol.dispose]: () => clearInterval(timer) }
 }
 
