@@ -4,7 +4,6 @@ import {
   findDefiningPrototype,
   type GuardedDatabase,
   guardDatabase,
-  isProduction,
   loadedModules,
   type OutsideRemedies,
 } from '@verdict/sql'
@@ -24,15 +23,17 @@ const patched = new WeakSet<object>()
  * Watches the statements that transactions send through other connections than their branch's. Such a statement commits by itself, whatever the outcome of the
  * transaction.
  *
- * @param database is guarded until the returned function is called, in production only with `others`. Without that, each such statement is reported once by a
- * warning.
+ * @param database is guarded until the returned function is called, in production only with `others` or after a snapshot. Without `others`, each such
+ * statement is reported once by a warning.
  */
 export function checkOutsideQueries(database: GuardedDatabase): () => void {
-  if (database.others === undefined && isProduction()) return () => undefined
+  return guardDatabase(database, watchDriver)
+}
+
+function watchDriver(): void {
   const Pool = Reflect.get(mysql2, 'Pool') as { readonly prototype: object } // the types of mysql2 do not declare the class
   bindDriverCallbacks({ 'mysql2/lib/connection.js': Connection, 'mysql2/lib/pool.js': Pool })
   for (const prototype of connectionPrototypes()) for (const method of methods) patch(prototype, method)
-  return guardDatabase(database)
 }
 
 /** The prototypes that have the methods, of all loaded copies of `mysql2`. The service or its library may have another copy than this package. */

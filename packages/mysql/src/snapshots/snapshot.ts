@@ -1,9 +1,16 @@
 // A snapshot in the session of a branch. The gate is a lock of the session, so it outlasts the restart of the XA transaction that takes the snapshot. Each step
 // checks that the branch has not ended before it sends statements, so none can follow the branch's rollback. The reset after that rollback opens the gate, too.
 import { type BranchSnapshot, ResourceRefusal, type SnapshotFacts } from '@verdict/participant'
-import { type GroupId, groupOf, type ParticipantName, reasonCodes, type TransactionId } from '@verdict/protocol'
+import {
+  type GroupId,
+  groupOf,
+  type ParticipantName,
+  type Reason,
+  reasonCodes,
+  type TransactionId,
+} from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
-import { reason } from '@verdict/sql'
+import { guardForSnapshots, reason } from '@verdict/sql'
 import type { BranchSession } from '../branch/session.ts'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
@@ -50,6 +57,7 @@ export class MysqlSnapshot implements BranchSnapshot {
   }
 
   async join(): Promise<void> {
+    guardForSnapshots()
     const connection = this.#use()
     // MariaDB's query cache could answer the read that takes the snapshot, and its timeouts for idle transactions would replace `wait_timeout`.
     const ofMariaDb = ['query_cache_type', 'idle_transaction_timeout', 'idle_readonly_transaction_timeout']
@@ -109,6 +117,10 @@ export class MysqlSnapshot implements BranchSnapshot {
     })
     // Neither server reports the position in the binary log at which an XA transaction has taken its snapshot.
     return { groups: await this.#findGroups(), marks: {} }
+  }
+
+  async findRefusal(): Promise<Reason | undefined> {
+    return this.#session.shared.refusal
   }
 
   /** Finds each group by one look into the primary key. The ids of a group begin with its own id and `_`, and a backtick is the next character. */

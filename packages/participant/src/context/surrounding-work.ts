@@ -13,6 +13,8 @@ interface Work {
   readonly id: TransactionId
   /** The resource that an operation works on. */
   readonly resource: object | undefined
+  /** Whether the work is still running, and belongs to a snapshot. */
+  readonly isInSnapshot: boolean
   /** Makes the work fail, even if its code catches the error. An unhandled rejection of that error does not end the process. */
   refuse(message: string): void
 }
@@ -43,6 +45,7 @@ export function surroundingWork(): SurroundingWork | undefined {
       id: operation.id,
       operation,
       resource: operation.target?.resource,
+      isInSnapshot: operation.isInSnapshot && !operation.hasEnded,
       refuse(message) {
         operation.stray(message)
         surviveRejectionsOf(operation)
@@ -55,6 +58,7 @@ export function surroundingWork(): SurroundingWork | undefined {
     id: transaction.transactionId,
     transaction,
     resource: undefined,
+    isInSnapshot: transaction.isSnapshot === true && !transaction.isSealed,
     refuse(message) {
       transaction.refuse(message)
       surviveRejectionsOf(transaction)

@@ -38,6 +38,7 @@ export interface BranchHandle {
   readonly isOver: boolean
   /** Whether it has only read, and has ended without learning the outcome. */
   readonly isDetached?: boolean
+  readonly isSnapshot?: boolean
   /** Resolves once the branch has ended in the resource. */
   readonly ended: Promise<void>
   readonly callbacks: CommitCallbacks

@@ -1,7 +1,7 @@
-import type { GroupId } from '@verdict/protocol'
+import type { GroupId, Reason } from '@verdict/protocol'
 
 /**
- * Turns a branch in which nothing has run into a snapshot. The methods are called at most once each, in this order, and the branch ends with `rollback`,
+ * Turns a branch in which nothing has run into a snapshot. The first four methods are called at most once each, in this order, and the branch ends with `rollback`,
  * which may be called at any time. A method that throws ends the attempt. Throw a `ResourceRefusal` that is not `retryable` if another attempt is useless.
  * @since 0.4
  */
@@ -17,6 +17,8 @@ export interface BranchSnapshot {
   pin(): Promise<void>
   /** Opens the gate. It must throw unless the gate has been closed the whole time since `close`. */
   reopen(): Promise<SnapshotFacts>
+  /** Called after each call in the open snapshot. A snapshot never votes, so this returns what would make the resource distrust its reads at the vote. */
+  findRefusal?(): Promise<Reason | undefined>
 }
 
 /**

@@ -1,4 +1,5 @@
 import {
+  cutReason,
   decodePayload,
   describeError,
   type Operation,
@@ -56,6 +57,15 @@ export class SnapshotBranch {
       } catch (error) {
         throw this.#spoiled(step, error)
       }
+    }
+  }
+
+  /** Why the value of the call that has just ended must not be used. Never rejects. */
+  async findRefusal(): Promise<Reason | undefined> {
+    try {
+      return await this.#snapshot?.findRefusal?.()
+    } catch (error) {
+      return cutReason({ code: reasonCodes.resourceRefused, message: describeError(error), retryable: true })
     }
   }
 

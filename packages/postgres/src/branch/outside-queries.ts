@@ -25,12 +25,15 @@ const patched = new WeakSet<object>()
  * Watches the statements that transactions send through other connections than their branch's. Such a statement commits by itself, whatever
  * the outcome of the transaction.
  *
- * @param database is guarded until the returned function is called, in production only with `others`. Without that, each such statement is
- * reported once by a warning.
+ * @param database is guarded until the returned function is called, in production only with `others` or after a snapshot. Without `others`, each such
+ * statement is reported once by a warning.
  * @param sample a client as the service's own pool makes it
  */
 export function checkOutsideQueries(database: GuardedDatabase, sample?: pg.Client): () => void {
-  if (database.others === undefined && isProduction()) return () => undefined
+  return guardDatabase(database, () => watchDriver(sample))
+}
+
+function watchDriver(sample: pg.Client | undefined): void {
   if (!isTracing && !isProduction()) {
     subscribe('tracing:postgres:query:start', noteTraced) // postgres.js publishes its queries on this channel
     isTracing = true
@@ -39,7 +42,6 @@ export function checkOutsideQueries(database: GuardedDatabase, sample?: pg.Clien
   for (const prototype of clientPrototypes()) patchQuery(prototype)
   // A copy of `pg` that is bundled into the service can only be found through its clients.
   if (sample) patchQuery(findDefiningPrototype(sample, 'query') as ClientPrototype)
-  return guardDatabase(database)
 }
 
 interface ClientPrototype {

@@ -250,6 +250,11 @@ export class BranchSession implements Sql, ClientSession {
     this.#tag?.end()
   }
 
+  /** Why the results of the statements so far must not be used, for a branch that never votes. */
+  async findSharingRefusal(): Promise<Reason | undefined> {
+    return this.#shared.refusal ?? (await this.#checks.findRefusal(this.#connection))
+  }
+
   /** Completes the work of the clients before the branch votes. Returns why the branch must be refused, if the server reveals a reason. */
   async conclude(): Promise<Reason | undefined> {
     if (this.#failure !== undefined) return undefined // the end of the transaction reports it

@@ -1,8 +1,8 @@
 // A snapshot in the session of a branch. The gate is a lock of the session, because the query that takes it must precede the transaction that is pinned.
 // Each step sends all its statements at once, so none can follow the branch's rollback. The reset after that rollback opens the gate, too.
 import { type BranchSnapshot, ResourceRefusal, type SnapshotFacts } from '@verdict/participant'
-import { type GroupId, type ParticipantName, reasonCodes } from '@verdict/protocol'
-import { attempt, BranchMisuseError, reason } from '@verdict/sql'
+import { type GroupId, type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
+import { attempt, BranchMisuseError, guardForSnapshots, reason } from '@verdict/sql'
 import type { BranchSession } from '../branch/session.ts'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
@@ -65,6 +65,7 @@ export class PostgresSnapshot implements BranchSnapshot {
   }
 
   async join(): Promise<void> {
+    guardForSnapshots()
     const connection = this.#use()
     if ((await connection.query({ text: selectGate, values: [gateLock] })).rowCount !== 0) return
     throw refusal(
@@ -126,6 +127,11 @@ export class PostgresSnapshot implements BranchSnapshot {
     }
   }
 
+  async findRefusal(): Promise<Reason | undefined> {
+    this.#use()
+    return await this.#session.findSharingRefusal()
+  }
+
   /**
    * Returns the result of a statement that was just sent, if the session is still in the snapshot afterwards. The text of a statement cannot show that:
    * before PostgreSQL 16 any function can leave the snapshot by RESET transaction_isolation.
@@ -149,7 +155,7 @@ export class PostgresSnapshot implements BranchSnapshot {
 
   /** The connection, unless it may belong to another branch by now. */
   #use(): Connection {
-    if (this.#session.hasEnded) throw refusal('The branch ended while its snapshot was opened.', true)
+    if (this.#session.hasEnded) throw refusal('The branch of the snapshot has ended.', true)
     return this.#connection
   }
 }

@@ -36,10 +36,32 @@ export interface OutsideRemedies {
 
 const guarded = new Set<GuardedDatabase>()
 
-/** Guards a database until the returned function is called. */
-export function guardDatabase(database: GuardedDatabase): () => void {
-  guarded.add(database)
-  return () => void guarded.delete(database)
+/** The databases that are guarded only once the process takes part in a snapshot, and what makes their drivers report statements. */
+const postponed = new Map<GuardedDatabase, () => void>()
+
+/**
+ * Guards a database until the returned function is called.
+ * @param watchDriver makes the driver call `checkOutsideQuery`
+ */
+export function guardDatabase(database: GuardedDatabase, watchDriver: () => void): () => void {
+  if (database.others === undefined && isProduction()) postponed.set(database, watchDriver)
+  else {
+    watchDriver()
+    guarded.add(database)
+  }
+  return () => {
+    postponed.delete(database)
+    guarded.delete(database)
+  }
+}
+
+/** Guards all databases from now on, because a read that bypasses a snapshot gives a wrong result. */
+export function guardForSnapshots(): void {
+  for (const [database, watchDriver] of postponed) {
+    watchDriver()
+    guarded.add(database)
+  }
+  postponed.clear()
 }
 
 export const isProduction = (): boolean => process.env['NODE_ENV'] === 'production'
@@ -54,6 +76,13 @@ export function checkOutsideQuery(describe: () => OutsideQuery): NoSessionError 
   const query = describe()
   const found = [...guarded].filter(({ endpoints }) => endpoints.some((one) => query.endpoints.includes(one)))
   const database = found.find(({ others }) => others) ?? found[0]
+  if (work.isInSnapshot && query.command === undefined && !isInTolerantCheckout()) {
+    if (database !== undefined) return refusalInSnapshot(work, query)
+    if (query.isRead) {
+      warnInSnapshot(work, query)
+      return undefined
+    }
+  }
   if (database?.others === 'refuse' && !isInTolerantCheckout()) {
     // A library that is refused rolls back what it began before.
     return ['ROLLBACK', 'ABORT'].includes(query.command ?? '') ? undefined : refusal(work, query)
@@ -69,13 +98,11 @@ export function checkOutsideQuery(describe: () => OutsideQuery): NoSessionError 
 /** Warns of a statement that was sent already. Its driver reports only the name of the database. */
 export function warnOfSentQuery(name: string, query: OutsideQuery): void {
   const run = runningOperation()
-  if (run) {
-    warn(`${run.participant}.${run.operation}`, query)
-    return
-  }
   const work = surroundingWork()
   const database = [...guarded].find(({ endpoints }) => endpoints.some((one) => one.endsWith(`/${name}`)))
-  if (work?.transaction) warnOfCallback(work, database, query)
+  if (work?.isInSnapshot && query.isRead) warnInSnapshot(work, query)
+  else if (run) warn(`${run.participant}.${run.operation}`, query)
+  else if (work?.transaction) warnOfCallback(work, database, query)
 }
 
 /**
@@ -92,6 +119,20 @@ function refusal(work: SurroundingWork, { label, remedies }: OutsideQuery): NoSe
   const message = `${work.what} sent «${label}» to its own database through another connection, so the statement was not run: it would commit even if the transaction aborts. ${remedies.refused}`
   work.refuse(message) // otherwise code that ignores the error would commit half of its work
   return new NoSessionError(message)
+}
+
+function refusalInSnapshot(work: SurroundingWork, { label, remedies }: OutsideQuery): NoSessionError {
+  const message = `${work.what} sent «${label}» to the database of a participant through another connection, so the statement was not run: it would not show the snapshot. ${work.transaction ? remedies.callback : remedies.operation}`
+  work.refuse(message)
+  return new NoSessionError(message)
+}
+
+function warnInSnapshot({ what }: SurroundingWork, { label }: OutsideQuery): void {
+  const about = `${what} sends «${label}» outside its snapshot`
+  warnOnce(
+    `${about}, so the result may show another moment. The connection belongs to no participant, as that of a read replica does. Read through a participant, or wrap the statement in outside(() => …) if this is intended.`,
+    { code: 'VERDICT_OUTSIDE_BRANCH', about },
+  )
 }
 
 const otherDatabaseRemedies =
