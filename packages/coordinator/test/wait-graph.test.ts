@@ -120,6 +120,19 @@ describe('a cycle', () => {
     ).toEqual([])
   })
 
+  test.each([
+    ['is left to a database that sees all of it', ['db/3'], []],
+    ['in one database is broken if a holder is prepared', [], [b]],
+    ['in one database is broken if a holder waits in another of its branches', ['db/4'], [b]],
+  ])('%s', (_, holders, victims) => {
+    const waits = [
+      { ...wait(a, b, 200), sessions: { waiter: 'db/1', holders: ['db/2'] } },
+      { ...wait(b, c), sessions: { waiter: 'db/2', holders } },
+      { ...wait(c, a, 200), sessions: { waiter: 'db/3', holders: ['db/1'] } },
+    ]
+    expect(new Detection().victims([[p, ...waits]])).toEqual(victims)
+  })
+
   test('keeps the order of ages when later reports are delayed', () => {
     const detection = new Detection()
     detection.step(crossed)

@@ -935,7 +935,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       n: counts,
       round: counts,
       waits: few(
-        some({ id: ids, token: tokens(), ageMs: counts, what: labels, blockers: oneOrTwo(blockers) }, 'token'),
+        some({ id: ids, token: tokens(), ageMs: counts, what: labels, blockers: oneOrTwo(blockers), sessions: fc.record({ waiter: labels, holders: few(labels) }) }, 'token', 'sessions'),
       ),
       owners: oneOrTwo(fc.record({ session: labels, id: ids })),
     },

@@ -60,6 +60,13 @@ export const deadlockMutants: readonly Mutant[] = [
     caughtBy: [test('coordinator/wait-graph', 'closes no cycle if the session has passed to another transaction')],
   },
   {
+    fault: 'in deadlocks: the leader breaks a cycle that its database would break',
+    package: 'coordinator',
+    code: 'if (isVisibleToStore(cycle)) return victim.waiter',
+    replacement: '',
+    caughtBy: [test('coordinator/wait-graph', 'is left to a database that sees all of it')],
+  },
+  {
     fault: 'in deadlocks: an instance rolls back a victim whose token is that of another branch',
     package: 'participant',
     code: 'const runner = this.#table.live(victim.id)',

@@ -295,6 +295,28 @@ test('a deadlock is found if the holder is a branch of another instance', async 
   expect(aborts).toMatchObject(oneVictim)
 })
 
+test('a deadlock inside one database is left to it, so an operation can catch it in a savepoint and commit', async () => {
+  const own = bank('own')
+  await using _ = await serve(own)
+  const caught: unknown[] = []
+  const lock = (key: number) => (tx: Transaction) =>
+    tx.local(own, async ({ sql }) => {
+      await sql.query('savepoint locking')
+      await sql.query('select pg_advisory_xact_lock($1::int)', [key]).catch(async (error: pg.DatabaseError) => {
+        caught.push(error.code)
+        await sql.query('rollback to savepoint locking')
+      })
+    })
+  const { aborts } = await cross(
+    [
+      [lock(1), lock(2)],
+      [lock(2), lock(1)],
+    ],
+    'never',
+  )
+  expect([aborts, caught]).toEqual([[], ['40P01']])
+})
+
 test('transactions that wait in a queue behind a slow holder are not aborted', async () => {
   const resource = postgres({ connectionString: urlOf('own') })
   let reports = 0

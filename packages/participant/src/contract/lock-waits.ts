@@ -15,6 +15,11 @@ export interface LockWait {
    * blocks the statement.
    */
   readonly blockers: readonly ({ readonly transaction: TransactionId } | { readonly session: string })[]
+  /**
+   * The session that waits and the sessions that block it. Set this only if the store breaks cycles among its sessions by itself. Verdict then leaves such
+   * cycles to the store, whose error an operation may catch.
+   */
+  readonly sessions?: { readonly waiter: string; readonly holders: readonly string[] }
 }
 
 /**

@@ -123,7 +123,7 @@ export class WaitReporter {
   }
 
   /** Only a branch is reported. A job has the id of a transaction that has ended, which other jobs share. */
-  #describe({ waiter, what, blockers }: LockWait): readonly ReportedWait[] {
+  #describe({ waiter, what, blockers, sessions }: LockWait): readonly ReportedWait[] {
     const branch = this.#table.live(waiter)?.branch
     if (branch === undefined || blockers.length === 0) return []
     return [
@@ -133,6 +133,7 @@ export class WaitReporter {
         ageMs: Math.max(0, Math.round(this.#context.world.clock.nowMs() - branch.begunAtMs)),
         what: what.slice(0, maxWhatLength),
         blockers: blockers.slice(0, maxHoldersPerWait),
+        ...(sessions && { sessions: { ...sessions, holders: sessions.holders.slice(0, maxHoldersPerWait) } }),
       },
     ]
   }

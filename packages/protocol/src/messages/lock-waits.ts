@@ -28,6 +28,8 @@ export interface ReportedWait {
   /** The locked table or key. */
   readonly what: string
   readonly blockers: readonly Blocker[]
+  /** The session that waits and the sessions that block it. Present if the store breaks cycles among its sessions by itself. */
+  readonly sessions?: { readonly waiter: string; readonly holders: readonly string[] }
 }
 
 /**
@@ -101,6 +103,7 @@ export const lockWaitReport: MessageSchema<LockWaitReport> = objectOf<LockWaitRe
         ageMs: index,
         what: name,
         blockers: listOf(z.union([z.object({ transaction: id }), z.object({ session: name })]), 1, maxHoldersPerWait),
+        sessions: z.exactOptional(z.object({ waiter: name, holders: listOf(name, 0, maxHoldersPerWait) })),
       }),
       0,
       maxIdsPerMessage,

@@ -57,7 +57,9 @@ export class BranchWaits implements LockWaitSource {
     return waits.flatMap(({ waiter, what, blockers }) => {
       const activity = running.get(waiter)
       if (activity === undefined || activity !== this.#open.get(waiter)) return []
-      return [{ waiter: activity.id, what, blockers: blockers.flatMap((blocker) => this.#name(blocker, owners)) }]
+      const named = blockers.flatMap((blocker) => this.#name(blocker, owners))
+      const holders = blockers.flatMap((blocker) => (typeof blocker === 'number' ? [this.#prefix + blocker] : []))
+      return [{ waiter: activity.id, what, blockers: named, sessions: { waiter: this.#prefix + waiter, holders } }]
     })
   }
 

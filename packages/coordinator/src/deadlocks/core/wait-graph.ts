@@ -127,6 +127,7 @@ export class WaitGraph {
       const victim = this.#victimOf(cycle)
       const { token } = victim.link.wait
       if (token === undefined || !cycle.some(({ waiter }) => groupOf(waiter) === this.#group)) return victim.waiter
+      if (isVisibleToStore(cycle)) return victim.waiter
       if (isConfirmed(cycle)) {
         this.#victims.set(victim.waiter, nowMs)
         effects.push({ kind: 'abort', site: siteOf(victim), id: victim.waiter, token, cycle: describe(cycle, victim) })
@@ -214,6 +215,15 @@ export class WaitGraph {
       ({ blocker, search }) => 'session' in blocker && (search === undefined || nowMs - search.atMs >= search.pauseMs),
     )
   }
+}
+
+/**
+ * Whether a database breaks the cycle by itself, with an error that an operation can catch in a savepoint. It does so if each session waits for the very
+ * session of the next wait. That is not the case if a holder is prepared, or holds its lock in one branch and waits in another.
+ */
+function isVisibleToStore(cycle: readonly WaitEdge[]): boolean {
+  const sessions = cycle.map(({ link }) => link.wait.sessions)
+  return sessions.every((next, at) => next !== undefined && sessions.at(at - 1)?.holders.includes(next.waiter))
 }
 
 function sightingsOf(cycle: readonly WaitEdge[]): readonly Sighting[] {
