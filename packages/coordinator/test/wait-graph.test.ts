@@ -203,6 +203,18 @@ describe('a wait for a session', () => {
     expect(times).toEqual([0, 25, 75, 175, 375, 775, 1_175])
   })
 
+  test('is looked up together with others when many instances report, because every instance receives the query', () => {
+    const detection = new Detection()
+    detection.step([atQ])
+    const queries: unknown[] = []
+    for (let n = 0; n <= 100; n += 1) {
+      detection.nowMs = n
+      detection.add(p, { instance: instance(p, n), waits: [{ ...wait(id(n), b), blockers: [{ session: `db/${n}` }] }] })
+      queries.push(...queried(detection.step()))
+    }
+    expect([queries.length, new Set(queries.flat()).size]).toEqual([11, 101])
+  })
+
   test.each([
     ['closes a cycle once its owner is confirmed', p, b, [b]],
     ['closes no cycle if the session has passed to another transaction', p, c, []],

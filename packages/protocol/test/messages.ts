@@ -935,7 +935,18 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       n: counts,
       round: counts,
       waits: few(
-        some({ id: ids, token: tokens(), ageMs: counts, what: labels, blockers: oneOrTwo(blockers), sessions: fc.record({ waiter: labels, holders: few(labels) }) }, 'token', 'sessions'),
+        some(
+          {
+            id: ids,
+            token: tokens(),
+            ageMs: counts,
+            what: labels,
+            blockers: oneOrTwo(blockers),
+            sessions: fc.record({ waiter: labels, holders: few(labels) }),
+          },
+          'token',
+          'sessions',
+        ),
       ),
       owners: oneOrTwo(fc.record({ session: labels, id: ids })),
     },

@@ -5,17 +5,18 @@ import { ownersAt } from '../src/branch/session-owners.ts'
 import { BranchWaits, type ReadSessionWaits } from '../src/deadlocks/branch-waits.ts'
 
 const [a, b, c] = ['a', 'b', 'c'] as [TransactionId, TransactionId, TransactionId]
+const address = 'db:5432'
 const inspector = { holdersNow: async () => [], holdersBehind: async () => [] }
 
 function waiting(place: string, read: ReadSessionWaits): BranchWaits {
-  const waits = new BranchWaits(place, read)
+  const waits = new BranchWaits(place, address, read)
   waits.add(1, a).runningSinceMs = -1
   return waits
 }
 
 test('the server is asked only while a statement has been running for long enough', async () => {
   const read = vi.fn<ReadSessionWaits>(async () => [])
-  const waits = new BranchWaits('idle', read)
+  const waits = new BranchWaits('idle', address, read)
   const monitor = new LockMonitor(inspector, 60_000, waits.add(1, a))
   waits.add(2, b)
   expect(await waits.read(0)).toBeUndefined()
@@ -28,24 +29,37 @@ test('the server is asked only while a statement has been running for long enoug
 })
 
 test('a holder is named by its transaction, or by a session name that only its own store resolves', async () => {
-  ownersAt('named').set(2, b)
+  ownersAt('named', address).set(2, b)
   const waits = waiting('named', async () => [{ waiter: 1, what: 'account', blockers: [2, c, 3] }])
   const [first, second, third] = (await waits.read(0))?.[0]?.blockers ?? []
   expect([first, second]).toEqual([{ transaction: b }, { transaction: c }])
   const session = third && 'session' in third ? third.session : ''
-  ownersAt('named').set(3, c)
-  ownersAt('other').set(3, b)
+  ownersAt('named', address).set(3, c)
+  ownersAt('other', address).set(3, b)
   expect(waits.ownerOf(session)).toBe(c)
-  expect(new BranchWaits('other', async () => []).ownerOf(session)).toBeUndefined()
+  expect(new BranchWaits('other', address, async () => []).ownerOf(session)).toBeUndefined()
 })
 
 test('a session that passes to another branch during the query is neither a holder nor a waiter', async () => {
-  ownersAt('reused').set(2, b)
+  ownersAt('reused', address).set(2, b)
   const waits = waiting('reused', async () => {
-    ownersAt('reused').set(2, c)
+    ownersAt('reused', address).set(2, c)
     waits.add(4, c)
     return [1, 4].map((waiter) => ({ waiter, what: 'account', blockers: [2] }))
   })
   waits.add(4, b).runningSinceMs = -1
-  expect(await waits.read(0)).toEqual([{ waiter: a, what: 'account', blockers: [] }])
+  expect(await waits.read(0)).toEqual([{ waiter: a, what: 'account', blockers: [], sessions: expect.anything() }])
+})
+
+test('a holder is not named after the session with the same id at a clone of the server', async () => {
+  ownersAt('cloned', address).set(2, b)
+  ownersAt('cloned', 'clone:5432').set(2, c).set(3, c)
+  const waits = waiting('cloned', async () => [{ waiter: 1, what: 'account', blockers: [2, 3] }])
+  expect((await waits.read(0))?.[0]?.blockers).toEqual([{ transaction: b }, { session: expect.any(String) }])
+})
+
+test('a wait names the sessions that block it, but none for a holder that the server identifies as prepared', async () => {
+  const waits = waiting('seen', async () => [{ waiter: 1, what: 'account', blockers: [2, c] }])
+  const [waiter, holder] = [expect.stringMatching(/\/1$/), expect.stringMatching(/\/2$/)]
+  expect((await waits.read(0))?.[0]?.sessions).toEqual({ waiter, holders: [holder] })
 })

@@ -6,8 +6,13 @@ export type SessionOwners = ReadonlyMap<number, TransactionId>
 /** By database. Services in one process may share one, and wait for each other's branches. */
 const owners = new Map<string, Map<number, TransactionId>>()
 
-/** The transactions that sessions of this process work for, at one database. */
-export function ownersAt(database: string): Map<number, TransactionId> {
+/**
+ * The transactions that sessions of this process work for, at one database.
+ * @param place the identity of the store
+ * @param address distinguishes a server from its clones, which have the same identity and use the same session ids
+ */
+export function ownersAt(place: string, address: string): Map<number, TransactionId> {
+  const database = `${place} ${address}`
   const found = owners.get(database) ?? new Map<number, TransactionId>()
   owners.set(database, found)
   return found

@@ -30,9 +30,9 @@ export class BranchWaits implements LockWaitSource {
   readonly #readWaits: ReadSessionWaits
   readonly #open = new Map<number, SessionActivity>()
 
-  /** @param place the identity of the store, as for `ownersAt` */
-  constructor(place: string, readWaits: ReadSessionWaits) {
-    this.#owners = ownersAt(place)
+  /** `place` and `address` are those of `ownersAt`. Session names omit the address, because the instances of a participant may use different ones. */
+  constructor(place: string, address: string, readWaits: ReadSessionWaits) {
+    this.#owners = ownersAt(place, address)
     this.#prefix = `${createHash('sha256').update(place).digest('hex').slice(0, 16)}/`
     this.#readWaits = readWaits
   }

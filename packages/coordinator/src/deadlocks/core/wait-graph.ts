@@ -25,6 +25,9 @@ const repeatMs = 150
 /** The pause between two searches for the transaction of a session doubles from the first to the second. */
 const [minSearchMs, maxSearchMs] = [25, 400]
 
+/** Every instance receives each search, so searches for new sessions are at least this far apart, however many instances report. */
+const searchGapMs = 10
+
 /** Instances whose waits are known, and the blockers of all these waits together. Further reports are dropped, and their branches rely on lock timeouts. */
 export const maxInstances = 1_024
 export const maxLinks = 16_384
@@ -82,6 +85,7 @@ export class WaitGraph {
   #begunAtMs = new Map<TransactionId, number>()
   readonly #victims = new Map<TransactionId, number>()
   #round: number
+  #searchedAtMs = -Infinity
 
   /** @param term the leader's term. Its rounds are above those of earlier leaders, which instances still repeat. */
   constructor(group: GroupId, term: number) {
@@ -183,7 +187,7 @@ export class WaitGraph {
     if (suspects.some((cycle) => firstRoundOf(cycle) === this.#round)) this.#round += 1
     const asked = { round: this.#round, atMs: nowMs }
     const sites = new Set<Reporter>()
-    const searched = new Set(this.#unresolved(nowMs))
+    const searched = new Set(nowMs - this.#searchedAtMs < searchGapMs ? [] : this.#unresolved(nowMs))
     for (const cycle of suspects) {
       const seenRound = firstRoundOf(cycle)
       const isDue = (last: typeof asked | undefined): boolean =>
@@ -200,6 +204,7 @@ export class WaitGraph {
       sessions.add(link.blocker.session)
       link.search = { ...asked, pauseMs: Math.min(maxSearchMs, link.search ? 2 * link.search.pauseMs : minSearchMs) }
     }
+    if (sessions.size > 0) this.#searchedAtMs = nowMs
     const { round } = asked
     return [
       ...[...sites].map((reporter) => ({ kind: 'query', site: siteOf({ reporter }), query: { round } }) as const),
