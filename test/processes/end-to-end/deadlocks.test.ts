@@ -65,7 +65,10 @@ function withFacts(
 
 /** A resource that does not show its lock waits, like those of earlier releases. */
 function withoutLockWaits(resource: Resource<PostgresSession>): Resource<PostgresSession> {
-  return withFacts(resource, ({ lockWaits: _, ...facts }) => facts)
+  return withFacts(resource, (all) => {
+    const { lockWaits: _, ...facts } = all
+    return facts
+  })
 }
 
 let server: PostgresServer
