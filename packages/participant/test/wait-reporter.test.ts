@@ -22,13 +22,17 @@ function victimOf(token: Token): Victim {
 async function setUp() {
   const env = await TestEnvironment.set({}, 0)
   const store = { waits: undefined as readonly LockWait[] | undefined, reads: 0, answer: async (): Promise<void> => {} }
+  const owners = new Map([
+    ['db/1', id],
+    ['db/2', holder],
+  ])
   env.store.lockWaits = {
     read() {
       store.reads += 1
       const { waits } = store
       return store.answer().then(() => waits)
     },
-    ownerOf: (session) => ({ 'db/1': id, 'db/2': holder })[session],
+    ownerOf: (session) => owners.get(session),
   }
   await env.start('payments')
   const announce = async (fields: Partial<Announce>, from = group): Promise<void> => {
@@ -42,7 +46,7 @@ async function setUp() {
     store.waits = waits
     await env.advance(300)
   }
-  return { env, store, token, announce, query, show, reports: () => env.sent('lockWaits') }
+  return { env, store, owners, token, announce, query, show, reports: () => env.sent('lockWaits') }
 }
 
 describe('an instance', () => {
@@ -121,6 +125,14 @@ describe('an instance', () => {
     expect(reports().map(({ round, owners, waits }) => [round, owners, waits])).toEqual([
       [6, [{ session: 'db/1', id }], undefined],
     ])
+  })
+
+  test('names the current owner of a session that is used again', async () => {
+    const { owners, query, reports } = await setUp()
+    await query({ round: 5, sessions: ['db/2'] })
+    owners.set('db/2', id)
+    await query({ round: 6, sessions: ['db/2'] })
+    expect(reports()).toMatchObject([{ round: 6, owners: [{ session: 'db/2', id }] }])
   })
 
   test('logs the first failure to read the waits, and keeps trying', async () => {

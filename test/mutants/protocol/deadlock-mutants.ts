@@ -22,14 +22,14 @@ export const deadlockMutants: readonly Mutant[] = [
     caughtBy,
   },
   {
-    fault: 'in simulated deadlocks: a session that is used again keeps the first owner that was reported',
+    fault: 'in deadlocks: a session that is used again keeps the first owner that was reported',
     package: 'participant',
     code: 'const id = this.#source.ownerOf?.(session)',
     replacement: `const known = (globalThis.firstOwners ??= new WeakMap())
       if (!known.has(this)) known.set(this, new Map())
       const id = known.get(this).get(session) ?? this.#source.ownerOf?.(session)
       if (id !== undefined) known.get(this).set(session, id)`,
-    caughtBy,
+    caughtBy: [test('participant/wait-reporter', 'names the current owner of a session that is used again')],
   },
   {
     fault: 'in simulated deadlocks: a wait keeps its first holder when the lock passes to another one',
