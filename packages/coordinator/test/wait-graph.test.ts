@@ -120,6 +120,19 @@ describe('a cycle', () => {
     ).toEqual([])
   })
 
+  test.each([
+    ['is left to a database that sees all of it', ['db/3'], []],
+    ['in one database is broken if a holder is prepared', [], [b]],
+    ['in one database is broken if a holder waits in another of its branches', ['db/4'], [b]],
+  ])('%s', (_, holders, victims) => {
+    const waits = [
+      { ...wait(a, b, 200), sessions: { waiter: 'db/1', holders: ['db/2'] } },
+      { ...wait(b, c), sessions: { waiter: 'db/2', holders } },
+      { ...wait(c, a, 200), sessions: { waiter: 'db/3', holders: ['db/1'] } },
+    ]
+    expect(new Detection().victims([[p, ...waits]])).toEqual(victims)
+  })
+
   test('keeps the order of ages when later reports are delayed', () => {
     const detection = new Detection()
     detection.step(crossed)
@@ -188,6 +201,18 @@ describe('a wait for a session', () => {
     for (; detection.nowMs < 1_200; detection.nowMs += 25)
       if (detection.step([forSession, atQ]).length > 0) times.push(detection.nowMs)
     expect(times).toEqual([0, 25, 75, 175, 375, 775, 1_175])
+  })
+
+  test('is looked up together with others when many instances report, because every instance receives the query', () => {
+    const detection = new Detection()
+    detection.step([atQ])
+    const queries: unknown[] = []
+    for (let n = 0; n <= 100; n += 1) {
+      detection.nowMs = n
+      detection.add(p, { instance: instance(p, n), waits: [{ ...wait(id(n), b), blockers: [{ session: `db/${n}` }] }] })
+      queries.push(...queried(detection.step()))
+    }
+    expect([queries.length, new Set(queries.flat()).size]).toEqual([11, 101])
   })
 
   test.each([

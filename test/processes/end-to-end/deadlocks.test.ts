@@ -65,7 +65,10 @@ function withFacts(
 
 /** A resource that does not show its lock waits, like those of earlier releases. */
 function withoutLockWaits(resource: Resource<PostgresSession>): Resource<PostgresSession> {
-  return withFacts(resource, ({ lockWaits: _, ...facts }) => facts)
+  return withFacts(resource, (all) => {
+    const { lockWaits: _, ...facts } = all
+    return facts
+  })
 }
 
 let server: PostgresServer
@@ -293,6 +296,28 @@ test('a deadlock is found if the holder is a branch of another instance', async 
     'never',
   )
   expect(aborts).toMatchObject(oneVictim)
+})
+
+test('a deadlock inside one database is left to it, so an operation can catch it in a savepoint and commit', async () => {
+  const own = bank('own')
+  await using _ = await serve(own)
+  const caught: unknown[] = []
+  const lock = (key: number) => (tx: Transaction) =>
+    tx.local(own, async ({ sql }) => {
+      await sql.query('savepoint locking')
+      await sql.query('select pg_advisory_xact_lock($1::int)', [key]).catch(async (error: pg.DatabaseError) => {
+        caught.push(error.code)
+        await sql.query('rollback to savepoint locking')
+      })
+    })
+  const { aborts } = await cross(
+    [
+      [lock(1), lock(2)],
+      [lock(2), lock(1)],
+    ],
+    'never',
+  )
+  expect([aborts, caught]).toEqual([[], ['40P01']])
 })
 
 test('transactions that wait in a queue behind a slow holder are not aborted', async () => {

@@ -30,9 +30,9 @@ export class BranchWaits implements LockWaitSource {
   readonly #readWaits: ReadSessionWaits
   readonly #open = new Map<number, SessionActivity>()
 
-  /** @param place the identity of the store, as for `ownersAt` */
-  constructor(place: string, readWaits: ReadSessionWaits) {
-    this.#owners = ownersAt(place)
+  /** `place` and `address` are those of `ownersAt`. Session names omit the address, because the instances of a participant may use different ones. */
+  constructor(place: string, address: string, readWaits: ReadSessionWaits) {
+    this.#owners = ownersAt(place, address)
     this.#prefix = `${createHash('sha256').update(place).digest('hex').slice(0, 16)}/`
     this.#readWaits = readWaits
   }
@@ -57,7 +57,9 @@ export class BranchWaits implements LockWaitSource {
     return waits.flatMap(({ waiter, what, blockers }) => {
       const activity = running.get(waiter)
       if (activity === undefined || activity !== this.#open.get(waiter)) return []
-      return [{ waiter: activity.id, what, blockers: blockers.flatMap((blocker) => this.#name(blocker, owners)) }]
+      const named = blockers.flatMap((blocker) => this.#name(blocker, owners))
+      const holders = blockers.flatMap((blocker) => (typeof blocker === 'number' ? [this.#prefix + blocker] : []))
+      return [{ waiter: activity.id, what, blockers: named, sessions: { waiter: this.#prefix + waiter, holders } }]
     })
   }
 
