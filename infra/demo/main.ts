@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util'
 import { Shop } from '../shop/shop.ts'
 import { TraceBackend } from '../traces/backend.ts'
 import { auditArguments } from './audit-arguments.ts'
+import type { AuditTally } from './audit-tally.ts'
 import { placeOrders } from './customers.ts'
 import { type Disaster, killLeader, killLoyalty, killOrders, killPaymentsInstance, type Scene } from './disasters.ts'
 import { findExamples } from './examples.ts'
@@ -43,13 +44,15 @@ const allDisasters: readonly PlannedDisaster[] = [
   },
 ]
 
-const usage = `npm run demo -- [--orders FILE] [--consensus raft|paxos] [--no-loyalty] [--traces] [--keep]
+const usage = `npm run demo -- [--orders FILE] [--consensus raft|paxos] [--no-loyalty] [--no-snapshots] [--traces] [--keep]
 
   --orders FILE  custom orders, one JSON object per line: orderId, customer, sku, quantity, cents
   --consensus    the coordinators' consensus algorithm: raft (default) or paxos
   --no-loyalty   skip the loyalty service and its MariaDB server
+  --no-snapshots audit without snapshots while orders are placed, which finds wrong sums and fails the run
   --traces       also start an OpenTelemetry backend, send it all traces, metrics and logs, and print links to it; on a
-                 terminal, keep everything running until Ctrl-C; places only the first ${tracedOrders} orders unless --orders is set
+                 terminal, keep everything running until Ctrl-C; places only the first ${tracedOrders} orders unless --orders is set,
+                 and audits only at the end, so that all traces belong to orders
   --keep         keep everything running until Ctrl-C, so that you can explore it
 `
 
@@ -57,6 +60,7 @@ interface Options {
   readonly orders: readonly Order[]
   readonly consensus: 'raft' | 'paxos'
   readonly loyalty: boolean
+  readonly snapshots: boolean
   readonly traces: boolean
   readonly keep: boolean
 }
@@ -113,6 +117,7 @@ function readOptions(): Options | number {
         orders: { type: 'string' },
         consensus: { type: 'string', default: 'raft' },
         loyalty: { type: 'boolean', default: true },
+        snapshots: { type: 'boolean', default: true },
         traces: { type: 'boolean', default: false },
         keep: { type: 'boolean', default: false },
         help: { type: 'boolean', default: false },
@@ -123,13 +128,13 @@ function readOptions(): Options | number {
       process.stdout.write(usage)
       return 0
     }
-    const { loyalty, traces, keep } = values
+    const { loyalty, snapshots, traces, keep } = values
     const consensus = values.consensus.toLowerCase()
     if (consensus !== 'raft' && consensus !== 'paxos')
       throw new TypeError(`--consensus must be raft or paxos, not ${values.consensus}.`)
     const orders = readOrders(values.orders ?? join(services, 'checkout', 'orders.jsonl'))
     const few = traces && values.orders === undefined
-    return { orders: few ? orders.slice(0, tracedOrders) : orders, consensus, loyalty, traces, keep }
+    return { orders: few ? orders.slice(0, tracedOrders) : orders, consensus, loyalty, snapshots, traces, keep }
   } catch (error) {
     const isUserError = error instanceof OrderFileError || error instanceof TypeError
     process.stderr.write(isUserError ? `${error.message}\n\n${usage}` : `${String(error)}\n`)
@@ -137,7 +142,8 @@ function readOptions(): Options | number {
   }
 }
 
-async function runShop(shop: Shop, { orders, keep }: Options, backend: TraceBackend | undefined): Promise<number> {
+async function runShop(shop: Shop, options: Options, backend: TraceBackend | undefined): Promise<number> {
+  const { orders, snapshots, keep } = options
   const ledger = new Ledger()
   screen.title(`Placing ${orders.length} orders through checkout, ${inFlight} in flight`)
   const { loyaltyDatabase } = shop
@@ -148,20 +154,29 @@ async function runShop(shop: Shop, { orders, keep }: Options, backend: TraceBack
     `Each order reserves stock (LMDB), charges an account (PostgreSQL)${last}. Either all ${all} commit or none does.`,
   )
   screen.follow(ledger, orders.length)
-  const startedAtMs = performance.now()
   const gate = new Gate()
   interrupted.signal.addEventListener('abort', () => gate.open(orders.length))
-  const placing = placeOrders(orders, inFlight, () => shop.checkoutUrl, ledger, interrupted.signal, gate)
-  await Promise.all([placing, strikeAll(shop, ledger, gate, orders.length)])
-  const seconds = (performance.now() - startedAtMs) / 1000
+  let seconds = 0
+  const placeAndStrike = async (): Promise<void> => {
+    const startedAtMs = performance.now()
+    const placing = placeOrders(orders, inFlight, () => shop.checkoutUrl, ledger, interrupted.signal, gate)
+    await Promise.all([placing, strikeAll(shop, ledger, gate, orders.length)])
+    seconds = (performance.now() - startedAtMs) / 1000
+  }
+  let tally: AuditTally | undefined
+  if (backend === undefined) {
+    const { auditDuring } = await import('./live-audit.ts') // loads all of Verdict, which a usage error should not wait for
+    tally = await auditDuring(placeAndStrike, { shop, ledger, snapshots, signal: interrupted.signal })
+  } else await placeAndStrike()
   screen.stopFollowing()
   if (interrupted.signal.aborted) return 130
   report(ledger, seconds)
+  const hasPassed = tally === undefined || reportLiveAudits(tally, ledger, snapshots)
   const code = await audit(shop, ledger)
   if (backend !== undefined) await showTraces(backend)
   // Without a terminal Ctrl-C cannot be pressed, so the demo ends by itself.
   if (keep || (backend !== undefined && process.stdout.isTTY)) await leaveRunning(shop, backend)
-  return code
+  return hasPassed ? code : 1
 }
 
 /** Lets the orders pass up to where a disaster strikes, and goes on from there while it does. */
@@ -203,9 +218,22 @@ function report(ledger: Ledger, seconds: number): void {
   )
 }
 
+/** Returns whether the audits have passed. */
+function reportLiveAudits(tally: AuditTally, { committed }: Ledger, snapshots: boolean): boolean {
+  screen.title(
+    `Audits ${snapshots ? 'by snapshot' : 'without snapshots'}, while orders were placed and processes killed`,
+  )
+  const problem = tally.problem(committed)
+  if (problem === undefined)
+    screen.good(`the services' totals agreed in all ${tally.succeeded} audits, ${tally.underLoad} of them under load`)
+  else screen.bad(problem)
+  screen.print(`audits that were unavailable, for example while a service was down: ${tally.unavailable}`)
+  return problem === undefined
+}
+
 /** Runs the audit as a separate program, which shares no code with what it audits. */
 async function audit(shop: Shop, ledger: Ledger): Promise<number> {
-  screen.title(`The audit: an independent program reads the ${shop.loyalty ? 'four' : 'three'} stores`)
+  screen.title(`The final audit: an independent program reads the ${shop.loyalty ? 'four' : 'three'} stores`)
   const ledgerFile = join(shop.folder, 'ledger.jsonl')
   ledger.writeTo(ledgerFile)
   const child = execFile(process.execPath, [join(import.meta.dirname, 'audit.ts'), ...auditArguments(shop, ledgerFile)])

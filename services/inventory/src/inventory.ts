@@ -30,6 +30,15 @@ export function defineInventory(path: string, delivered: Readonly<Record<string,
           return { left: left - quantity }
         },
       },
+      reservedItems: {
+        input: z.undefined(),
+        async run(_, { store }) {
+          let reserved = 0
+          for (const [sku, quantity] of Object.entries(delivered))
+            reserved += quantity - (stocked.optional().parse(await store.get(`stock/${sku}`)) ?? quantity)
+          return reserved
+        },
+      },
     },
   })
 }

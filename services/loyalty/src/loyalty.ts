@@ -1,3 +1,4 @@
+import type { RowDataPacket } from 'mysql2'
 import { defineParticipant } from 'verdict'
 import { mysql } from 'verdict/mysql'
 import { z } from 'zod'
@@ -35,6 +36,13 @@ export function defineLoyalty(uri: string) {
             points,
           ])
           return { points }
+        },
+      },
+      countEarnings: {
+        input: z.undefined(),
+        async run(_, { sql }) {
+          const [[row]] = await sql.query<RowDataPacket[]>('select count(*) as earnings from earning')
+          return Number(row?.['earnings'])
         },
       },
     },

@@ -37,6 +37,16 @@ export function defineOrders(connectionString: string) {
           return { orderId }
         },
       },
+      totals: {
+        input: z.undefined(),
+        async run(_, { sql }) {
+          const { rows } = await sql.query<Record<'orders' | 'cents' | 'items', string | null>>(
+            'select count(*) as orders, sum(cents) as cents, sum(quantity) as items from placed_order',
+          )
+          const [row] = rows
+          return { orders: Number(row?.orders), cents: Number(row?.cents ?? 0), items: Number(row?.items ?? 0) }
+        },
+      },
     },
   })
 }

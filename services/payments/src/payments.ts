@@ -36,6 +36,13 @@ export function definePayments(connectionString: string) {
           return { account, cents }
         },
       },
+      paidCents: {
+        input: z.undefined(),
+        async run(_, { sql }) {
+          const { rows } = await sql.query<{ cents: string | null }>('select sum(cents) as cents from payment')
+          return Number(rows[0]?.cents ?? 0)
+        },
+      },
     },
   })
 }

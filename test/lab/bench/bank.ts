@@ -17,7 +17,7 @@ export const capacity = 160
 export const idleSessionMs = 3_600_000
 
 /**
- * A bank as a participant: operations move money into or out of an account, read it, or write it as a deferred call.
+ * A bank as a participant: operations move money into or out of an account, read it or all accounts, or write it as a deferred call.
  * @param announce notifies the client that waits on this subject that its deferred call is done
  */
 export function defineBank(name: BankName, connectionString: string, announce: (subject: string) => unknown) {
@@ -30,6 +30,12 @@ export function defineBank(name: BankName, connectionString: string, announce: (
         async run({ account }, { sql }) {
           const found = await sql.query<{ cents: string }>('select cents from account where id = $1', [account])
           return Number(found.rows[0]?.cents)
+        },
+      },
+      total: {
+        input: z.undefined(),
+        async run(_, { sql }) {
+          return Number((await sql.query<{ cents: string }>('select sum(cents) as cents from account')).rows[0]?.cents)
         },
       },
       move: {

@@ -18,10 +18,11 @@ import { walOfBranch } from './journal.ts'
 import { watchProcesses } from './machine.ts'
 import { median, mediansOf } from './median.ts'
 import { mysqlStore } from './mysql-bank.ts'
+import { measureSnapshots } from './snapshots.ts'
 import { sumUp } from './summary.ts'
 import { type Figures, System, warmUpTransfers } from './system.ts'
 
-const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--reads] [--calls] [--load-only] [--contended 5,10]
+const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--reads] [--calls] [--load-only] [--contended 5,10 | --snapshots]
 
 verdict is measured up to the decision (wait: 'decided'), and visible with the client's default, until plain reads see the transfer.
 Prints for each number of transfers in flight: rate, its ratio to the floor's, median and 99th percentile, milliseconds of CPU for a transfer
@@ -42,6 +43,8 @@ rates and of CPU between the two, what it costs to keep a call until the next da
 there and at the other service.
 --contended measures only transfers in both directions between so few accounts per bank, with 16 in flight by default. They deadlock and are retried. It
 prints their rate as a share of the same transfers in an order that cannot deadlock, their 99th percentile and the number that failed.
+--snapshots measures only transfers without snapshots and with one snapshot per second, with 32 in flight by default. It prints the ratio of their rates,
+their latencies, how long commits were held, and the attempts per snapshot. It exits with 1 if a sum is wrong, a snapshot fails or the ratio is below 0.9.
 --json prints one JSON object a line instead.
 `
 
@@ -50,6 +53,7 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
     'in-flight': { type: 'string' },
     contended: { type: 'string' },
+    snapshots: { type: 'boolean', default: false },
     seconds: { type: 'string', default: '5' },
     rounds: { type: 'string', default: '3' },
     'warm-up': { type: 'string', default: String(warmUpTransfers) },
@@ -94,7 +98,11 @@ const store = values.help ? postgresStore : storeOf(values)
 
 if (values.help) process.stdout.write(usage)
 else {
-  const [run, levels] = values.contended === undefined ? [bench, '1,8,32'] : [benchContention, '16']
+  const [run, levels] = values.snapshots
+    ? [benchSnapshots, '32']
+    : values.contended === undefined
+      ? [bench, '1,8,32']
+      : [benchContention, '16']
   await run(numbersIn(values['in-flight'] ?? levels), Number(values.seconds) * 1_000, Number(values.rounds))
 }
 
@@ -174,16 +182,31 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
 }
 
 async function benchContention(levels: readonly number[], measureMs: number, rounds: number): Promise<void> {
+  await withVerdictAlone('--contended', async (system) => {
+    for (const work of ['in-order', 'transfer'] as const) await system.warmUp(Number(values['warm-up']) / 2, { work })
+    const options = { accounts: numbersIn(values.contended ?? ''), levels, measureMs, rounds, json: values.json }
+    await measureContention(system, options)
+  })
+}
+
+async function benchSnapshots(levels: readonly number[], measureMs: number, rounds: number): Promise<void> {
+  if (values.contended !== undefined) throw new Error('--snapshots cannot be combined with --contended.')
+  await withVerdictAlone('--snapshots', async (system) => {
+    await system.warmUp(Number(values['warm-up']), { snapshotEveryMs: 250 })
+    if (!(await measureSnapshots(system, { levels, measureMs, rounds, json: values.json }))) process.exitCode = 1
+  })
+}
+
+/** Runs the workload of an option that needs no baseline system, and checks the books afterwards. */
+async function withVerdictAlone(option: string, work: (system: System) => Promise<void>): Promise<void> {
   if (values.before !== undefined || values.saga || values.reads || values.calls)
-    throw new Error('--contended cannot be combined with --before, --saga, --reads or --calls.')
+    throw new Error(`${option} cannot be combined with --before, --saga, --reads or --calls.`)
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))
   const system = await System.start('verdict', stack.use(await startNats()), folder, { store })
   stack.defer(() => system.stop())
-  for (const work of ['in-order', 'transfer'] as const) await system.warmUp(Number(values['warm-up']) / 2, { work })
-  const options = { accounts: numbersIn(values.contended ?? ''), levels, measureMs, rounds, json: values.json }
-  await measureContention(system, options)
+  await work(system)
   await checkBooks('verdict', system)
 }
 

@@ -35,7 +35,12 @@ export interface Round {
   readonly work?: Work
   /** The transfers use only this many accounts of each bank. The default is all. */
   readonly accounts?: number
+  /** Beside the transfers, a snapshot adds up both banks at this interval. The default is no snapshots. */
+  readonly snapshotEveryMs?: number
 }
+
+/** What it took to open one snapshot. */
+export type SnapshotCost = { readonly attempts: number; readonly heldMs: number } | 'unavailable'
 
 export interface Measured {
   readonly perSecond: number
@@ -43,6 +48,9 @@ export interface Measured {
   readonly p99Ms: number
   readonly committed: number
   readonly refused: number
+  /** Only the generator of transfers reports these two. */
+  readonly maxMs?: number
+  readonly snapshots?: readonly SnapshotCost[]
 }
 
 /** The load generator, as a separate process so that its cost is not charged to what it measures. */

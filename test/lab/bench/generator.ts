@@ -2,12 +2,13 @@
 
 import { createHistogram } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { connect as connectNats, createInbox } from '@nats-io/transport-node'
-import { connect, type Transaction } from '@verdict/client'
+import { ClientError, connect, type Transaction } from '@verdict/client'
 import { createLog, startTelemetry } from '@verdict/telemetry'
-import { accounts as allAccounts, type Bank, type BankName } from './bank.ts'
+import { accounts as allAccounts, type Bank, type BankName, banks, openingCents } from './bank.ts'
 import { BaselineClient } from './baseline.ts'
-import type { Measured, Round, Work } from './generator-process.ts'
+import type { Measured, Round, SnapshotCost, Work } from './generator-process.ts'
 
 /** Resolves to whether it was committed, or to what is measured instead of its milliseconds. */
 type Transfer = (
@@ -20,7 +21,7 @@ type Transfer = (
 
 const dayMs = 86_400_000
 const { NATS_URL = 'nats://127.0.0.1:4222', SYSTEM } = process.env
-const { transfer, close } = await (SYSTEM === 'floor' ? baseline() : SYSTEM === 'saga' ? saga() : verdict())
+const { transfer, snapshot, close } = await (SYSTEM === 'floor' ? baseline() : SYSTEM === 'saga' ? saga() : verdict())
 console.log(JSON.stringify({ msg: 'serving' }))
 process.once('SIGTERM', () => {
   close().then(
@@ -34,6 +35,8 @@ for await (const line of createInterface({ input: process.stdin })) {
 
 interface Running {
   readonly transfer: Transfer
+  /** Adds up both banks in a snapshot. @throws Error if the sum is wrong */
+  readonly snapshot?: () => Promise<SnapshotCost>
   readonly close: () => Promise<void>
 }
 
@@ -146,6 +149,20 @@ async function verdict(): Promise<Running> {
         return false
       }
     },
+    snapshot: async () => {
+      try {
+        const { value, attempts, heldMs } = await client.snapshot(banks, (view) =>
+          Promise.all(banks.map((bank) => view.on<Bank>(bank).total())),
+        )
+        const [cents, expected] = [value.reduce((sum, each) => sum + each), banks.length * allAccounts * openingCents]
+        if (cents !== expected) throw new Error(`A snapshot showed ${cents} cents, but the banks hold ${expected}.`)
+        return { attempts, heldMs }
+      } catch (error) {
+        if (!(error instanceof ClientError) || error.code !== 'snapshot-unavailable') throw error
+        console.error(`bench: ${error.message}`)
+        return 'unavailable'
+      }
+    },
     close: async () => {
       await client.close()
       await (await nats)?.close()
@@ -162,6 +179,7 @@ async function measure({
   wait = 'decided',
   work = 'transfer',
   accounts = allAccounts,
+  snapshotEveryMs,
 }: Round): Promise<Measured> {
   const histogram = createHistogram()
   const beginMs = performance.now() + warmUpMs
@@ -181,13 +199,29 @@ async function measure({
       if (nowMs <= endMs) counted.committed += 1
     }
   }
-  await Promise.all(Array.from({ length: inFlight }, worker))
+  const [snapshots] = await Promise.all([
+    snapshotEveryMs === undefined ? [] : takeSnapshots(beginMs, endMs, snapshotEveryMs),
+    ...Array.from({ length: inFlight }, worker),
+  ])
   return {
     perSecond: counted.committed / (measureMs / 1_000),
     p50Ms: histogram.percentile(50) / 1_000,
     p99Ms: histogram.percentile(99) / 1_000,
+    maxMs: histogram.max / 1_000,
+    snapshots,
     ...counted,
   }
+}
+
+/** Begins one snapshot in each interval between two times. A slow snapshot delays the next, and none begins after the end. */
+async function takeSnapshots(beginMs: number, endMs: number, everyMs: number): Promise<SnapshotCost[]> {
+  if (snapshot === undefined) throw new Error(`The system ${SYSTEM} has no snapshots.`)
+  const costs: SnapshotCost[] = []
+  for (let atMs = beginMs; Math.max(atMs, performance.now()) < endMs - 1; atMs += everyMs) {
+    await sleep(Math.max(0, atMs - performance.now()))
+    costs.push(await snapshot())
+  }
+  return costs
 }
 
 function randomAccount(accounts: number): number {

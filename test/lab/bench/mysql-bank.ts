@@ -13,7 +13,7 @@ const maxConnections = 400
 /** More than a round writes, so that no checkpoint holds up some of them. */
 const logSize = '256M'
 
-/** A bank whose money is in MySQL or MariaDB. It has the operations of a transfer and of a read. */
+/** A bank whose money is in MySQL or MariaDB. It has the operations of a transfer and of reads. */
 export function defineMysqlBank(name: BankName, uri: string) {
   return defineParticipant({
     name,
@@ -23,6 +23,13 @@ export function defineMysqlBank(name: BankName, uri: string) {
         input: z.object({ account: z.number().int() }),
         async run({ account }, { sql }) {
           const [[found]] = await sql.query<RowDataPacket[]>('select cents from account where id = ?', [account])
+          return Number(found?.['cents'])
+        },
+      },
+      total: {
+        input: z.undefined(),
+        async run(_, { sql }) {
+          const [[found]] = await sql.query<RowDataPacket[]>('select sum(cents) as cents from account')
           return Number(found?.['cents'])
         },
       },

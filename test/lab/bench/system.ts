@@ -7,7 +7,7 @@ import { Service } from '../../../infra/shop/service-process.ts'
 import { banks, callsMade } from './bank.ts'
 import { type BankDatabase, type BankStore, postgresStore } from './bank-store.ts'
 import { programIn } from './checkout.ts'
-import { Generator, type Round } from './generator-process.ts'
+import { Generator, type Measured, type Round } from './generator-process.ts'
 import { CpuTimes, flushProbeUs } from './machine.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
@@ -47,7 +47,7 @@ const parts = {
 } as const
 
 /** What was measured, and of how much. */
-export interface Measurement extends Figures {
+export interface Measurement extends Figures, Pick<Measured, 'maxMs' | 'snapshots'> {
   /** Of the whole time, the warm-up included, at the measured rate. */
   readonly transfers: number
   /** The transfers that failed. */
@@ -123,7 +123,7 @@ export class System {
   }
 
   /** Lets at least so many transfers through, so that what is measured next runs warm. */
-  async warmUp(transfers: number, load: Pick<Round, 'work'> = {}): Promise<void> {
+  async warmUp(transfers: number, load: Pick<Round, 'work' | 'snapshotEveryMs'> = {}): Promise<void> {
     for (let done = 0; done < transfers; ) done += (await this.measure(warmUpInFlight, warmUpTurnMs, load)).transfers
   }
 
@@ -142,16 +142,14 @@ export class System {
   async measure(
     inFlight: number,
     measureMs: number,
-    load: Pick<Round, 'wait' | 'work' | 'accounts'> = {},
+    load: Pick<Round, 'wait' | 'work' | 'accounts' | 'snapshotEveryMs'> = {},
   ): Promise<Measurement> {
     const probe = flushProbeUs()
     const before = CpuTimes.read()
     const startedMs = performance.now()
     const warmUpMs = measureMs / 5
-    const { perSecond, p50Ms, p99Ms, refused } = await this.#generator.measure({
-      ...{ inFlight, warmUpMs, measureMs },
-      ...load,
-    })
+    const measured = await this.#generator.measure({ inFlight, warmUpMs, measureMs, ...load })
+    const { perSecond, refused } = measured
     const seconds = (performance.now() - startedMs) / 1_000
     // Calls that wait cost CPU, too.
     if (load.work === 'deferring') await callsMade(this.databases.map(({ url }) => url))
@@ -166,9 +164,7 @@ export class System {
     const msOf = (part: keyof typeof parts): number =>
       parts[part].reduce((sum, name) => sum + (cpuOf.get(name) ?? 0), 0)
     return {
-      perSecond,
-      p50Ms,
-      p99Ms,
+      ...measured,
       cpuSecondsPer1000: per1000(ours),
       clientMs: msOf('clientMs'),
       banksMs: msOf('banksMs'),
@@ -179,7 +175,6 @@ export class System {
       flushProbeUs: probe,
       foreignCpu: Math.max(0, after.machine - before.machine - ours) / seconds,
       transfers,
-      refused,
       cpuOf,
     }
   }

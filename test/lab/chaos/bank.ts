@@ -1,6 +1,6 @@
 import { appendFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { lmdb } from '@verdict/lmdb'
+import { type LmdbStore, lmdb } from '@verdict/lmdb'
 import { mysql } from '@verdict/mysql'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
@@ -31,6 +31,8 @@ export interface Total {
   readonly cents: number
   readonly accounts: number
 }
+
+const sumOfAccounts = 'select sum(cents) as cents from account'
 
 const confirmed = z.object({ transfer: z.string() })
 
@@ -93,6 +95,13 @@ export function defineBank(name: string, connectionString: string, witness: Witn
           await sql.query('insert into receipt values ($1, $2)', [transfer, key])
         },
       },
+      /** Adds up the accounts without a lock, for a snapshot. */
+      sum: {
+        input: z.undefined(),
+        async run(_, { sql }): Promise<number> {
+          return Number((await sql.query<{ cents: string }>(sumOfAccounts)).rows[0]?.cents)
+        },
+      },
       /** Locks every account against changes, until the transaction ends, and adds them up. */
       total: {
         input: z.undefined(),
@@ -122,6 +131,13 @@ export function defineMysqlBank(name: string, uri: string, witness: Witness) {
           await sql.query('insert into entry values (?, ?, ?)', [transfer, account, cents])
         },
       },
+      sum: {
+        input: z.undefined(),
+        async run(_, { sql }): Promise<number> {
+          const [[row]] = await sql.query<RowDataPacket[]>(sumOfAccounts)
+          return Number(row?.['cents'])
+        },
+      },
       total: {
         input: z.undefined(),
         async run(_, { sql }): Promise<Total> {
@@ -137,6 +153,13 @@ export function defineMysqlBank(name: string, uri: string, witness: Witness) {
 const held = z.number().int().optional()
 
 export function defineVault(name: string, path: string, accounts: number, witness: Witness) {
+  /** A `get` locks its key in a transaction, and takes no lock in a snapshot. */
+  const sumOf = async (store: LmdbStore): Promise<number> => {
+    let sum = 0
+    for (let account = 0; account < accounts; account += 1)
+      sum += held.parse(await store.get(`account/${account}`)) ?? openingCents
+    return sum
+  }
   return defineParticipant({
     name,
     // Its disk may be one in memory, which can be filled; no fault here is a power cut.
@@ -166,13 +189,11 @@ export function defineVault(name: string, path: string, accounts: number, witnes
           await store.put(`receipt/${transfer}`, [...(before ?? []), key])
         },
       },
+      sum: { input: z.undefined(), run: (_, { store }) => sumOf(store) },
       total: {
         input: z.undefined(),
         async run(_, { store }): Promise<Total> {
-          let sum = 0
-          for (let account = 0; account < accounts; account += 1)
-            sum += held.parse(await store.get(`account/${account}`)) ?? openingCents
-          return { cents: sum, accounts }
+          return { cents: await sumOf(store), accounts }
         },
       },
     },

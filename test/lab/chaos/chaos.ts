@@ -23,8 +23,8 @@ npm run chaos -- --locks [--minutes 2]
 
 Three hosts with three coordinators, two PostgreSQL servers, five instances of three participants, three NATS servers and three clients, that
 move money between accounts, while processes and servers are killed and paused, disks filled and the network cut, at random. An auditor reads
-the total all the while. In the end everything must be settled, and an independent audit compares what the stores hold with the clients'
-results. Exit code 1 if anything is wrong; logs, ledgers and data then stay where the last line shows.
+the total all the while, with locks and by snapshots. In the end everything must be settled, and an independent audit compares what the stores
+hold with the clients' results. Exit code 1 if anything is wrong; logs, ledgers and data then stay where the last line shows.
 
   --minutes N  how long faults strike
   --seed N     the plan of the faults; the same number gives the same plan
@@ -38,6 +38,8 @@ results. Exit code 1 if anything is wrong; logs, ledgers and data then stay wher
 `
 
 const progressEveryMs = 10_000
+/** A run needs one successful snapshot for so much time of faults. The pauses between the faults leave room for many more. */
+const faultMsPerSnapshot = 20_000
 const load = { accounts: 24, ownAccounts: false, keepEvery: 8, paceMs: 300 } as const
 
 const { values } = parseArgs({
@@ -140,16 +142,21 @@ async function run(system: System, plan: ReturnType<typeof planFaults>, signal: 
   for (const { name, how } of falls) print(`ENDED BY ITSELF: ${name}, with ${how}; see its log`)
   await Promise.all(system.participants.map((program) => program.stop()))
   print(report({ totals, faults: injector.done, startedMs, faultsOverMs }))
+  const needed = Math.floor((faultsOverMs - startedMs) / faultMsPerSnapshot)
+  const hasEnoughSnapshots = totals.snapshotsRead(startedMs, faultsOverMs) >= needed
+  if (!hasEnoughSnapshots)
+    print(`TOO FEW SNAPSHOTS: ${needed} must succeed in the time of the faults; see auditor.jsonl`)
   print('The independent audit:')
   const { balanced, text } = await auditIndependently(system, load.accounts)
   print(text.trimEnd())
-  const sound = balanced && open.length === 0 && falls.length === 0
+  const sound = balanced && open.length === 0 && falls.length === 0 && hasEnoughSnapshots
   print(sound ? 'CHAOS SURVIVED.' : 'CHAOS FOUND SOMETHING.')
   return sound
 }
 
-function stand({ committed, aborted, doubts, open, audited, audits }: TransferTotals): string {
-  return `${committed} committed, ${aborted} aborted, ${doubts} times in doubt, ${open.size} in flight; ${audited} of ${audits.length} audits`
+function stand(totals: TransferTotals): string {
+  const { committed, aborted, doubts, open, audited, audits, snapshots } = totals
+  return `${committed} committed, ${aborted} aborted, ${doubts} times in doubt, ${open.size} in flight; ${audited} of ${audits.length} audits, ${totals.snapshotsRead()} of ${snapshots.length} snapshots`
 }
 
 /** Stops what writes, so that what is copied is whole. */

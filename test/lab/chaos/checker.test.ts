@@ -26,6 +26,8 @@ const entries: readonly Entry[] = [
   begun('t3', 1),
   { kind: 'audited', what: 'committed', cents: 400, atMs: 2 },
   { kind: 'audited', what: 'aborted', atMs: 3 },
+  { kind: 'snapshot', what: 'read', cents: 400, atMs: 2 },
+  { kind: 'snapshot', what: 'unavailable', atMs: 3 },
 ]
 
 const bank: Books = {
@@ -210,6 +212,16 @@ describe('the checker reports a problem if', () => {
       it: 'an audit read half a transfer',
       evidence: { entries: [...entries, { kind: 'audited', what: 'committed', cents: 395, atMs: 4 }] },
       found: 'every audit saw the whole total',
+    },
+    {
+      it: 'a snapshot showed half a transfer',
+      evidence: { entries: [...entries, { kind: 'snapshot', what: 'read', cents: 395, atMs: 4 }] },
+      found: 'every snapshot showed the whole total',
+    },
+    {
+      it: 'a snapshot was refused',
+      evidence: { entries: [...entries, { kind: 'snapshot', what: 'refused', atMs: 4 }] },
+      found: 'no snapshot was refused',
     },
     {
       it: 'a client got a hazard',

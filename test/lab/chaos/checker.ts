@@ -71,6 +71,7 @@ export function check({ books, entries, requests, openingCents }: Evidence): Fin
     { what: 'all stores agree about each transaction', problems: contradictions(books) },
     ...deferredCallFindings(books, requests, [...begun.values()], new Set(moved.keys())),
     auditFinding(books, entries, openingCents),
+    ...snapshotFindings(entries, total(books, openingCents)),
     {
       what: 'no client got a hazard',
       problems: entries.flatMap((entry) =>
@@ -184,6 +185,23 @@ function auditFinding(books: readonly Books[], entries: readonly Entry[], openin
         : [],
     ),
   }
+}
+
+function snapshotFindings(entries: readonly Entry[], expected: number): readonly Finding[] {
+  const snapshots = entries.filter((entry) => entry.kind === 'snapshot')
+  const read = snapshots.filter(({ what }) => what === 'read')
+  return [
+    {
+      what: `every snapshot showed the whole total (${read.length} snapshots)`,
+      problems: read
+        .filter(({ cents }) => cents !== expected)
+        .map(({ atMs, cents }) => `at ${new Date(atMs).toISOString()} it was ${cents}, ${expected} were expected`),
+    },
+    {
+      what: 'no snapshot was refused',
+      problems: snapshots.filter(({ what }) => what === 'refused').map(({ note = '' }) => note),
+    },
+  ]
 }
 
 function total(books: readonly Books[], openingCents: number): number {

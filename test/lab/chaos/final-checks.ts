@@ -43,11 +43,13 @@ export async function waitUntilIdle(system: System, totals: TransferTotals): Pro
   }
 }
 
-/** Whether, once nothing is broken, transfers are committed and the total can be read. */
+/** Whether, once nothing is broken, transfers are committed and the total can be read, with locks and by snapshot. */
 async function getsOn(system: System, totals: TransferTotals, left: () => number): Promise<boolean> {
   totals.poll()
   const { committed, audited } = totals
-  while (totals.committed === committed || (system.auditors.length > 0 && totals.audited === audited)) {
+  const snapshots = totals.snapshotsRead()
+  const hasAudited = (): boolean => totals.audited > audited && totals.snapshotsRead() > snapshots
+  while (totals.committed === committed || (system.auditors.length > 0 && !hasAudited())) {
     if (left() <= 1) return false
     await pause(pollMs)
     totals.poll()

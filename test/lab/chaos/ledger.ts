@@ -39,7 +39,17 @@ export interface Audited {
   readonly atMs: number
 }
 
-export type Entry = Begun | TransferResult | Audited
+/** One audit by snapshot. `unavailable` is expected during a fault, and `refused` never is. */
+export interface SnapshotAudit {
+  readonly kind: 'snapshot'
+  readonly what: 'read' | 'unavailable' | 'refused'
+  readonly cents?: number
+  /** The error message. */
+  readonly note?: string
+  readonly atMs: number
+}
+
+export type Entry = Begun | TransferResult | Audited | SnapshotAudit
 
 /** The file in which one process records each action before it begins, and each result when it arrives. */
 export class Ledger {

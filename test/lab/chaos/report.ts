@@ -33,12 +33,14 @@ export function report({
 }): string {
   const { begun, committed, aborted, unknown, hazards, doubts, aborts, audits, audited, open } = totals
   const reasons = [...aborts].toSorted((a, b) => b[1] - a[1]).map(([code, count]) => `${code} ${count}`)
+  const unavailable = totals.snapshots.filter(({ what }) => what === 'unavailable').length
   const spent = seconds(totals.longestPauseMs(startedMs, faultsOverMs)).trim()
   return [
     `Transfers: ${begun} begun, ${committed} committed, ${aborted} aborted, ${unknown} not known to their clients, ${hazards} with hazards, ${open.size} open`,
     `Aborted because of: ${reasons.join(', ') || 'nothing'}`,
     `In doubt ${doubts} times, and retried`,
     `Audits: ${audited} read the total, ${audits.length - audited} were aborted or in doubt`,
+    `Snapshots: ${totals.snapshotsRead()} read the total, ${totals.snapshotsRead(startedMs, faultsOverMs)} of them in the time of the faults, and ${unavailable} were unavailable`,
     `Longest pause without a commit: ${spent}`,
     'Faults, and what became of the transfers that were in flight:',
     ...faultKinds.flatMap((kind) => lineOf(kind, faults, totals)),

@@ -1,4 +1,11 @@
-import { type Audited, type Begun, type Entry, LedgerReader, type TransferResult } from './ledger.ts'
+import {
+  type Audited,
+  type Begun,
+  type Entry,
+  LedgerReader,
+  type SnapshotAudit,
+  type TransferResult,
+} from './ledger.ts'
 
 /** The running totals of all ledgers. */
 export class TransferTotals {
@@ -10,6 +17,7 @@ export class TransferTotals {
   /** The results of aborted transfers, for the report. */
   readonly abortNotes: TransferResult[] = []
   readonly audits: Audited[] = []
+  readonly snapshots: SnapshotAudit[] = []
   begun = 0
   committed = 0
   aborted = 0
@@ -43,6 +51,11 @@ export class TransferTotals {
     return this.audits.filter(({ what }) => what === 'committed').length
   }
 
+  /** How many snapshots read the total between two times. */
+  snapshotsRead(fromMs = 0, toMs = Number.POSITIVE_INFINITY): number {
+    return this.snapshots.filter(({ what, atMs }) => what === 'read' && atMs >= fromMs && atMs <= toMs).length
+  }
+
   #take(entry: Entry): void {
     switch (entry.kind) {
       case 'begun':
@@ -51,6 +64,9 @@ export class TransferTotals {
         return
       case 'audited':
         this.audits.push(entry)
+        return
+      case 'snapshot':
+        this.snapshots.push(entry)
         return
       case 'result':
         this.#addResult(entry)

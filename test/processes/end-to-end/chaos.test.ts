@@ -18,6 +18,7 @@ test('a commit continues at the next leader if the leader dies, without an abort
 test('the audit confirms that random faults neither create nor lose money', async () => {
   const args = [...startOptions, chaos, '--calls', '0.2', '--seed', '1', '--lanes', '2']
   const { stdout } = await promisify(execFile)(process.execPath, args)
+  expect(stdout).toMatch(/✓ every snapshot showed the whole total \([1-9]\d* snapshots\)/)
   expect(stdout).toContain('The books balance.')
   expect(stdout).toContain('CHAOS SURVIVED.')
 })

@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { AuditTally, type Totals } from '../../../infra/demo/audit-tally.ts'
 import { findLoyaltyServer } from '../../../infra/demo/loyalty-server.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
 import { importsOf } from '../../repository/sources.ts'
@@ -114,6 +115,8 @@ describe('npm run demo', () => {
     else expect(demo.text).toContain('skipping the loyalty service')
     expect(demo.text).toContain(`refused insufficient-funds: ${withoutMoney}\n`)
     expect(demo.text).toContain(`refused out-of-stock: ${withoutStock}\n`)
+    expect(demo.text).toMatch(/the services' totals agreed in all \d+ audits, [1-9]\d* of them under load\n/)
+    expect(demo.text).toMatch(/audits that were unavailable.*: \d+\n/)
     expect(demo.text).toContain('The books balance.')
     expect(code).toBe(0)
   })
@@ -151,6 +154,40 @@ describe('npm run demo', () => {
     const demo = new Demo('--consensus', 'zab')
     expect(await demo.exitCode()).toBe(2)
     expect(demo.text).toMatch(/^--consensus must be raft or paxos, not zab\.\n/)
+  })
+})
+
+describe('the audits while orders are placed', () => {
+  const right: Totals = { placed: { orders: 2, cents: 300, items: 5 }, paidCents: 300, reservedItems: 5, earnings: 2 }
+  const busy = { committed: 2, inFlight: 1 }
+
+  test.each([
+    { totals: { ...right, paidCents: 200 }, found: '300 cents were ordered and 200 paid' },
+    { totals: { ...right, reservedItems: 6 }, found: '5 items were ordered and 6 reserved' },
+    { totals: { ...right, earnings: 1 }, found: '2 orders were placed and 1 earned points' },
+    { totals: right, committed: 3, found: '3 orders were confirmed and 2 placed' },
+  ])('fail the run if $found', ({ totals, committed = 2, found }) => {
+    const tally = new AuditTally()
+    tally.add(totals, { ...busy, committed })
+    tally.add(right, busy)
+    expect(tally.problem(2)).toBe(`1 of 2 audits found wrong sums, for example: ${found}`)
+  })
+
+  test('tolerate an unavailable snapshot, unless it is the last one or too few succeed under load', () => {
+    const tally = new AuditTally()
+    tally.add(right, busy)
+    tally.addFailure('orders is down.', false)
+    expect(tally.problem(500)).toBe('the audit after the last order failed: orders is down.')
+    tally.add(right, { ...busy, inFlight: 0 })
+    expect(tally.problem(500)).toBeUndefined()
+    expect(tally.problem(1_000)).toBe('only 1 audits succeeded under load, and 2 are needed. orders is down.')
+  })
+
+  test('fail the run if a snapshot is refused', () => {
+    const tally = new AuditTally()
+    tally.addFailure('No snapshot can be taken.', true)
+    tally.add(right, busy)
+    expect(tally.problem(2)).toBe('an audit was refused: No snapshot can be taken.')
   })
 })
 
