@@ -45,8 +45,8 @@ export async function auditDuring(work: () => Promise<unknown>, options: LiveAud
         : verdict.transaction(read, limits))
       tally.add(value, { committed, inFlight })
     } catch (error) {
-      if (!(error instanceof ClientError) && !isTransactionAborted(error)) throw error
-      tally.addFailure(error.message, error instanceof ClientError && error.code !== 'snapshot-unavailable')
+      const isTemporary = isTransactionAborted(error) || (error instanceof ClientError && error.retryable)
+      tally.addFailure(error instanceof Error ? error.message : String(error), !isTemporary)
     }
   }
 

@@ -19,6 +19,7 @@ test('the audit confirms that random faults neither create nor lose money', asyn
   const args = [...startOptions, chaos, '--calls', '0.2', '--seed', '1', '--lanes', '2']
   const { stdout } = await promisify(execFile)(process.execPath, args)
   expect(stdout).toMatch(/✓ every snapshot showed the whole total \([1-9]\d* snapshots\)/)
+  expect(stdout).toMatch(/Snapshots: \d+ read the total, [1-9]\d* of them in the time of the faults/)
   expect(stdout).toContain('The books balance.')
   expect(stdout).toContain('CHAOS SURVIVED.')
 })
