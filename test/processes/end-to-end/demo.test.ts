@@ -90,7 +90,7 @@ async function expectCleanInterrupt(demo: Demo, folders: number, code: number): 
   expect(found.folders.size).toBeGreaterThanOrEqual(folders)
   demo.interrupt()
   const timer = setInterval(() => found.count(), 100)
-  expect(await demo.exitCode()).toBe(code)
+  expect(await demo.exitCode(), demo.text).toBe(code)
   clearInterval(timer)
   expect(found.pids.size).toBeGreaterThan(folders)
   await until(() => [...found.pids].every((pid) => !existsSync(`/proc/${pid}`)))
