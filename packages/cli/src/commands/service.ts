@@ -37,7 +37,9 @@ export interface ServiceRetirement {
 export function addServiceCommand(program: Command, context: CommandContext): void {
   const services = program.command('service').description('inspect the service registry, and retire services')
   withGroupOptions(services.command('list [name]'))
-    .description('list the instances that have registered for service discovery; `verdict status` lists the participants')
+    .description(
+      'list the instances that have registered for service discovery; `verdict status` lists the participants',
+    )
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))
   withDecisionOptions(services.command('retire <participant>'))
     .description('mark a participant as permanently removed, so that health checks no longer expect it to run')
