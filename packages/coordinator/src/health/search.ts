@@ -13,7 +13,8 @@ import { unpack } from '../core/machine/stored-value.ts'
 import type { LeaderContext } from '../leader/leader-context.ts'
 
 /** Records, and reports of clients, that one request reads. Commits wait meanwhile, so a page must take only a few milliseconds. */
-export const [recordsPerPage, reportsPerPage]: readonly [number, number] = [500, 1_000]
+export const recordsPerPage = 500
+export const reportsPerPage = 1_000
 
 /** Finding the first key of an epoch takes about as long as reading this many records. */
 const seekCost = 10
