@@ -8,7 +8,7 @@ import {
   systemClock,
   timers,
 } from '@verdict/runtime'
-import { open, type Transaction as ReadTransaction, type RootDatabase } from 'lmdb'
+import { open, type RootDatabase } from 'lmdb'
 import { LmdbBrokenError } from './errors.ts'
 import { mapBytes, msBetweenAttempts } from './limits.ts'
 
@@ -56,7 +56,7 @@ interface RangeOptions {
 
 /** Makes a read use this transaction instead of the latest state. */
 interface ReadOptions {
-  readonly transaction: ReadTransaction
+  readonly transaction: { done(): void }
 }
 
 type Root = RootDatabase<Uint8Array, Uint8Array>
