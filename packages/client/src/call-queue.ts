@@ -290,7 +290,7 @@ export class CallQueue {
     if (plan.only?.includes(participant) === false)
       throw new ClientError(
         'bad-option',
-        `${participant} is not part of this snapshot. Add it to the list that you pass to snapshot.`,
+        `${participant} is not part of this snapshot, which has ${plan.only.join(', ')}. Correct the name, or add it to the list that you pass to snapshot.`,
       )
     // The callback may use this database directly later, which it can do only if the branch is in this process.
     const own = branches.byParticipant.has(participant) ? undefined : context.ambientInstance(participant)

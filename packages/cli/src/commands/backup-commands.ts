@@ -101,7 +101,7 @@ export function replicaToSave(options: SaveOptions): SavedReplica {
   if (dataFolder === undefined || groupFile === undefined)
     throw new CommandError(
       'usage',
-      'Pass --data-folder DIR and --group-file FILE, with the values that the replica was started with.',
+      'Pass --data-folder DIR and --group-file FILE, with the values that the replica was started with. For `verdict dev`, they are .verdict/group/n1 and .verdict/group/manifest.json by default.',
     )
   return { dataFolder, groupFile }
 }

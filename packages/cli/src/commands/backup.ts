@@ -222,7 +222,7 @@ async function sourceIn(folder: string): Promise<Source> {
   throw new CommandError(
     'usage',
     `${folder} is neither a backup nor the store of a replica. Pass a folder written by \`verdict group save\`, ` +
-      `or a data folder with its group's ${manifestFile} next to it.`,
+      `or a data folder with its group's ${manifestFile} next to it. For a folder written by \`verdict backup\`, pass its subfolder \`group\`.`,
   )
 }
 

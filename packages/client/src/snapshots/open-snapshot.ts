@@ -104,7 +104,8 @@ async function callAll<T>(
 ): Promise<readonly T[]> {
   const { clock } = context.world
   const missing = new Set(plan.participants)
-  const describe = (): string => `${[...missing].join(', ')} did not answer in time.`
+  const describe = (): string =>
+    `${[...missing].join(', ')} did not answer in time. Check the name, and run \`verdict status\` to see whether the service and its database are running.`
   const late = Promise.withResolvers<never>()
   const timer =
     endsAtMs === undefined
