@@ -143,7 +143,7 @@ test('a rollback opens the gate, and leaves no setting in the session', async ()
   const { branch, steps } = await joined(single)
   await steps.close(longMs)
   await branch.rollback()
-  await expect(steps.pin()).rejects.toThrow('The branch ended')
+  await expect(steps.pin()).rejects.toThrow('The branch of the snapshot has ended')
   expect(await commitOne()).toEqual({ kind: 'committed' })
   const next = await single.open({ lockTimeoutMs: 300 })
   const { rows } = await next.session.sql.query(

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { trace } from '@opentelemetry/api'
+import type { Snapshot } from '@verdict/client'
 import type { Client } from 'pg'
 import { until } from '../end-to-end/until.ts'
 import { type Inventory, longMs, type Payments, type Shop, type ShopSettings } from './shop.ts'
@@ -306,6 +307,15 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       for (let look = 0; look < 5; look += 1) await client.look(client.newId())
       bus.lose({ type: 'look' })
       await failed(client.look(client.newId(), { budgetMs: 300 }))
+    },
+    pictured: false,
+  },
+  snapshot: {
+    settings: { hasRealTimeClient: true },
+    happen: async ({ client }) => {
+      // The database of payments has the transactions of earlier scenarios, whose groups were others.
+      const read = (s: Snapshot) => s.on<Inventory>('inventory').reserved({ sku: 'tea' })
+      await client.snapshot(['inventory'], read, { budgetMs: longMs })
     },
     pictured: false,
   },

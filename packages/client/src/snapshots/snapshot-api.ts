@@ -78,21 +78,24 @@ export function checkSnapshot(
   names: readonly string[],
   work: unknown,
   options: SnapshotOptions,
-): Pick<SnapshotPlan, 'participants' | 'ignoreGroups'> {
+): Pick<SnapshotPlan, 'participants' | 'ignoreGroups'> & { readonly limits: Omit<SnapshotOptions, 'ignoreGroups'> } {
   const bad = (what: string, found: unknown, expected: string): ClientError =>
     new ClientError('bad-option', `${what} is ${describeValue(found)}: expected ${expected}.`)
-  if (!Array.isArray(names) || names.length === 0 || new Set(names).size > maxBranches)
-    throw bad(
-      'The first argument of snapshot',
-      names,
-      `a list of 1 to ${maxBranches} participants, as in ['orders', 'payments']`,
+  const expected = `a list of 1 to ${maxBranches} participants, as in ['orders', 'payments']`
+  if (!Array.isArray(names)) throw bad('The first argument of snapshot', names, expected)
+  const unique = [...new Set<string>(names)]
+  if (unique.length === 0 || unique.length > maxBranches)
+    throw new ClientError(
+      'bad-option',
+      `The first argument of snapshot has ${unique.length} names: expected ${expected}.`,
     )
   if (typeof work !== 'function')
     throw bad('The second argument of snapshot', work, "a function, as in (s) => s.on('orders').total()")
   const fault = faultInOptions('snapshot', options, optionNames)
   if (fault !== undefined) throw new ClientError('bad-option', fault)
-  const { ignoreGroups = [] } = options
+  const { ignoreGroups = [], budgetMs, signal } = options
   if (!Array.isArray(ignoreGroups) || ignoreGroups.some((group) => typeof group !== 'string'))
     throw bad('ignoreGroups', ignoreGroups, 'a list of group ids')
-  return { participants: [...new Set<string>(names)].map(participantName), ignoreGroups: [...ignoreGroups] }
+  const limits = { ...(budgetMs !== undefined && { budgetMs }), ...(signal !== undefined && { signal }) }
+  return { participants: unique.map(participantName), ignoreGroups: [...ignoreGroups], limits }
 }
