@@ -176,12 +176,14 @@ export class Parts {
 
   protected withMails(state: State, sent: readonly number[]): number[] {
     const after = state.slice()
-    for (const number of sent) {
-      const word = this.wordSlot + Math.floor(number / wordBits)
-      while (after.length <= word) after.push(0)
-      after[word] = (after[word] ?? 0) | (1 << (number % wordBits))
-    }
+    for (const number of sent) this.addMail(after, number)
     return after
+  }
+
+  protected addMail(state: number[], number: number): void {
+    const word = this.wordSlot + Math.floor(number / wordBits)
+    while (state.length <= word) state.push(0)
+    state[word] = (state[word] ?? 0) | (1 << (number % wordBits))
   }
 
   protected hasMail(state: State, number: number): boolean {

@@ -102,9 +102,9 @@ export function searchSnapshots(scenario: SnapshotScenario, without?: SnapshotRu
   }
   const traceOf = ({ from }: Visit): string[] => (from === undefined ? [] : [...traceOf(from[0]), from[1]])
   const follows: Follows = (rule) => rule !== without
-  const visits = new Map<string, Visit>([[keyOf(initial), { state: initial }]])
+  const visits = new Map<string, Visit>([[keyAfter('', initial), { state: initial }]])
   let accepted = 0
-  for (const visit of visits.values()) {
+  for (const [before, visit] of visits) {
     const { state } = visit
     if (isAccepted(state, scenario, follows)) {
       accepted += 1
@@ -116,9 +116,8 @@ export function searchSnapshots(scenario: SnapshotScenario, without?: SnapshotRu
     if (state.gates.includes('timed out') && follows('a gate that has timed out spoils the attempt')) continue
     for (const stepsOf of [writerSteps, faultSteps, replicaSteps, clientSteps]) {
       for (const [label, change] of stepsOf(state, scenario, follows)) {
-        const next = { ...state, ...change }
-        const key = keyOf(next)
-        if (!visits.has(key)) visits.set(key, { state: next, from: [visit, label] })
+        const key = keyAfter(before, change)
+        if (!visits.has(key)) visits.set(key, { state: { ...state, ...change }, from: [visit, label] })
       }
     }
   }
@@ -247,7 +246,17 @@ function set<T>(pair: Pair<T>, side: Side, value: NoInfer<T>): Pair<T> {
   return side === 0 ? [value, pair[1]] : [pair[0], value]
 }
 
-/** All states have their properties in the same order. */
-function keyOf(state: State): string {
-  return JSON.stringify(Object.values(state))
+const properties = Object.keys(initial)
+const characters = new Map<string, string>()
+
+/** Returns the key of a state after a change. A key has one character for the value of each property. */
+function keyAfter(before: string, change: Partial<State>): string {
+  let key = before
+  for (const name in change) {
+    const text = JSON.stringify(change[name as keyof State])
+    if (!characters.has(text)) characters.set(text, String.fromCharCode(characters.size))
+    const at = properties.indexOf(name)
+    key = `${key.slice(0, at)}${characters.get(text)}${key.slice(at + 1)}`
+  }
+  return key
 }

@@ -40,6 +40,8 @@ export class StateSpace extends Parts {
   readonly #reactions: Reaction[][][] = []
   /** By slot, and by the state of the part and whether it is the live replica. */
   readonly #ownMoves: (readonly Move[])[][] = []
+  /** By slot and by the state of the part, as bits of a state: the messages that are known to make it send nothing unless it changes. */
+  readonly #silent: number[][][] = []
 
   /** Where a search begins. */
   initial(): State {
@@ -80,7 +82,11 @@ export class StateSpace extends Parts {
       if (before[slot] === full[slot] && before[0] === full[0]) continue
       this.#delivered = undefined
       this.#idle(full, slot)
-      for (const number of this.mailsIn(full)) this.#deliver(full, number, slot)
+      const silent = rowOf(rowOf(this.#silent, slot), this.#situation(full, slot))
+      for (const number of this.mailsIn(full, silent)) {
+        this.#deliver(full, number, slot)
+        if (this.#isSilent(full, slot, number)) this.addMail(silent, number)
+      }
       send()
     }
     for (let number = fresh.pop(); number !== undefined; number = fresh.pop()) {
@@ -88,6 +94,15 @@ export class StateSpace extends Parts {
       send()
     }
     return full
+  }
+
+  /** Whether a message that was just delivered to a part makes it send nothing without a change, whatever the other parts do. */
+  #isSilent(state: State, slot: number, number: number): boolean {
+    if (this.mail(number).to === 'log') return slot !== replicaSlot + this.liveReplica(state)
+    const reaction = this.#reactions[slot]?.[this.#situation(state, slot)]?.[number]
+    if (reaction === undefined) return true // it is addressed to another part
+    const sends = ({ next, sent }: Way): boolean => next === state[slot] && sent.length > 0
+    return reaction.unreachable === undefined && !reaction.moves.some(({ ways }) => ways.some(sends))
   }
 
   /** The calls of every run are made and answered, and nothing else has happened. */

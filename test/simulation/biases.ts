@@ -6,8 +6,8 @@ export interface Bias {
   /** The first of the seeds. The mutants that name this mix fail at one of them. */
   readonly from: number
   readonly seeds: number
-  /** How many of them `npm test` runs. */
-  readonly tested?: number
+  /** Seeds that `npm test` runs besides the first ones, because they reach a state or a fault that its other seeds lack. */
+  readonly rareSeeds?: readonly number[]
 }
 
 const seeds = 25
@@ -61,6 +61,7 @@ export const biases = {
     ],
     from: 1,
     seeds,
+    rareSeeds: [3],
   },
   'clients that read in all banks, and write in one': {
     given: [
@@ -80,6 +81,7 @@ export const biases = {
     ],
     from: 300_000,
     seeds,
+    rareSeeds: [300_003, 300_004],
   },
   // An instance detects another role by the replies of other instances. If these are late, both roles may prepare, so
   // nothing delays or loses them.
@@ -105,6 +107,7 @@ export const biases = {
     ],
     from: 1,
     seeds,
+    rareSeeds: [3],
   },
   'jobs that hang, fail or have no handler beside healthy ones': {
     given: [
@@ -114,13 +117,12 @@ export const biases = {
     ],
     from: 1,
     seeds: 60, // few histories crash an instance during an attempt
-    tested: 2,
   },
   'operators who change the members of the group': {
     given: [['changesPerSecond', 1.5]],
     from: 200_000,
     seeds,
-    tested: 15, // each refusal of a change is rare
+    rareSeeds: [200_011, 200_012, 200_013],
   },
   'clients that add to a setting under a lock': {
     given: [...appending, ['locked', 1]],
@@ -143,6 +145,7 @@ export const biases = {
     ],
     from: 300_040,
     seeds: 15,
+    rareSeeds: [300_044],
   },
 } as const satisfies Readonly<Record<string, Bias>>
 

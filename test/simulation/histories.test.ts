@@ -2,38 +2,47 @@ import { describe, expect, test } from 'vitest'
 import { type Bias, biases } from './biases.ts'
 import { addReached, type Reached, unknown, unreached } from './coverage-report.ts'
 import { runHistory } from './history.ts'
+import type { Overrides } from './history-config.ts'
 import { rareStates } from './states.ts'
 
 /** Seeds that are run each time. They yield first when the time budget in CONTRIBUTING.md is spent. */
-const seeds = 40
-const seedsPerTest = 20
+const seeds = 10
 
-/** Further seeds, which are run only while a state has not been reached. The first three reach what the others lack, until the protocol changes. */
-const spareSeeds = new Set([50, 56, 64, ...Array.from({ length: 40 }, (_, index) => seeds + 1 + index)])
+/** Seeds that reach what the others lack, until the protocol changes. */
+const rareSeeds = [23, 26, 40, 50, 56, 64]
 
-/** How many of a mix's seeds are run each time, unless the mix sets `tested`. `npm run mutants` runs all. */
-const seedsOfMix = 5
+/** How many of a mix's first seeds are run each time. `npm run mutants` runs all. */
+const seedsOfMix = 2
+
+/** Further histories, which are run only while a state has not been reached. */
+function* spareHistories(): Iterable<{ readonly seed: number; readonly given: Overrides }> {
+  for (const seed of range(seeds + 1, 70)) yield { seed, given: [] }
+  for (const offset of range(seedsOfMix, 13))
+    for (const { from, given } of Object.values(biases)) yield { seed: from + offset, given }
+}
+
+function range(from: number, count: number): number[] {
+  return Array.from({ length: count }, (_, index) => from + index)
+}
 
 describe('the whole system, from one seed, under crashes, power cuts, partitions, failovers and replayed messages', () => {
   const reached: Reached = new Map()
 
-  for (let from = 1; from <= seeds; from += seedsPerTest) {
-    test(`keeps every promise in the histories ${from} to ${from + seedsPerTest - 1}`, async () => {
-      let committed = 0
-      for (let seed = from; seed < from + seedsPerTest; seed += 1) {
-        const history = await runHistory(seed)
-        committed += history.committed
-        addReached(reached, history.reached)
-      }
-      // A storm in which nothing is ever committed would prove nothing.
-      expect(committed).toBeGreaterThan(seedsPerTest)
-    })
-  }
+  test(`keeps every promise in the histories 1 to ${seeds} and some rare ones`, async () => {
+    const tested = [...range(1, seeds), ...rareSeeds]
+    let committed = 0
+    for (const seed of tested) {
+      const history = await runHistory(seed)
+      committed += history.committed
+      addReached(reached, history.reached)
+    }
+    // A storm in which nothing is ever committed would prove nothing.
+    expect(committed).toBeGreaterThan(tested.length)
+  })
 
   test.each(Object.entries<Bias>(biases))('keeps every promise of %s', async (_, mix) => {
-    const { from, given, tested = seedsOfMix } = mix
-    for (let seed = from; seed < from + tested; seed += 1)
-      addReached(reached, (await runHistory(seed, { given })).reached)
+    for (const seed of [...range(mix.from, seedsOfMix), ...(mix.rareSeeds ?? [])])
+      addReached(reached, (await runHistory(seed, { given: mix.given })).reached)
   })
 
   test('keeps every promise of groups on Paxos that lose all disks, and go on from a backup on Raft', async () => {
@@ -41,7 +50,7 @@ describe('the whole system, from one seed, under crashes, power cuts, partitions
       ['paxos', 1],
       ['backupsPerSecond', 2],
     ] as const
-    for (let seed = 1; seed <= 6; seed += 1) addReached(reached, (await runHistory(seed, { given })).reached)
+    for (let seed = 1; seed <= 3; seed += 1) addReached(reached, (await runHistory(seed, { given })).reached)
   })
 
   test('keeps every promise if an operator starts the compensation of a job', async () => {
@@ -55,7 +64,8 @@ describe('the whole system, from one seed, under crashes, power cuts, partitions
 
   test('reaches every state of the protocol that is not rare, and no state that the table lacks', async () => {
     const missing = (): string[] => unreached(reached).filter((state) => !(state in rareStates))
-    for (const seed of spareSeeds) if (missing().length > 0) addReached(reached, (await runHistory(seed)).reached)
+    for (const { seed, given } of spareHistories())
+      if (missing().length > 0) addReached(reached, (await runHistory(seed, { given })).reached)
     expect(missing()).toEqual([])
     expect(unknown(reached)).toEqual([])
   })

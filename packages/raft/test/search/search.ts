@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type { Consensus } from '../../src/core/consensus.ts'
 import type { Event } from '../../src/core/leader/event.ts'
 import type { Message } from '../../src/core/leader/message.ts'
@@ -24,16 +23,36 @@ export interface Found {
   readonly committed: number
 }
 
-interface Envelope {
-  readonly from: ReplicaId
+/** An event at one replica. */
+interface Turn {
   readonly to: ReplicaId
+  readonly event: Event
+}
+
+/** A message that was sent. Equal messages are one object, with one number. */
+interface Envelope extends Turn {
+  readonly number: number
+  readonly from: ReplicaId
   readonly message: Message
 }
 
+/** A state of one replica. Equal states are one object, with one number, so that each step is computed only once. */
+interface Replica {
+  readonly number: number
+  readonly state: RaftState
+  readonly steps: Map<Turn, Step>
+}
+
+interface Step {
+  readonly next: Replica
+  readonly flushes: readonly Turn[]
+  readonly sent: readonly Envelope[]
+}
+
 interface World {
-  readonly replicas: readonly RaftState[]
-  /** Messages that were sent, by their texts. One that never arrives is lost. */
-  readonly inFlight: ReadonlyMap<string, Envelope>
+  readonly replicas: readonly Replica[]
+  /** Messages that were sent. One that never arrives is lost. */
+  readonly inFlight: readonly Envelope[]
   readonly candidates: readonly string[]
   readonly commands: number
   readonly before: World | undefined
@@ -52,9 +71,10 @@ const silenceMs = 1_000_000
  */
 export function searchStates(consensus: Consensus, bounds: Bounds): Found {
   const { candidates, commands } = bounds
+  const steps = new Steps(consensus)
   const first: World = {
-    replicas: voters.map(create),
-    inFlight: new Map(),
+    replicas: voters.map((id) => steps.replicaOf(create(id))),
+    inFlight: [],
     candidates,
     commands,
     before: undefined,
@@ -64,14 +84,14 @@ export function searchStates(consensus: Consensus, bounds: Bounds): Found {
   const queue = [first]
   let committed = 0
   for (let next = 0; next < queue.length; next++) {
-    for (const world of successors(consensus, queue[next] as World)) {
+    for (const world of successors(steps, queue[next] as World)) {
       const key = keyOf(world)
       if (seen.has(key)) continue
       seen.add(key)
       queue.push(world)
       if (queue.length > bounds.maxStates) throw new Error(`There are more than ${bounds.maxStates} states.`)
-      committed = Math.max(committed, ...world.replicas.map(({ commitIndex }) => commitIndex))
-      const broken = violationOf(world)
+      committed = Math.max(committed, ...world.replicas.map(({ state }) => state.commitIndex))
+      const broken = violationOf(world.replicas.map(({ state }) => state))
       if (broken !== undefined) return { states: queue.length, committed, counterexample: [...wayTo(world), broken] }
     }
   }
@@ -93,55 +113,94 @@ function create(id: ReplicaId): RaftState {
   })
 }
 
-function* successors(consensus: Consensus, world: World): Iterable<World> {
+function* successors(steps: Steps, world: World): Iterable<World> {
   const { replicas, inFlight, candidates, commands } = world
-  for (const { id, role } of replicas) {
+  for (const { state } of replicas) {
+    const { id, role } = state
     if (role.kind === 'leader') {
-      const event: Event = { kind: 'proposed', proposal: 1, command: Buffer.from(`${commands}`) }
-      if (commands > 0) yield after(consensus, { ...world, commands: commands - 1 }, id, event, `${id} proposes`)
+      if (commands === 0) continue
+      const turn = steps.turnOf(id, { kind: 'proposed', proposal: 1, command: Buffer.from(`${commands}`) })
+      yield after(steps, { ...world, commands: commands - 1 }, turn, `${id} proposes`)
     } else if (candidates.includes(id)) {
-      const event: Event = { kind: 'tick', elapsedMs: silenceMs, chance: 0 }
-      yield after(
-        consensus,
-        { ...world, candidates: candidates.filter((other) => other !== id) },
-        id,
-        event,
-        `${id} stands`,
-      )
+      const turn = steps.turnOf(id, { kind: 'tick', elapsedMs: silenceMs, chance: 0 })
+      yield after(steps, { ...world, candidates: candidates.filter((other) => other !== id) }, turn, `${id} stands`)
     }
   }
-  for (const [text, { from, to, message }] of inFlight) {
-    const rest = { ...world, inFlight: new Map([...inFlight].filter(([other]) => other !== text)) }
-    yield after(consensus, rest, to, { kind: 'received', from, message }, `${from} → ${to} ${message.kind}`)
+  for (const envelope of inFlight) {
+    const rest = { ...world, inFlight: inFlight.filter((other) => other !== envelope) }
+    yield after(steps, rest, envelope, `${envelope.from} → ${envelope.to} ${envelope.message.kind}`)
   }
 }
 
 /** Returns the world after an event at one replica, whose disk flushes at once. Pre-votes change no state, and arrive at once. */
-function after(consensus: Consensus, world: World, at: ReplicaId, event: Event, step: string): World {
+function after(steps: Steps, world: World, first: Turn, step: string): World {
   const replicas = [...world.replicas]
-  const inFlight = new Map(world.inFlight)
-  const waiting: { readonly to: ReplicaId; readonly event: Event }[] = [{ to: at, event }]
+  const inFlight = [...world.inFlight]
+  const waiting = [first]
   for (let turn = waiting.shift(); turn !== undefined; turn = waiting.shift()) {
-    const { to: id } = turn
-    const position = voters.indexOf(id)
-    const before = replicas[position] as RaftState
-    const state = before === world.replicas[position] ? cloneState(before) : before
-    replicas[position] = state
-    for (const effect of consensus.step(state, [turn.event])) {
-      if (effect.kind === 'persist') waiting.unshift({ to: id, event: { kind: 'persisted', write: effect.write } })
-      if (effect.kind !== 'send') continue
-      const { to, message } = effect
-      const isPreVote = message.kind === 'requestPreVote' || message.kind === 'preVoteReply'
-      if (isPreVote) waiting.push({ to, event: { kind: 'received', from: id, message } })
-      else inFlight.set(JSON.stringify([id, to, message], plain), { from: id, to, message })
+    const position = voters.indexOf(turn.to)
+    const { next, flushes, sent } = steps.take(replicas[position] as Replica, turn)
+    replicas[position] = next
+    for (const flush of flushes) waiting.unshift(flush)
+    for (const envelope of sent) {
+      const { kind } = envelope.message
+      if (kind === 'requestPreVote' || kind === 'preVoteReply') waiting.push(envelope)
+      else if (!inFlight.includes(envelope)) inFlight.push(envelope)
     }
-    expireTimers(state)
   }
   // A message of an older term than its receiver's changes nothing, but for the refusal that its sender may get. That is always lost.
-  for (const [text, { to, message }] of inFlight) {
-    if (message.term < (replicas[voters.indexOf(to)]?.hardState.term ?? 0)) inFlight.delete(text)
+  const isCurrent = ({ to, message }: Envelope): boolean =>
+    message.term >= (replicas[voters.indexOf(to)]?.state.hardState.term ?? 0)
+  return { ...world, replicas, inFlight: inFlight.filter(isCurrent), before: world, step }
+}
+
+/** The steps of the replicas. A core is pure, so the same state and event always give the same result. */
+class Steps {
+  readonly #consensus: Consensus
+  readonly #replicas = new Map<string, Replica>()
+  readonly #turns = new Map<string, Turn>()
+  readonly #envelopes = new Map<string, Envelope>()
+
+  constructor(consensus: Consensus) {
+    this.#consensus = consensus
   }
-  return { ...world, replicas, inFlight, before: world, step }
+
+  replicaOf(state: RaftState): Replica {
+    return intern(this.#replicas, state, (number) => ({ number, state, steps: new Map() }))
+  }
+
+  turnOf(to: ReplicaId, event: Event): Turn {
+    return intern(this.#turns, [to, event], () => ({ to, event }))
+  }
+
+  take(replica: Replica, turn: Turn): Step {
+    const known = replica.steps.get(turn)
+    if (known !== undefined) return known
+    const state = cloneState(replica.state)
+    const flushes: Turn[] = []
+    const sent: Envelope[] = []
+    for (const effect of this.#consensus.step(state, [turn.event])) {
+      if (effect.kind === 'persist') flushes.push(this.turnOf(state.id, { kind: 'persisted', write: effect.write }))
+      if (effect.kind === 'send') sent.push(this.#envelopeOf(state.id, effect.to, effect.message))
+    }
+    expireTimers(state)
+    const step = { next: this.replicaOf(state), flushes, sent }
+    replica.steps.set(turn, step)
+    return step
+  }
+
+  #envelopeOf(from: ReplicaId, to: ReplicaId, message: Message): Envelope {
+    const event: Event = { kind: 'received', from, message }
+    return intern(this.#envelopes, [to, event], (number) => ({ number, from, to, message, event }))
+  }
+}
+
+/** Returns the table's item for a value, and creates it if no equal value came before. */
+function intern<Item>(table: Map<string, Item>, value: unknown, createItem: (number: number) => Item): Item {
+  const text = JSON.stringify(value, plain)
+  const item = table.get(text) ?? createItem(table.size)
+  table.set(text, item)
+  return item
 }
 
 /**
@@ -155,27 +214,21 @@ function expireTimers(state: RaftState): void {
 
 /** Two worlds with the same key go on in the same ways. */
 function keyOf({ replicas, inFlight, candidates, commands }: World): string {
-  const text = JSON.stringify([replicas.map(textOfReplica), [...inFlight.keys()].toSorted(), candidates, commands])
-  return createHash('sha256').update(text).digest('base64')
+  const messages = inFlight.map(({ number }) => number).sort((one, other) => one - other)
+  return JSON.stringify([replicas.map(({ number }) => number), messages, candidates, commands])
 }
 
-const texts = new WeakMap<RaftState, string>()
-
-function textOfReplica(state: RaftState): string {
-  const text = texts.get(state) ?? JSON.stringify(state, plain)
-  texts.set(state, text)
-  return text
-}
-
-function plain(name: string, value: unknown): unknown {
+function plain(this: Record<string, unknown>, name: string, value: unknown): unknown {
   if (name === 'settings') return undefined
   // The size and timing of pages do not matter, because even the smallest page holds all entries of a search.
   if (name === 'pages') return value !== undefined
   if (value instanceof Map) return [...value]
-  return value instanceof Uint8Array ? Buffer.from(value).toString() : value
+  // `value` has passed through `toJSON`, which would make a `Buffer` differ from a `Uint8Array` with the same bytes.
+  const original = this[name]
+  return original instanceof Uint8Array ? Buffer.from(original).toString() : value
 }
 
-function violationOf({ replicas }: World): string | undefined {
+function violationOf(replicas: readonly RaftState[]): string | undefined {
   for (const one of replicas) {
     for (const other of replicas) {
       if (one === other) continue

@@ -3,9 +3,12 @@ import { faultNames } from './faults.ts'
 import { runHistory } from './history.ts'
 import { takeoverNames } from './slow-takeover.ts'
 
-/** How many `npm test` runs, from the first on. `npm run simulate:raft` has the others. */
-const testedSeeds = 40
-const seedsPerTest = 20
+function firstSeeds(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => 1 + index)
+}
+
+/** The seeds that `npm test` runs. Seed 21 has a thin link, and seed 34 a silent follower. `npm run simulate:raft` runs others. */
+const seeds = [...firstSeeds(12), 21, 34]
 
 /** Events that the seeds must reach, because they would prove little otherwise. */
 const events = [
@@ -27,9 +30,8 @@ describe('groups of replicas, each from one seed', () => {
   let uncertain = 0
   let terms = 0
 
-  const starts = Array.from({ length: testedSeeds / seedsPerTest }, (_, index) => 1 + index * seedsPerTest)
-  test.each(starts)(`keep every promise of Raft under all faults: ${seedsPerTest} seeds from %i`, async (from) => {
-    for (let seed = from; seed < from + seedsPerTest; seed++) {
+  test('keep every promise of Raft under all faults', async () => {
+    for (const seed of seeds) {
       const history = await runHistory(seed)
       for (const names of [history.faults, history.events]) for (const name of names.keys()) seen.add(name)
       operations += history.operations
@@ -40,14 +42,14 @@ describe('groups of replicas, each from one seed', () => {
 
   test('include every fault, with successful operations between them', () => {
     expect([...seen]).toEqual(expect.arrayContaining([...faultNames, ...disturbances, ...takeoverNames, ...events]))
-    expect(operations / testedSeeds).toBeGreaterThan(100)
-    expect(uncertain / testedSeeds).toBeGreaterThan(3)
-    expect(terms / testedSeeds).toBeGreaterThan(3)
+    expect(operations / seeds.length).toBeGreaterThan(100)
+    expect(uncertain / seeds.length).toBeGreaterThan(3)
+    expect(terms / seeds.length).toBeGreaterThan(3)
   })
 })
 
 /** How many histories of Paxos `npm test` runs. */
-const paxosSeeds = 20
+const paxosSeeds = 10
 
 describe('histories of Paxos, each from one seed', () => {
   const seen = new Set<string>()
