@@ -6,7 +6,7 @@ import type { ServiceContract } from './service.ts'
 import { Stage } from './stage.ts'
 
 const services = { alpha: {}, beta: {}, gamma: {}, delta: {} }
-const forMs = 2_000
+const forMs = 1_400
 const healthyWorkers = 2
 const sickWorkers = 4
 /** Between two transactions of a worker: each event of a simulation takes real time. */
