@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { configDefaults, type TestProjectConfiguration, type ViteUserConfig } from 'vitest/config'
-import { fastStart } from './infra/servers/fast-start.ts'
+import { fastStart, roomToCompute } from './infra/servers/fast-start.ts'
 import { startOptions } from './infra/servers/process.ts'
 import { OrderOfFiles } from './infra/test-runner/order-of-files.ts'
 import { needsTransform, quickTests, testsInMemory } from './infra/test-runner/quick-tests.ts'
@@ -33,13 +33,11 @@ const transformed = globSync(['{packages,services}/*/test/**/*.test.ts', 'test/p
 const maxWorkers = Math.ceil(availableParallelism() * 1.5) + 1
 
 /** Node runs the sources itself, which takes half as long in a process that is used once. Only mocks need Vite, or a parser of vitest's, for that. */
-const native = {
-  experimental: { viteModuleRunner: false, nodeLoader: false },
-  execArgv: [
-    ...startOptions,
-    `--import=${pathToFileURL(join(import.meta.dirname, 'infra', 'test-runner', 'quiet-imports.ts')).href}`,
-  ],
-}
+const native = { experimental: { viteModuleRunner: false, nodeLoader: false } }
+const nativeOptions = [
+  ...startOptions,
+  `--import=${pathToFileURL(join(import.meta.dirname, 'infra', 'test-runner', 'quiet-imports.ts')).href}`,
+]
 
 interface PartOptions {
   readonly exclude?: readonly string[]
@@ -66,7 +64,7 @@ function part(
       exclude: [...configDefaults.exclude, installed, ...exclude, ...(isTransformed ? [] : transformed)],
       maxWorkers,
       isolate,
-      execArgv: [...fastStart],
+      execArgv: [...(isTransformed ? fastStart : nativeOptions), ...(isolate ? [] : roomToCompute)],
       // At a low priority a test takes several times as long on a busy machine.
       ...(simulated && { setupFiles: ['./infra/test-runner/low-priority.ts'], testTimeout: 3 * testTimeout }),
       ...(startsProcesses.includes(name) && { globalSetup: './infra/test-runner/bundled-packages.ts' }),

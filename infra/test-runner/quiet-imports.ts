@@ -3,6 +3,7 @@
  * a quarter of the time to load the modules. Here it sees only the imports that it makes itself, of the test file and of what prepares it.
  */
 import module, { type ResolveHookSync, registerHooks } from 'node:module'
+import './http-without-fetch.ts'
 
 const ofVitest = 'vitest=' // marks them
 

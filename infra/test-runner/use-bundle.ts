@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { flushCompileCache, registerHooks } from 'node:module'
 import { pathToFileURL } from 'node:url'
+import './http-without-fetch.ts'
 
 const list = decodeURI(import.meta.url.split('?')[1] ?? '')
 const bundled = new Map<string, string>(JSON.parse(readFileSync(list, 'utf8')))
@@ -21,7 +22,3 @@ registerHooks({
 // Node saves what it has compiled when the process exits, but many of these processes are killed.
 const loadedAfterMs = 2_000
 setTimeout(flushCompileCache, loadedAfterMs).unref()
-
-// An ES module that imports `node:http` reads all its exports. These three load the whole of `fetch`, in a fifth of the processor time of a start.
-const http = process.getBuiltinModule('node:http')
-for (const name of ['WebSocket', 'CloseEvent', 'MessageEvent']) Object.defineProperty(http, name, { value: undefined })
