@@ -66,6 +66,19 @@ export function mysqlPrograms(version?: string): MysqlPrograms | undefined {
   }
 }
 
+/** Turns on the performance schema, in which MySQL shows its lock waits. The statistics that are left out would double the memory of the server. */
+export const performanceSchema: readonly string[] = [
+  '--performance-schema=ON',
+  ...['digests', 'error', 'events-statements-history-long', 'events-statements-history'].map(
+    (table) => `--loose-performance-schema-${table}-size=0`,
+  ),
+]
+
+/** The same programs, whose server starts with the performance schema. */
+export function withPerformanceSchema(programs: MysqlPrograms): MysqlPrograms {
+  return { ...programs, settings: [...programs.settings, ...performanceSchema] }
+}
+
 const identity = 'auto.cnf' // the server makes another one if it is missing
 
 function condaForge(version: string | undefined): string | undefined {

@@ -2,7 +2,13 @@ import type { LockWait, LockWaitSource, Resource } from '@verdict/participant'
 import { participantName, type Reason, type TransactionId } from '@verdict/protocol'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import {
+  type MysqlServer,
+  mariaDbPrograms,
+  mysqlPrograms,
+  startMysql,
+  withPerformanceSchema,
+} from '../../../infra/servers/mysql.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { Connection } from '../src/connection/connection.ts'
 import { type MysqlSession, mysql } from '../src/index.ts'
@@ -57,8 +63,7 @@ describe.each([
   let waits: LockWaitSource
   const open = (given: object = {}) => resource.open({ lockTimeoutMs, ...given })
   beforeAll(async () => {
-    server = await startMysql(programs)
-    await server.restart({ settings: ['--performance-schema=ON'] })
+    server = await startMysql(withPerformanceSchema(programs))
     const admin = await createConnection({ uri: server.url, multipleStatements: true })
     await admin.query(`create database shop; create table shop.entry (name varchar(9) primary key, value int);
       insert into shop.entry values ('a', 0), ('b', 0); create user app@'%'; create user app@localhost;

@@ -36,6 +36,11 @@ class Load {
     for (let n = 0; n < count; n += 1) void this.#run(bytes)
   }
 
+  arriveEvery(pauseMs: number): void {
+    this.arrive(1)
+    this.#simulation.plan(pauseMs, () => this.arriveEvery(pauseMs))
+  }
+
   async pass(ms: number): Promise<void> {
     await this.#simulation.run({ untilMs: this.#simulation.nowMs + ms })
   }
@@ -156,10 +161,8 @@ test.each([
     const load = new Load(workMs)
     const totalMs = 90_000
     const pauseMs = workMs / capacity / factor
-    for (let atMs = 0; atMs < totalMs; atMs += pauseMs) {
-      load.arrive(1)
-      await load.pass(pauseMs)
-    }
+    load.arriveEvery(pauseMs)
+    await load.pass(totalMs)
     expect(load.servedMs.length).toBeGreaterThan((0.95 * capacity * totalMs) / workMs)
     expect(Math.max(...load.servedMs)).toBeLessThan(budgetMs)
     expect(Math.max(...load.servedMs.slice(-50))).toBeLessThanOrEqual(lockTimeoutMs + workMs + 1)

@@ -202,8 +202,11 @@ describe.skipIf(whyNoNatsServer())('status, doctor and the console', () => {
   })
 
   test('name the replicas to start when the majority is lost, and are green again afterwards', async () => {
+    // Few orders wait for the majority, because many failed ones would be reported for another 20 s.
+    shop.orderEvery(4_000)
     await Promise.all([expectDiagnosis([majorityLost]), majorityLost.cause()])
     await majorityLost.repair('')
+    shop.orderEvery()
     await expectGreen({ mayAlarm: () => true })
     await Promise.all([expectPrinted('status', 0, [{ problem: /^All is well/ }]), expectPrinted('doctor', 0, [])])
   })

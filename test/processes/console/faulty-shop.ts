@@ -39,6 +39,8 @@ export interface FaultyShop {
   readonly orders: { readonly committed: number; readonly soldOut: number }
   /** Places three more orders with a service, because fewer failures are not reported. */
   rush(service: ServiceName): void
+  /** Changes the time between two orders, or restores the usual one. */
+  orderEvery(pauseMs?: number): void
   /** `invoices` and `archive` each have a server of their own. */
   serverOf(service: ServiceName): PostgresServer
   databaseOf(service: ServiceName): { readonly url: string }
@@ -135,7 +137,10 @@ async function startServices(stack: AsyncDisposableStack, all: readonly ServiceA
 }
 
 /** Places five orders a second, however long they take. `stock` refuses every second one as sold out. */
-function placeOrders(stack: AsyncDisposableStack, checkout: Verdict): Pick<FaultyShop, 'orders' | 'rush'> {
+function placeOrders(
+  stack: AsyncDisposableStack,
+  checkout: Verdict,
+): Pick<FaultyShop, 'orders' | 'rush' | 'orderEvery'> {
   const orders = { committed: 0, soldOut: 0 }
   let placed = 0
   const place = async (): Promise<void> => {
@@ -147,12 +152,17 @@ function placeOrders(stack: AsyncDisposableStack, checkout: Verdict): Pick<Fault
       if (isTransactionAborted(error) && error.reason.code === 'sold-out') orders.soldOut += 1
     }
   }
-  const timer = setInterval(() => void place(), 200)
+  let timer: NodeJS.Timeout | undefined
+  const orderEvery = (pauseMs = 200): void => {
+    clearInterval(timer)
+    timer = setInterval(() => void place(), pauseMs)
+  }
+  orderEvery()
   stack.defer(() => clearInterval(timer))
   const rush = (service: ServiceName): void => {
     for (let count = 0; count < 3; count += 1) order(checkout, service, false).catch(() => undefined)
   }
-  return { orders, rush }
+  return { orders, rush, orderEvery }
 }
 
 async function order(checkout: Verdict, service: ServiceName, isSoldOut: boolean): Promise<void> {

@@ -10,7 +10,13 @@ import { startInProcess } from '@verdict/testing'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { z } from 'zod'
-import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import {
+  type MysqlPrograms,
+  mariaDbPrograms,
+  mysqlPrograms,
+  startMysql,
+  withPerformanceSchema,
+} from '../../../infra/servers/mysql.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 
@@ -62,8 +68,7 @@ function mysqlBank(name: string, uri: string) {
 
 /** Starts a server with the databases `bank` and `hidden`. The user `app` may use the second, and has none of the optional privileges. */
 async function startServer(found: MysqlPrograms): Promise<void> {
-  const server = stack.use(await startMysql(found))
-  if (found.kind === 'MySQL') await server.restart({ settings: ['--performance-schema=ON'] })
+  const server = stack.use(await startMysql(found.kind === 'MySQL' ? withPerformanceSchema(found) : found))
   const admin = await createConnection({ uri: server.url, multipleStatements: true })
   for (const name of ['bank', 'hidden']) await admin.query(`create database ${name}; use ${name}; ${createAccount}`)
   await admin.query(`create user app@'%', app@localhost; grant all on hidden.* to app@'%', app@localhost`)

@@ -4,7 +4,7 @@ import type { Resource } from '@verdict/participant'
 import { checkRule, type ResourceHarness, rulesFor } from '@verdict/testing'
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { type MysqlPrograms, type MysqlServer, startMysql } from '../../../../infra/servers/mysql.ts'
+import { type MysqlPrograms, type MysqlServer, performanceSchema, startMysql } from '../../../../infra/servers/mysql.ts'
 import { stallsToListLocks } from '../../../mysql/src/server/server-kind.ts'
 import { Wire } from '../../../postgres/test/wire.ts'
 import { describeCrashKit } from '../crash-kit/mysql-bank.ts'
@@ -119,7 +119,7 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
 function describeLockWaits(): void {
   describe('and the performance schema', () => {
     const tested = { ...harness, lacks: [] }
-    beforeAll(() => server.restart({ settings: ['--performance-schema=ON'] }))
+    beforeAll(() => server.restart({ settings: performanceSchema }))
     test('mysql has lockWaits unless its version stalls to list them', async () => {
       const [row] = await query<{ version: string }>('', 'select version() as version')
       const stalls = stallsToListLocks(row?.version ?? '')
