@@ -5,6 +5,11 @@ function mutant(home: string, fault: string, code: string, replacement: string, 
 }
 
 const rule = (name: string): Catcher => attack('snapshots', name)
+const otherRead = (name: string): Catcher => ({
+  kind: 'test',
+  file: 'test/processes/snapshots/other-reads.test.ts',
+  name,
+})
 const pinAll = "await everywhere(attempt, 'pin', endsAtMs)"
 
 /** The twelve rules of docs/internals/snapshots.md, and what keeps snapshots fair and honest. */
@@ -124,6 +129,27 @@ export const snapshotMutants: readonly Mutant[] = [
     'if (state.plan.only !== undefined) throw neverCommitted()',
     '',
     attack('snapshot-client', 'by after in local'),
+  ),
+  mutant(
+    'participant',
+    'an operation bypasses its snapshot through another pool',
+    'scope.isInSnapshot = run.branch.isSnapshot === true && run.instead === undefined',
+    '',
+    otherRead("in production, a read of a participant's database through another pool ends the snapshot"),
+  ),
+  mutant(
+    'participant',
+    "another client's tenant bypasses the checks of a snapshot",
+    'this.#snapshot && instead === undefined ? await this.#snapshot.findRefusal() : undefined',
+    'undefined',
+    otherRead("a read that has used another client's tenant ends the snapshot, as it aborts a transaction"),
+  ),
+  mutant(
+    'postgres',
+    'the identity map of MikroORM bypasses a snapshot',
+    'if (!work?.isInSnapshot) {',
+    'if (true) {',
+    otherRead('an EntityManager of MikroORM cannot bring objects of another moment into a snapshot'),
   ),
   mutant(
     'coordinator',
