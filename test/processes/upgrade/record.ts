@@ -27,6 +27,7 @@ import { committedCalls, passOneCallOn, preparedCalls, writeStatesAndSchedule } 
 import { journalText } from './journal-text.ts'
 import { mysqlJournalText } from './mysql-journal-text.ts'
 import { raftMessages } from './raft-messages.ts'
+import { recordBackup } from './record-backup.ts'
 import { hexOf, type RecordedMessages, type RecordedRows, Recording, recordedLog } from './recording.ts'
 import { LoneReplica } from './replica.ts'
 import { commands, everyKind, filler, inventory, noteOf, otherGroup, payments, replica } from './samples.ts'
@@ -62,6 +63,7 @@ try {
   await recordInventory()
   await recordJournal()
   await recordMysqlJournal()
+  await recordBackup(recording, draft)
 } catch (error) {
   rmSync(recording.path, { recursive: true })
   throw error

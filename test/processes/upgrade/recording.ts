@@ -1,5 +1,5 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import {
   type Command,
@@ -134,5 +134,29 @@ export class Recording {
       if (existsSync(stored))
         writeFileSync(join(this.#path, name + ending), gzipSync(readFileSync(stored), { level: 9 }))
     }
+  }
+
+  /** Records a folder as it is, except that its LMDB files are compressed. */
+  writeFolder(name: string, from: string): void {
+    copyFiles(from, join(this.#path, name), (file, content) =>
+      file.endsWith('.mdb') ? [`${file}.gz`, gzipSync(content, { level: 9 })] : [file, content],
+    )
+  }
+
+  /** Recreates a folder that `writeFolder` has recorded. */
+  restoreFolder(name: string, to: string): void {
+    copyFiles(join(this.#path, name), to, (file, content) =>
+      file.endsWith('.gz') ? [file.slice(0, -'.gz'.length), gunzipSync(content)] : [file, content],
+    )
+  }
+}
+
+function copyFiles(from: string, to: string, convert: (file: string, content: Buffer) => [string, Buffer]): void {
+  for (const entry of readdirSync(from, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue
+    const source = join(entry.parentPath, entry.name)
+    const [target, content] = convert(join(to, relative(from, source)), readFileSync(source))
+    mkdirSync(dirname(target), { recursive: true })
+    writeFileSync(target, content)
   }
 }
