@@ -16,7 +16,9 @@ const pgRestore = join(postgresPrograms(), 'pg_restore')
 const recordings = Recording.all().filter((each) => each.has('backup'))
 
 async function idsIn(shop: Shop, database: string, table: string): Promise<number[]> {
-  return (await query<{ id: number }>(shop.database(database), `select id from ${table} order by id`)).map(({ id }) => id)
+  return (await query<{ id: number }>(shop.database(database), `select id from ${table} order by id`)).map(
+    ({ id }) => id,
+  )
 }
 
 /** Restores the group. The command refuses a clock that is behind the backup, as that of another machine may be. */
