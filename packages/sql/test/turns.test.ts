@@ -78,6 +78,13 @@ test('short pauses of many transactions stall once their sum reaches the limit',
   expect(stalls).not.toEqual([])
 })
 
+test('a patient statement waits for its turn beyond both limits', async () => {
+  const { turns, transaction, sent, stalls } = session({ longestWaitMs: 1, totalWaitMs: 1 })
+  await Promise.all([transaction(() => pause(30)), turns.run({}, async () => void sent.push('patient'), true)])
+  expect(sent).toEqual(['begin', 'commit', 'patient'])
+  expect(stalls).toEqual([])
+})
+
 test('the end of the branch passes waiting statements on, so that their session can refuse them', async () => {
   const { turns, send, sent } = session(patient)
   const [begun, waiting] = [send({}, 'begin'), send({}, 'waiting')]

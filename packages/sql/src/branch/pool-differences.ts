@@ -39,7 +39,7 @@ export function warnOfDifference(difference: PoolDifference, where: string | und
 
 /** The differences that arise because all clients of a branch use one session. docs/guides/libraries.md lists them. */
 export const differences: Readonly<
-  Record<'guestWrite' | 'stall' | 'callInRollback' | 'callbackInRollback', PoolDifference>
+  Record<'guestWrite' | 'stall' | 'destroyedClient' | 'callInRollback' | 'callbackInRollback', PoolDifference>
 > = {
   guestWrite: {
     problem:
@@ -52,6 +52,11 @@ export const differences: Readonly<
       'A query waited too long for its turn (see settings.lockTimeoutMs). A Verdict transaction has one connection, and another client kept it for an open transaction or for its settings while waiting for something else. The query can only continue by sharing the locks and settings of that client.',
     remedy:
       'If the query belongs to the open transaction, pass that transaction to it. Otherwise move waits for timers, the network and earlier queries out of the transaction, or await one transaction before you begin the next.',
+  },
+  destroyedClient: {
+    problem:
+      'A client changed its session, for example with SET, and was then destroyed. A Verdict transaction keeps its one connection, so later statements still see that change.',
+    remedy: 'Undo the change and release the client normally, or use that client inside outside(() => …).',
   },
   callInRollback: {
     problem:
