@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { connect, type Verdict } from '@verdict/client'
+import { type Contract, connect, type Verdict } from '@verdict/client'
 import { type LmdbResource, type LmdbSession, lmdb } from '@verdict/lmdb'
 import { defineParticipant } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
@@ -30,10 +30,10 @@ export interface RecordedShop {
   readonly retired: string
 }
 
-interface Books {
+type Books = Contract<{
   add(transfer: number): Promise<void>
   mail(transfer: number): Promise<void>
-}
+}>
 
 /** The servers and processes of the system. Each method starts a part of it, and disposal stops them all. */
 export class Shop {

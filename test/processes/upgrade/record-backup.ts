@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import type { Contract } from '@verdict/client'
 import { query } from '../../../infra/servers/query.ts'
 import { confirmed, mailTomorrow, type RecordedShop, Shop, transfer } from './backed-up-shop.ts'
 import type { Recording } from './recording.ts'
@@ -25,7 +26,9 @@ export async function recordBackup(recording: Recording, draft: string): Promise
   const [system, stock] = [join(draft, 'backup'), join(draft, 'stock-backup')]
   const pairs = ['orders=ORDERS_DATABASE_URL', 'payments=PAYMENTS_DATABASE_URL', 'ledger=PAYMENTS_DATABASE_URL']
   await shop.command('backup', '--to', system, '--exclude', 'stock', '--database', ...pairs)
-  await verdict.snapshot(['stock'], (s) => s.on<{ backup(folder: string): Promise<void> }>('stock').backup(stock))
+  await verdict.snapshot(['stock'], (s) =>
+    s.on<Contract<{ backup(folder: string): Promise<void> }>>('stock').backup(stock),
+  )
   recording.writeFolder('backup', system)
   recording.writeFolder('stock-backup', stock)
   recording.writeJson('shop.json', recorded)
