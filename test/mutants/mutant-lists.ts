@@ -4,6 +4,7 @@ import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
 import { consoleMutants } from './console-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
+import { guardMutants } from './guard-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
 import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
@@ -30,7 +31,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   values: valueMutants,
   services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants],
   sessions: sessionMutants,
-  functions: ownBranchMutants,
+  functions: [...ownBranchMutants, ...guardMutants],
   chains: chainMutants,
   http: httpMutants,
   snapshots: snapshotMutants,

@@ -21,7 +21,7 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'what an operation left behind commits by itself while the outcome is open',
     package: 'participant',
-    code: 'return this.#isCommitted || this.#context.world.clock.nowMs() >= this.#leftUntilMs',
+    code: 'return isOver(this.unit, this.#context, this.#leftUntilMs)',
     replacement: 'return true',
     caughtBy: caught(
       'an error after the operation has returned, while the outcome is open, and the transaction aborts',
@@ -105,7 +105,7 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a branch that only read is not notified that its callbacks may run',
     package: 'participant',
-    code: 'this.branch.serializable || !this.callbacks.isEmpty',
+    code: 'this.branch.serializable || this.#needsOutcome',
     replacement: 'this.branch.serializable',
     caughtBy: [
       test('testing/after-commit', 'the callbacks of a reading operation beside other branches run after its commit'),

@@ -18,7 +18,13 @@ import {
   type TransactionId,
   withHandledRejection,
 } from '@verdict/protocol'
-import { calledInSavepoint, currentContext, type RelayResult, type SendCall } from '@verdict/protocol/internal'
+import {
+  calledInSavepoint,
+  currentContext,
+  type LocalBranch,
+  type RelayResult,
+  type SendCall,
+} from '@verdict/protocol/internal'
 import { OwnBranches } from './context/own-branches.ts'
 import { type CallOutcome, otherRun } from './core/answer.ts'
 import {
@@ -36,6 +42,8 @@ import { reasonOf, type TransactionState } from './transaction-state.ts'
 
 /** A call of an operation. */
 export interface QueuedCall {
+  /** For a call in the caller's own branch: aborts if a savepoint around the call is rolled back. */
+  readonly rolledBack?: AbortSignal
   readonly participant: ParticipantName
   readonly name: string
   readonly input?: unknown
@@ -87,9 +95,15 @@ export class CallQueue {
    * @param onRollback is called if a savepoint around the call is rolled back. Without it, the database's option `strict` decides between a warning and an abort.
    */
   call(call: QueuedCall, onRollback?: () => void): Promise<unknown> {
-    // A call that runs in the caller's own branch is rolled back with a savepoint of that branch.
-    if (this.own.at(call.participant) === undefined) this.#state.callbacks.noteCall(onRollback)
-    return this.#callInTurn(call)
+    if (this.own.at(call.participant) === undefined) {
+      this.#state.callbacks.noteCall(onRollback)
+      return this.#callInTurn(call)
+    }
+    // A call that runs in the caller's own branch is rolled back with a savepoint of that branch, and so is what it registers for the commit.
+    if (!this.#state.callbacks.hasSavepoints) return this.#callInTurn(call)
+    const savepoint = new AbortController()
+    this.#state.callbacks.noteCall(() => savepoint.abort())
+    return this.#callInTurn({ ...call, rolledBack: savepoint.signal })
   }
 
   /**
@@ -237,13 +251,15 @@ export class CallQueue {
         state.forbiddenCommit ??= calledInSavepoint(`the call of ${participant}.${operation.name} by ${call.caller}`)
       })
     }
+    const runIn = (branch: LocalBranch): ReturnType<typeof callInBranch> => {
+      const run = (): ReturnType<typeof callInBranch> =>
+        callInBranch(state.context, state.plan.id, participant, branch, { operation, origin, decodes })
+      return call.rolledBack === undefined ? run() : branch.callbacks.runInSavepoint(call.rolledBack, run)
+    }
     const result =
       own === undefined
         ? await this.#send(call, { operation, origin, decodes })
-        : await Promise.race([
-            callInBranch(state.context, state.plan.id, participant, own, { operation, origin, decodes }),
-            state.interrupted.promise,
-          ])
+        : await Promise.race([runIn(own), state.interrupted.promise])
     switch (result.kind) {
       case 'value':
         return result.value

@@ -10,7 +10,7 @@ import {
   startStackAtCaller,
   type TransactionId,
 } from '@verdict/protocol'
-import { CommitCallbacks, httpOperation, type TransactionScope } from '@verdict/protocol/internal'
+import { CommitCallbacks, httpOperation, UnitOfWork } from '@verdict/protocol/internal'
 import type { CostCounter } from './core/cost.ts'
 import { type EnlistedBranches, newEnlistedBranches, setRollbackOnly } from './core/enlisted-branches.ts'
 import { appendToMessage, ClientError, TransactionAborted } from './core/errors.ts'
@@ -49,8 +49,8 @@ const caughtResponseAdvice =
 export class TransactionState {
   /** Only `InteractiveTransaction` changes it. */
   phase: Phase = 'running'
-  /** Undefined until this attempt has ended. */
-  outcome: TransactionScope['outcome'] = undefined
+  /** Has the outcome once this attempt has ended. */
+  readonly unit: UnitOfWork = new UnitOfWork()
   /** Whether the callback has read `tx.id`. The log may then have to decide the transaction (see `whyLogged`). */
   hasReadId = false
   /** Whether a call found another attempt with the same id in progress. */

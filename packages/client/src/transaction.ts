@@ -123,7 +123,7 @@ async function runPlanned<T>(
     const committed = await commitWithinLimit(context, group, sealed, leave).catch(async (error: unknown) => {
       if (wasNeverRequested(error)) throw interactive.giveUp(error)
       if (isCommittedWithHazards(error)) await interactive.committed()
-      if (isInDoubt(error)) state.outcome = 'in-doubt'
+      if (isInDoubt(error)) state.unit.end('in-doubt')
       throw error
     })
     if (committed.replayed) return replayed(committed)

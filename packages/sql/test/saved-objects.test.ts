@@ -1,9 +1,9 @@
-import { runAsCallback, type TransactionScope } from '@verdict/protocol/internal'
+import { runAsCallback, type TransactionScope, UnitOfWork } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { SavedObjects } from '../src/libraries/saved-objects.ts'
 
 class Scope implements Partial<TransactionScope> {
-  outcome: TransactionScope['outcome']
+  readonly unit = new UnitOfWork()
   readonly refused: string[] = []
 
   refuse(message: string): void {
@@ -30,7 +30,7 @@ test.each<[TransactionScope['outcome'], isNew: boolean, inside: string | undefin
     const order = {}
     first.run(() => objects.saved(order, isNew))
     first.run(() => objects.saved(order, false)) // an update after the insert
-    first.outcome = outcome
+    if (outcome !== undefined) first.unit.end(outcome)
     const failure = (): string | undefined => {
       try {
         objects.check(order, 'Order')
@@ -48,3 +48,18 @@ test.each<[TransactionScope['outcome'], isNew: boolean, inside: string | undefin
     expect(found[1]).toBeUndefined()
   },
 )
+
+test('an object waits for the outcome of work that is being committed', async () => {
+  const objects = new SavedObjects('The library', 'Make a new one.')
+  const [first, next] = [new Scope(), new Scope()]
+  const order = {}
+  const pending: (Promise<void> | undefined)[] = []
+  first.run(() => objects.saved(order, false))
+  next.run(() => pending.push(objects.pendingOutcome(order))) // the first may still need a lock of the next
+  first.unit.isSealed = true
+  next.run(() => pending.push(objects.pendingOutcome(order)))
+  expect(pending).toEqual([undefined, expect.any(Promise)])
+  first.unit.end('aborted')
+  await pending[1]
+  expect(() => next.run(() => objects.check(order, 'Order'))).toThrow('aborted')
+})

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { afterCommit, connect, type Verdict } from '@verdict/client'
+import { afterCommit, connect, type Transaction, type Verdict } from '@verdict/client'
 import { defineParticipant, refuse } from '@verdict/participant'
-import { leftBehindMs } from '@verdict/protocol/internal'
+import { leftBehindMs, maxHeldQueries } from '@verdict/protocol/internal'
 import { systemClock } from '@verdict/runtime'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { type InProcess, startInProcess } from '../src/in-process.ts'
@@ -99,6 +99,7 @@ test('the timer of a deferred call that has succeeded can write', async () => {
 })
 
 test('the timer of a deferred call that has failed is refused only for a limited time', async () => {
+  spyOnWarnings()
   await client.transaction((tx) => tx.after('prices').job(true))
   await verdict.idle()
   await expect(write()).rejects.toThrow()
@@ -106,4 +107,59 @@ test('the timer of a deferred call that has failed is refused only for a limited
   vi.spyOn(systemClock, 'nowMs').mockReturnValue(systemClock.nowMs() + callBudgetMs + leftBehindMs)
   await write()
   expect(store.alone).toEqual(['usage'])
+})
+
+/** Calls `prices.read`, whose timer then writes while the callback continues. */
+function writeBeforeOutcome(count: number, rest: (tx: Transaction) => unknown) {
+  spyOnWarnings()
+  const writes: Promise<unknown>[] = []
+  const transaction = client.transaction(async (tx) => {
+    await tx.on('prices').read()
+    for (let nth = 0; nth < count; nth += 1) writes.push(write())
+    await tx.on('stock').take()
+    await rest(tx)
+  })
+  return { transaction, writes }
+}
+
+test('a branch that has only read waits for the outcome if it holds a late write', async () => {
+  store.isStrict = true
+  const { transaction, writes } = writeBeforeOutcome(1, () => expect(store.alone).toEqual([]))
+  await transaction
+  await Promise.all(writes)
+  expect(store.alone).toEqual(['usage'])
+})
+
+test('too many late queries abort the transaction, instead of being dropped beside its commit', async () => {
+  const { transaction, writes } = writeBeforeOutcome(maxHeldQueries + 1, () => undefined)
+  await expect(transaction).rejects.toThrow(`more than ${maxHeldQueries} queries`)
+  const results = await Promise.allSettled(writes)
+  expect([results.filter(({ status }) => status === 'fulfilled'), store.alone]).toEqual([[], []])
+})
+
+test.each([
+  ['a strict resource refuses', true, []],
+  ['the default mode runs', false, ['usage']],
+])('%s a late write of a callback whose transaction is in doubt', async (_, isStrict, written) => {
+  const warnings = spyOnWarnings()
+  store.isStrict = isStrict
+  const [cancel, stuck] = [new AbortController(), Promise.withResolvers<void>()]
+  let late: Promise<unknown> | undefined
+  store.on.ending = () => {
+    late = write().catch(() => undefined)
+    cancel.abort()
+    return stuck.promise
+  }
+  const work = async (): Promise<void> => {
+    await store.add('tea')
+    inTimer = AsyncLocalStorage.snapshot()
+  }
+  await expect(client.transaction(work, { signal: cancel.signal })).rejects.toMatchObject({ name: 'InDoubt' })
+  await late
+  delete store.on.ending
+  stuck.resolve()
+  await verdict.idle()
+  expect(store.alone).toEqual(written)
+  const warning = [expect.stringContaining('is in doubt'), { code: 'VERDICT_DIFFERS_FROM_POOL' }]
+  if (!isStrict) expect(warnings).toHaveBeenCalledWith(...warning)
 })

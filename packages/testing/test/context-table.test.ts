@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { setImmediate as turn } from 'node:timers/promises'
 import { afterCommit, outside, type Transaction } from '@verdict/client'
 import { currentSession, defineParticipant } from '@verdict/participant'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
@@ -7,6 +8,8 @@ import { AmbientStore } from './ambient-store.ts'
 
 /** Called by the code under test while it runs. */
 let inside: () => Promise<void>
+
+let isVoting = false
 
 const store = new AmbientStore()
 const write = async (): Promise<void> => {
@@ -44,7 +47,10 @@ const kinds = {
 /** Each action returns its outcome. If it throws, the outcome is the code of the error. */
 const actions: readonly ((tx: Tx) => Promise<string> | string)[] = [
   async function query() {
-    await store.add('probe')
+    store.alone.length = 0
+    const written = store.add('probe')
+    if (isVoting && (await Promise.race([written, turn('held')])) === 'held') return 'held'
+    await written
     return store.alone.splice(0).length === 0 ? 'joins' : 'alone'
   },
   function callback() {
@@ -78,6 +84,7 @@ async function answerOf(kind: keyof typeof kinds, moment: Moment, action: (typeo
   let answer = 'not tried'
   const tryAt = async (now: Moment): Promise<void> => {
     if (now !== moment) return
+    isVoting = now === 'returned'
     answer = await here(async () => await action(tx)).catch((error: { readonly code: string }) => error.code)
   }
   inside = () => {
@@ -103,15 +110,15 @@ async function answerOf(kind: keyof typeof kinds, moment: Moment, action: (typeo
 // The columns: a query, afterCommit, a new transaction, a call by the old `tx`, currentSession.
 test.each<[keyof typeof kinds, Moment, string]>([
   ['callback', 'running', 'joins, queued, nested-transaction, joins, no-session'],
-  ['callback', 'returned', 'transaction-over, queued, begins, transaction-over, no-session'],
+  ['callback', 'returned', 'held, queued, begins, transaction-over, no-session'],
   ['callback', 'committed', 'alone, at once, begins, transaction-over, no-session'],
   ['callback', 'aborted', 'transaction-aborted, queued, begins, transaction-aborted, no-session'],
   ['operation', 'running', 'joins, queued, nested-call, nested-call, available'],
-  ['operation', 'returned', 'unawaited-work, queued, begins, transaction-over, no-session'],
+  ['operation', 'returned', 'held, queued, begins, transaction-over, no-session'],
   ['operation', 'committed', 'alone, at once, begins, transaction-over, no-session'],
   ['operation', 'aborted', 'unawaited-work, queued, begins, transaction-aborted, no-session'],
   ['local', 'running', 'joins, queued, nested-call, joins, available'],
-  ['local', 'returned', 'unawaited-work, queued, begins, transaction-over, no-session'],
+  ['local', 'returned', 'held, queued, begins, transaction-over, no-session'],
   ['local', 'committed', 'alone, at once, begins, transaction-over, no-session'],
   ['local', 'aborted', 'unawaited-work, queued, begins, transaction-aborted, no-session'],
   ['outside', 'running', 'alone, at once, begins, joins, no-session'],

@@ -122,7 +122,9 @@ test('a transaction commits either every write that succeeded in its callback or
       endings[ended] = (endings[ended] ?? 0) + 1
       expect(ended === 'refused').toBe(isInside)
       if (ended === 'in doubt') continue // its branches may still be at work
-      const committed = reported.map(({ row }) => store.value(row) + other.value(row))
+      // A late write has waited for the commit, and then run by itself.
+      const isLate = ({ row, result }: Write): boolean => result === 'done' && aloneOf(seed + nth).includes(row)
+      const committed = reported.map((one) => store.value(one.row) + other.value(one.row) + Number(isLate(one)))
       const expected = reported.map(({ result }) => (ended === 'committed' && result === 'done' ? 1 : 0))
       const alone = ended === 'aborted' ? aloneOf(seed + nth) : []
       expect({ seed: seed + nth, ended, reported, committed, alone }).toEqual({

@@ -315,11 +315,12 @@ describe('work that the transaction callback leaves running', () => {
     expect(changes()).toEqual(error === undefined ? [1, 0, -1] : [0, 0, 0])
   })
 
-  test('is not written while the commit is in progress', async () => {
-    let result: unknown
+  test('is not written while the commit is in progress, but after it', async () => {
+    let meanwhile: unknown
     orders.on.ending = async () => {
       go.resolve()
-      result = await late
+      await turn()
+      meanwhile = [...orders.alone]
     }
     const go = Promise.withResolvers<void>()
     let late: Promise<unknown> = Promise.resolve()
@@ -327,8 +328,8 @@ describe('work that the transaction callback leaves running', () => {
       late = go.promise.then(() => failureOf(orders.add('orders')))
       await orders.add('orders')
     }).finally(() => delete orders.on.ending)
-    expect(result).toMatchObject({ code: 'transaction-over', message: expect.stringContaining('nothing was executed') })
-    expect([...changes(), ...orders.alone]).toEqual([1, 0, 0])
+    expect([meanwhile, await late]).toEqual([[], undefined])
+    expect([...changes(), ...orders.alone.splice(0)]).toEqual([1, 0, 0, 'orders'])
   })
 
   test('is refused after an abort, and continues after a commit', async () => {

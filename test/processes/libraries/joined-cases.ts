@@ -135,7 +135,7 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
         'committed',
         'a',
       ],
-      'a write that is not awaited': [async () => void add('a').catch(() => undefined), 'aborted', ''],
+      'a write that is not awaited': [async () => void Promise.allSettled([add('a')]), 'aborted', ''],
     }
 
     test.each(Object.entries(cases))('%s', async (_, [work, outcome, left]) => {

@@ -257,12 +257,10 @@ test('the transaction callback cannot use a joined database that the process doe
 test('a write that an operation has left behind is refused, and the transaction with it', async () => {
   const left = Promise.withResolvers<unknown>()
   const careless = client.transaction(async (tx) => {
-    const hasReturned = Promise.withResolvers<void>()
     await tx.local(shop, async () => {
       await save('a')
-      void hasReturned.promise.then(() => save('b')).then(left.resolve, left.resolve)
+      void save('b').then(left.resolve, left.resolve)
     })
-    hasReturned.resolve()
     await left.promise
   })
   await expect(careless).rejects.toMatchObject(
@@ -432,7 +430,7 @@ test('a save that the callback did not await does not end the process', async ()
   const run = promisify(execFile)(process.execPath, ['--conditions=@verdict/source', program, urlOf('reports')])
   const { stdout, stderr } = await run
   expect(stdout).toMatch(/The transaction callback returned, but «INSERT INTO "item".*The process goes on/s)
-  expect(stderr).toContain('VERDICT_LOST_CALL')
+  expect(stderr).toContain('VERDICT_LATE_QUERY')
 })
 
 const state = `

@@ -409,9 +409,7 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       },
     )
 
-    test('a statement or a COMMIT after the response aborts the transaction', async () => {
-      const late = Promise.withResolvers<void>()
-      let statement: Promise<unknown> | undefined
+    test('a statement or a COMMIT directly after the response aborts the transaction', async () => {
       const afterResponse: Code<Response>[] = [
         (response) =>
           note(pool, 1)
@@ -421,15 +419,6 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       ]
       for (const route of afterResponse)
         expect(await reasonOf(() => inRoute('shop', route))).toMatchObject(saying('eturned'))
-      const reason = await reasonOf(async () => {
-        await inRoute('shop', async () => {
-          await note(pool, 1)
-          statement = late.promise.then(() => note(pool, 2))
-        })
-        late.resolve()
-        await expect(statement).rejects.toThrow('was not run')
-      })
-      expect(reason).toMatchObject(saying('insert into note'))
       expect(await database.takeChanges()).toEqual([])
     })
 

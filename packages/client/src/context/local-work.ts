@@ -35,7 +35,7 @@ export class LocalBranches {
 
   /**
    * Returns the branch for a query of the transaction callback, and opens it on first use. After the callback has returned, a query still joins until
-   * the transaction has ended its own branches. A later query is rejected with `transaction-over`, until `isOver` sends it to the plain pool.
+   * the transaction has ended its own branches. A later query of a pool waits for the outcome instead of coming here, and any other is rejected.
    */
   join(participant: LocalParticipant<object>): LocalBranch | Promise<LocalBranch> {
     try {
@@ -43,7 +43,7 @@ export class LocalBranches {
       if (this.#state.branches.sealed || this.#calls.own.hasEnded) {
         throw new ClientError(
           'transaction-over',
-          `The database of ${participant.name} was used after the transaction callback had returned, so nothing was executed. Await everything that the callback starts.`,
+          `The database of ${participant.name} was used after the transaction callback had returned, so nothing was executed. Await everything that the callback starts, and start a long-lived timer in outside(() => …).`,
         )
       }
       return this.#calls.own.open(participantName(participant.name), participant)

@@ -40,6 +40,7 @@ export class SessionWork {
     const run = requester?.id === this.#id ? requester : undefined
     // The branch of a failed operation stays open if it belongs to the transaction callback. It is rolled back in the end, so a request made now would be lost.
     if (run?.hasReturned || (run?.hasEnded && isRunning(run.id))) {
+      if (this.#pendingRequests.size > 1) this.#pendingRequests.delete(request) // one refuses the branch, and a timer would add more without end
       return markHandled(run.intercept(what, () => run.rejectLateRequest(what)))
     }
     if (run !== undefined) this.#hasServed = true
@@ -72,7 +73,10 @@ export class SessionWork {
       }
     }
     const answer = new ObservedPromise<T>((resolve, reject) => void seen().then(resolve, reject)) // JavaScript engines find the waiting code by these functions, for stack traces
-    answer.onSeen = () => {
+    let isAwaited = false
+    answer.onSeen = (needsValue) => {
+      isAwaited ||= needsValue
+      request.background = isAwaited ? undefined : Promise.prototype.then.call(answer, undefined, () => undefined)
       if (request.hasFailed) done()
     }
     return answer
@@ -98,7 +102,7 @@ function markHandled<T>(answer: Promise<T>): Promise<T> {
 /** A promise that knows whether code waits for it. */
 class ObservedPromise<T> extends Promise<T> {
   isSeen = false
-  onSeen: (() => void) | undefined
+  onSeen: ((needsValue: boolean) => void) | undefined
 
   static override get [Symbol.species](): PromiseConstructor {
     return Promise
@@ -110,7 +114,7 @@ class ObservedPromise<T> extends Promise<T> {
     onError?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     this.isSeen = true
-    this.onSeen?.()
+    this.onSeen?.(typeof onValue === 'function')
     return super.then(onValue, onError)
   }
 }

@@ -4,6 +4,7 @@ import {
   hasAmbientDatabase,
   surviveRejectionsOf,
   type TransactionScope,
+  type UnitOfWork,
 } from '@verdict/protocol/internal'
 import { OperationRun } from './operation-run.ts'
 
@@ -11,6 +12,9 @@ interface Work {
   /** The name of the work in error messages. */
   readonly what: string
   readonly id: TransactionId
+  readonly unit: UnitOfWork
+  /** Whether the work has returned, its outcome is still to come, and its queries have to wait for it. */
+  readonly isLate: boolean
   /** The resource that an operation works on. */
   readonly resource: object | undefined
   /** Whether the work is still running, and belongs to a snapshot. */
@@ -40,9 +44,12 @@ export function surroundingWork(): SurroundingWork | undefined {
   const { kind, phase, operation, transaction } = currentContext()
   if (kind === 'none' || phase === 'detached') return undefined
   if (kind !== 'callback' && operation instanceof OperationRun) {
+    const unit = kind === 'local' ? transaction.unit : operation.unit
     return {
       what: `${operation.participant}.${operation.operation}`,
       id: operation.id,
+      unit,
+      isLate: operation.isLate && unit.outcome === undefined,
       operation,
       resource: operation.target?.resource,
       isInSnapshot: operation.isInSnapshot && !operation.hasEnded,
@@ -56,6 +63,8 @@ export function surroundingWork(): SurroundingWork | undefined {
   return {
     what: 'The transaction callback',
     id: transaction.transactionId,
+    unit: transaction.unit,
+    isLate: transaction.isLate,
     transaction,
     resource: undefined,
     isInSnapshot: transaction.isSnapshot === true && !transaction.isSealed,

@@ -1,5 +1,5 @@
 import type { CallKey, CallRefusal, GroupId, Operation, Reason, TransactionId } from '@verdict/protocol'
-import type { CallOrigin, CommitCallbacks, LocalBranch, RelayResult } from '@verdict/protocol/internal'
+import type { CallOrigin, CommitCallbacks, LocalBranch, RelayResult, UnitOfWork } from '@verdict/protocol/internal'
 import type { NewCall } from './deferred-call-store.ts'
 
 /** One run of an operation in its branch. */
@@ -36,8 +36,9 @@ export interface JobContext {
 export interface BranchHandle {
   /** Whether code that the branch's operations left running may use the service's regular connections. */
   readonly isOver: boolean
-  /** Whether it has only read, and has ended without learning the outcome. */
-  readonly isDetached?: boolean
+  readonly unit: UnitOfWork
+  /** Whether it can never learn the outcome, because it is declared read-only. */
+  readonly isReadOnly?: boolean
   readonly isSnapshot?: boolean
   /** Resolves once the branch has ended in the resource. */
   readonly ended: Promise<void>
@@ -58,6 +59,10 @@ export interface OperationResult {
   readonly isRefusal: boolean
   /** What a deferred call threw. The outbox reports it, because it knows when the call is retried. */
   readonly thrown?: { readonly error: unknown }
+  /** Whether Verdict has refused a deferred call for a mistake in its code. */
+  readonly isMisuse?: boolean
+  /** The reasons of the errors that a deferred call has caught from its statements before it returned. */
+  readonly caught?: readonly Reason[]
 }
 
 export type RunResult = RelayResult

@@ -90,7 +90,8 @@ export type AttemptResult =
   | { readonly kind: 'done' }
   /** The service refused the job permanently, so it is not retried. With `hasCompensation`, its compensation replaces it. */
   | { readonly kind: 'refused'; readonly reason: Reason; readonly hasCompensation?: boolean }
-  | { readonly kind: 'failed'; readonly reason: Reason }
+  /** With `isMisuse`, Verdict has refused the job for a mistake in its code. It is neither retried nor compensated, and waits for an operator. */
+  | { readonly kind: 'failed'; readonly reason: Reason; readonly isMisuse?: boolean }
 
 /** The stored state of a schedule. */
 export interface ScheduleRow {

@@ -237,6 +237,7 @@ export class Branches {
     this.notPrepared(id)
     this.#table.ended(id)
     if (runner !== undefined && isCommitted) this.#committed(runner)
+    if (outcome === 'aborted') runner?.unit.end('aborted')
   }
 
   #committed(runner: BranchRunner): void {
@@ -250,9 +251,11 @@ export class Branches {
 
   /** After a one-phase commit with an unknown result, reads the journal row. If the branch has committed, starts its callbacks and jobs. */
   async #checkCommitted(runner: BranchRunner): Promise<void> {
-    if (!runner.awaitsCommit) return
+    if (!runner.awaitsCommit && runner.unit.outcome !== undefined) return
     const row = await this.#voter.look(runner.id)
     if (row.state === 'committed' && row.token === runner.branch.token) this.#committed(runner)
+    else if (runner.unit.outcome === undefined && hasEnded(runner.branch))
+      runner.unit.end(row.state === 'aborted' ? 'aborted' : 'in-doubt')
   }
 
   /** The resource has no prepared branch of this id. An open branch is not touched. */
@@ -306,6 +309,7 @@ export class Branches {
       if (mayBeDropped(runner.branch)) this.#apply(runner, { kind: 'instance-stopping', reason: draining })
     }
     await Promise.all(this.#rollbacks)
+    for (const { unit } of this.#table.all) unit.end('in-doubt')
     this.#wakeTimers.stop()
   }
 
@@ -457,6 +461,7 @@ export class Branches {
           this.#free(runner)
           next({ kind: 'commit-ended', result })
           if (result.kind === 'committed' || result.kind === 'read-only') this.#committed(runner)
+          else if (result.kind !== 'busy') runner.unit.end('aborted')
         })
         return
       case 'reply-one-phase':

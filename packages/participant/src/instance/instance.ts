@@ -465,9 +465,9 @@ function outboxHost(
   admission: AdmissionQueue<Admittable>,
   reporter: InstanceReporter,
 ): OutboxHost {
-  const { participant, operations, facts, world, settings, instrumentation, emit, threw, changed } = context
+  const { participant, operations, resource, facts, world, settings, instrumentation, emit, threw, changed } = context
   return {
-    ...{ participant, operations, facts, world, settings, instrumentation, emit, threw, changed },
+    ...{ participant, operations, resource, facts, world, settings, instrumentation, emit, threw, changed },
     onAttemptFailed: (failed) => reporter.attemptFailed(failed),
     async admit(budgetMs) {
       const slot: Admittable = { owner: participant as string as OwnerName }

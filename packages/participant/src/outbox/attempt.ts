@@ -13,7 +13,9 @@ import {
   deferrerOf,
   leftBehindMs,
   transactionOfCall,
+  UnitOfWork,
 } from '@verdict/protocol/internal'
+import { isOver } from '../context/late-queries.ts'
 import type { CallTry, DeferredCallStore, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { ResourceRefusal } from '../contract/resource.ts'
@@ -24,6 +26,7 @@ import { dueTimeOf } from './core/cron.ts'
 import { defaultAttempts, stateAfter } from './core/retry.ts'
 import { leaseOf } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
+import { isRefusedForMisuse } from './misuse.ts'
 
 /** A job that this instance has claimed. */
 export interface ClaimedJob {
@@ -138,10 +141,12 @@ export class Attempt {
     const ended = Promise.withResolvers<void>()
     const deferred: NewCall[] = []
     const leftUntilMs = world.clock.nowMs() + leftMs + leftBehindMs
-    let isCommitted = false
+    const context = this.#context
+    const unit = new UnitOfWork()
     const branch = {
+      unit,
       get isOver() {
-        return isCommitted || world.clock.nowMs() >= leftUntilMs
+        return isOver(unit, context, leftUntilMs)
       },
       ended: ended.promise,
       callbacks: new CommitCallbacks(),
@@ -177,12 +182,18 @@ export class Attempt {
         return { ...result, hasCompensation: undo !== undefined }
       }
       this.#thrown = thrown && (isRefusal(thrown.error) ? { error: this.#errorForRefusal(thrown.error) } : thrown)
-      if (result.kind === 'refused') return { kind: 'failed', reason: result.reason }
+      if (result.kind === 'refused') return { kind: 'failed', reason: result.reason, isMisuse: ran.isMisuse === true }
+      unit.isSealed = true
       const committed = await open.commit(deferred)
-      if (committed.kind === 'refused') return { kind: 'failed', reason: committed.reason }
+      if (committed.kind === 'refused')
+        return {
+          kind: 'failed',
+          reason: committed.reason,
+          isMisuse: isRefusedForMisuse(committed.reason, ran.caught ?? []),
+        }
+      unit.end(committed.kind === 'busy' ? 'in-doubt' : 'committed')
       if (committed.kind === 'busy') this.#report('commit-unknown', withoutStack(commitUnknown))
       if (committed.kind === 'busy') return undefined
-      isCommitted = true
       this.#onStored(group, deferred)
       // A callback that never ends must not keep the instance from stopping.
       await Promise.race([
@@ -192,6 +203,7 @@ export class Attempt {
       return { kind: 'done' }
     } finally {
       timer.cancel()
+      if (unit.outcome === undefined) unit.end('aborted')
       await open.rollback()
       ended.resolve()
     }

@@ -2,7 +2,7 @@ import type { CallEnded, GroupId, Operation, ParticipantName, Reason, Transactio
 import type { World } from '@verdict/runtime'
 import type { NewCall } from '../contract/deferred-call-store.ts'
 import type { AnyOperation } from '../contract/operation.ts'
-import type { ResourceFacts } from '../contract/resource.ts'
+import type { Resource, ResourceFacts } from '../contract/resource.ts'
 import type { OperationResult, Run } from '../contract/run.ts'
 import type { FailedAttempt } from '../core/job-types.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
@@ -13,6 +13,7 @@ import type { Instrumentation } from '../telemetry/instrumentation.ts'
 export interface OutboxHost {
   readonly participant: ParticipantName
   readonly operations: Readonly<Record<string, AnyOperation>>
+  readonly resource: Pick<Resource<object>, 'isStrict'>
   readonly facts: ResourceFacts
   readonly world: World
   readonly settings: CompleteSettings

@@ -3,7 +3,7 @@ import { describeError } from '../model/describe-error.ts'
 import { kindOf } from '../model/describe-value.ts'
 import { warnOnce } from '../warning.ts'
 import { type CommitCallbacks, runReported } from './commit-callbacks.ts'
-import { currentContext, currentTransaction } from './current.ts'
+import { currentContext, currentTransaction, currentUnit } from './current.ts'
 import { refuseInOtherVersion } from './other-versions.ts'
 import { outside } from './transaction-scope.ts'
 
@@ -25,6 +25,11 @@ export function afterCommit(work: () => unknown): void {
   if (callbacks === undefined) {
     const refusal = refuseInOtherVersion('afterCommit')
     if (refusal !== undefined) throw new Error(refusal)
+    if (currentUnit()?.isLost)
+      warnOnce(
+        'afterCommit was called by code that an aborted or doubtful transaction left running, and the callback runs as it does outside of transactions. Await that code, or start it in outside(() => …) if it does not depend on the outcome.',
+        { code: 'VERDICT_AFTER_COMMIT' },
+      )
     void runReported(work, warnOfFailure)
     return
   }

@@ -28,6 +28,8 @@ interface OpenSavepoint {
   readonly examine: () => IsInside
   readonly registered: (readonly [Callback, IsInside])[]
   readonly calls: (readonly [IsInside, onRollback: (() => void) | undefined])[]
+  /** The first call that was deferred since the savepoint was set. */
+  deferred?: DeferredTo
 }
 
 /** Work that waits for the commit of one attempt of a transaction, or of one branch. */
@@ -52,6 +54,10 @@ export class CommitCallbacks {
     return this.#callbacks.size === 0
   }
 
+  get hasSavepoints(): boolean {
+    return this.#savepoints.size > 0
+  }
+
   keep(work: () => unknown): void {
     this.#check('afterCommit')
     const callback = { work }
@@ -62,6 +68,7 @@ export class CommitCallbacks {
   defer(call: DeferredTo): void {
     this.#check('after')
     this.deferred.push(call)
+    for (const savepoint of this.#savepoints) savepoint.deferred ??= call
   }
 
   /**
@@ -75,7 +82,6 @@ export class CommitCallbacks {
   /** @param examine is called by the code that registers a callback or makes a call. Its result is called at a rollback. */
   openSavepoint(examine: () => IsInside): CallbackSavepoint {
     const savepoint: OpenSavepoint = { examine, registered: [], calls: [] }
-    const deferred = this.deferred.length
     this.#savepoints.add(savepoint)
     return {
       rollBack: () => {
@@ -86,12 +92,32 @@ export class CommitCallbacks {
         const calls = savepoint.calls.splice(0).filter(([isInside]) => isInside() !== false)
         for (const [, onRollback] of calls) onRollback?.()
         const hasCall = calls.some(([, onRollback]) => onRollback === undefined)
-        this.ambiguous ??= this.deferred[deferred]
+        this.ambiguous ??= savepoint.deferred
         return { hasCall, hasForeignCallback }
       },
       release: () => void this.#savepoints.delete(savepoint),
       mayAwait: ({ callbacks, isInChain }) =>
         isInChain && callbacks !== this && savepoint.calls.some(([isInside]) => isInside() === true),
+    }
+  }
+
+  /**
+   * Runs an operation in this branch for the transaction callback, whose savepoints belong to other `CommitCallbacks`.
+   * @param rolledBack aborts if such a savepoint is rolled back, which then also applies to what the operation has registered and deferred
+   */
+  async runInSavepoint<T>(rolledBack: AbortSignal, operation: () => Promise<T>): Promise<T> {
+    const savepoint: OpenSavepoint = { examine: () => () => true, registered: [], calls: [] }
+    this.#savepoints.add(savepoint)
+    try {
+      return await operation()
+    } finally {
+      this.#savepoints.delete(savepoint)
+      const rollBack = (): void => {
+        for (const [callback] of savepoint.registered) this.#callbacks.delete(callback)
+        this.ambiguous ??= savepoint.deferred
+      }
+      if (rolledBack.aborted) rollBack()
+      else rolledBack.addEventListener('abort', rollBack)
     }
   }
 

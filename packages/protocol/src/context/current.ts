@@ -1,11 +1,6 @@
 import type { OutgoingCalls } from '../chain/outgoing-calls.ts'
 import { type OperationScope, operationScope, type TransactionScope, transactionScope } from './scopes.ts'
-
-/**
- * After an abort, code that a transaction or a job attempt left running is refused for this long after its time limit. The code may be the rest of the
- * aborted work, which must not commit by itself. Code that still runs later can only be something long-lived, such as a timer.
- */
-export const leftBehindMs = 60_000
+import type { UnitOfWork } from './unit-of-work.ts'
 
 /**
  * How far an operation or a transaction callback has come.
@@ -59,6 +54,11 @@ export function currentContext(): Current {
 export function currentTransaction(): TransactionScope | undefined {
   const { transaction } = currentContext()
   return transaction?.isOver ? undefined : transaction
+}
+
+/** Returns the unit of work that has started the running code, also if the code has outlived it. The code of `tx.local` belongs to that of its transaction. */
+export function currentUnit(): UnitOfWork | undefined {
+  return transactionScope.getStore()?.unit ?? operationScope.getStore()?.unit
 }
 
 /** Returns the calls of the operation or transaction callback to which the running code belongs. A deferred call belongs to no transaction. */

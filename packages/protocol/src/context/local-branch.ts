@@ -5,6 +5,7 @@ import type { Operation } from '../model/branch-list.ts'
 import type { ParticipantName } from '../model/names.ts'
 import type { Reason } from '../model/reason.ts'
 import type { DeferredCall } from '../outbox/deferred-call.ts'
+import type { CommitCallbacks } from './commit-callbacks.ts'
 
 /** An open branch of this process, for the client whose code runs in it. */
 export interface LocalBranch {
@@ -14,6 +15,8 @@ export interface LocalBranch {
   readonly capacity: number
   /** Resolves once the branch has ended in its database. */
   readonly ended: Promise<void>
+  /** What the operations of the branch have registered for its commit. */
+  readonly callbacks: CommitCallbacks
   /** Runs another operation in the branch, beside what runs there already. Never rejects. */
   run(operation: Operation, origin?: CallOrigin): Promise<LocalResult>
   /**

@@ -1,5 +1,5 @@
 import { type Resource, ResourceUnfitError } from '@verdict/participant'
-import { ambientSession, isServed, surroundingWork } from '@verdict/participant/internal'
+import { ambientSession, holdLateQuery, isServed, surroundingWork } from '@verdict/participant/internal'
 import { outside } from '@verdict/protocol/internal'
 import { unseen } from '../connection/statement-tracing.ts'
 import type { BranchClient } from '../libraries/branch-clients.ts'
@@ -69,11 +69,13 @@ export class CallerBranch<Session extends object = object, Client extends Branch
     return this.#isPoolBypassed
   }
 
-  /** Undefined where the object's own connections are meant. Rejects if the work belongs to a transaction that it cannot join. */
+  /** Undefined where the object's own connections are meant, which the caller must take after `hold`. Rejects if the work belongs to a transaction that it cannot join. */
   get session(): Session | Promise<Session> | undefined {
     for (const branch of this.#sharing) branch.#requests += 1
     // Code without surrounding work is checked too: a read-only branch may have left it running, or it may belong to another version of Verdict.
-    const resource = this.#resourceFor(surroundingWork()?.resource)
+    const work = surroundingWork()
+    if (work?.isLate) return undefined
+    const resource = this.#resourceFor(work?.resource)
     if (resource === undefined) return undefined
     try {
       const found = ambientSession(resource)
@@ -83,6 +85,13 @@ export class CallerBranch<Session extends object = object, Client extends Branch
     } catch (error) {
       return Promise.reject(error)
     }
+  }
+
+  /** For a late query, the promise for which it must wait before it takes one of the object's own connections. It rejects unless the work commits. */
+  hold(): Promise<void> | undefined {
+    const work = surroundingWork()
+    const resource = work?.isLate ? this.#resourceFor(work.resource) : undefined
+    return resource && holdLateQuery(resource)
   }
 
   /** A client of the branch. Undefined and rejected as `session`. */
@@ -102,7 +111,8 @@ export class CallerBranch<Session extends object = object, Client extends Branch
     return resources.find((one) => one === operationResource) ?? resources.findLast(isServed) ?? resources.at(-1)
   }
 
-  #sessionIn({ sql }: SqlSession): Session {
+  #sessionIn(opened: SqlSession | undefined): Session {
+    const sql = opened?.sql
     if (!this.#access.isSession(sql)) throw new Error('broken invariant: the session of a branch runs its statements')
     return sql
   }

@@ -293,7 +293,8 @@ describe('a call that cannot be relayed (C6)', () => {
     expect(await rows()).toEqual(nothing)
     expect(errors[0]).toContain('A deferred call belongs to no transaction. Defer this call too')
     expect(await jobs('orders')).toMatchObject({
-      waiting: 1,
+      waiting: 0,
+      failed: 1,
       calls: [{ reason: expect.stringContaining('cannot make the call of stock.run') }],
     })
   })

@@ -15,10 +15,12 @@ const longestPauseMs = 3_600_000
  * @param attempt the number of that attempt, from 1
  */
 export function stateAfter(
-  { kind, reason }: Exclude<AttemptResult, { kind: 'done' }>,
+  result: Exclude<AttemptResult, { kind: 'done' }>,
   attempt: number,
   attempts: number = defaultAttempts,
 ): CallState {
+  const { kind, reason } = result
+  if (kind === 'failed' && result.isMisuse) return { state: 'failed', reason }
   if (kind === 'refused' || attempt >= attempts) return { state: 'failed', reason }
   return { state: 'waiting', pauseMs: backoffMs(firstPauseMs, attempt - 1, longestPauseMs), reason }
 }

@@ -1,0 +1,92 @@
+import {
+  currentContext,
+  currentUnit,
+  maxHeldQueries,
+  refuseInOtherVersion,
+  surviveRejectionsOf,
+  type UnitOfWork,
+  type WorkOutcome,
+  warnOnce,
+} from '@verdict/protocol/internal'
+import type { World } from '@verdict/runtime'
+import type { Resource } from '../contract/resource.ts'
+import { NoSessionError, OperationRun } from './operation-run.ts'
+import { type SurroundingWork, surroundingWork } from './surrounding-work.ts'
+
+// The rules for code that uses the service's database object after its operation, route, job or transaction callback has ended.
+
+/**
+ * Whether code that a branch or an attempt of a job has left running counts as outside of it.
+ * @param leftUntilMs the time from which this is so without a commit, unless the resource is strict
+ */
+export function isOver(
+  { outcome }: UnitOfWork,
+  { resource, world }: { readonly resource: Pick<Resource<object>, 'isStrict'>; readonly world: World },
+  leftUntilMs: number,
+): boolean {
+  if (outcome === 'committed') return true
+  return outcome !== undefined && !resource.isStrict && world.clock.nowMs() >= leftUntilMs
+}
+
+/**
+ * Makes a late query wait for the outcome, because it can no longer join its branch and must not commit before it.
+ * @returns undefined if the running code is not late. Otherwise a promise that resolves when the code may use the service's own connections, and rejects with
+ * `NoSessionError` if it may not.
+ */
+export function holdLateQuery(resource: Resource<object>): Promise<void> | undefined {
+  const work = surroundingWork()
+  return work?.isLate ? hold(work, resource) : undefined
+}
+
+async function hold(work: SurroundingWork, resource: Resource<object>): Promise<void> {
+  const { what, unit, operation, transaction } = work
+  surviveRejectionsOf(operation ?? transaction)
+  if (unit.heldQueries >= maxHeldQueries) {
+    const message = `${what} has ended, and code that it left running has sent more than ${maxHeldQueries} queries before the outcome (not configurable), so this query was not run. Await the queries, or start the code in afterCommit(() => …).`
+    if (operation === undefined) transaction.refuse(message)
+    else operation.calls?.forbidCommit(message)
+    throw new NoSessionError(message)
+  }
+  unit.heldQueries += 1
+  warnOnce(
+    `${what} has ended, and code that it left running uses the database. The query waits for the outcome. After a commit it runs outside the transaction, and after an abort it is rejected. Await it if it belongs to the transaction, and otherwise start it in afterCommit(() => …).`,
+    { code: 'VERDICT_LATE_QUERY' },
+  )
+  await unit.ended()
+  // The client learns of a commit before its own databases show it.
+  if (unit.outcome === 'committed') await currentContext().transaction?.ownBranchesEnded()
+  else if (surroundingWork() === undefined) checkOwnConnections(resource)
+  else throw new NoSessionError(leftRunning(unit.outcome ?? 'in-doubt'))
+}
+
+/**
+ * Checks code that is about to use the service's own connections. If work that is not known to be committed has left it running, it may be a timer, which must
+ * work, or the rest of an aborted transaction, which must not commit. The two cannot be distinguished.
+ * @throws NoSessionError in that case if the resource is strict, and in a transaction of another version of Verdict
+ */
+export function checkOwnConnections(resource: Resource<object>): undefined {
+  const refusal = refuseInOtherVersion('A database')
+  if (refusal !== undefined) throw new NoSessionError(refusal)
+  const outcome = currentUnit()?.outcome
+  if (outcome === undefined || outcome === 'committed') return
+  const message = leftRunning(outcome)
+  if (!resource.isStrict) return void warnOnce(message, { code: 'VERDICT_DIFFERS_FROM_POOL' })
+  const { operation, transaction } = currentContext()
+  for (const scope of [operation, transaction]) if (scope !== undefined) surviveRejectionsOf(scope)
+  if (operation instanceof OperationRun) operation.stray(message)
+  else transaction?.refuse(message)
+  throw new NoSessionError(message)
+}
+
+const dangers: Readonly<Record<Exclude<WorkOutcome, 'committed'>, string>> = {
+  aborted: 'after that work had been rolled back. A write would stay all the same.',
+  'in-doubt': 'while the outcome of that work is in doubt. A write would stay even if the work was rolled back.',
+  detached:
+    'after the end of its branch. That branch has only read and does not learn the outcome, so a write would stay even if the transaction aborted.',
+}
+
+function leftRunning(outcome: Exclude<WorkOutcome, 'committed'>): string {
+  const { operation } = currentContext()
+  const what = operation === undefined ? 'a transaction callback' : `${operation.participant}.${operation.operation}`
+  return `Code that ${what} left running used the database ${dangers[outcome]} Await the code, or start it in afterCommit(() => …), or in outside(() => …) if it does not depend on the outcome.`
+}

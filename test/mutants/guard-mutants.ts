@@ -1,0 +1,81 @@
+import { type Catcher, type Mutant, test } from './mutant.ts'
+
+function everywhere(name: string): readonly Catcher[] {
+  return [{ kind: 'test', file: 'test/processes/libraries/guards.test.ts', name }]
+}
+
+const leftRunning = (name: string): readonly Catcher[] => [test('testing/code-left-running', name)]
+
+/** The guards that depend on the outcome of a unit of work, and the end of a job that misuses its branch. */
+export const guardMutants: readonly Mutant[] = [
+  {
+    fault: 'guard: a late write of an operation is dropped beside the commit',
+    package: 'participant',
+    code: 'scope.isLate = true',
+    replacement: '',
+    caughtBy: everywhere('with strict > a late write runs after a commit, in: route'),
+  },
+  {
+    fault: 'guard: a held write runs after an abort',
+    package: 'participant',
+    code: "if (unit.outcome === 'committed') await",
+    replacement: 'if (unit.outcome !== undefined) await',
+    caughtBy: everywhere('with strict > a late write is rejected after an abort, in: operation'),
+  },
+  {
+    fault: 'guard: a branch that has only read ends while it holds a write',
+    package: 'participant',
+    code: ' || this.unit.heldQueries > 0',
+    replacement: '',
+    caughtBy: leftRunning('a branch that has only read waits for the outcome if it holds a late write'),
+  },
+  {
+    fault: 'guard: a query beyond the limit is dropped beside the commit',
+    package: 'participant',
+    code: 'else operation.calls?.forbidCommit(message)',
+    replacement: '',
+    caughtBy: leftRunning('too many late queries abort the transaction, instead of being dropped beside its commit'),
+  },
+  {
+    fault: 'guard: code of an aborted branch leaves its transaction although the resource is strict',
+    package: 'participant',
+    code: ' && !resource.isStrict && ',
+    replacement: ' && ',
+    caughtBy: everywhere('code of aborted work never returns to the pool, in: job'),
+  },
+  {
+    fault: 'guard: code of an aborted callback leaves its transaction although the databases are strict',
+    package: 'client',
+    code: ' || hasOnlyStrictDatabases()',
+    replacement: '',
+    caughtBy: everywhere('code of aborted work never returns to the pool, in: callback'),
+  },
+  {
+    fault: 'guard: an object that an aborted operation has saved is taken for stored',
+    package: 'participant',
+    code: "kind === 'local' ? transaction.unit : operation.unit",
+    replacement: "kind === 'local' ? transaction.unit : Object.create(Object.prototype)",
+    caughtBy: everywhere('is refused after aborted work has saved it, until it is reloaded, in: operation'),
+  },
+  {
+    fault: 'guard: a retry saves an object before the outcome of the previous attempt has arrived',
+    package: 'sql',
+    code: 'unit?.isSealed && unit.outcome === undefined',
+    replacement: 'unit?.isLost && unit.outcome === undefined',
+    caughtBy: [test('sql/saved-objects', 'an object waits for the outcome of work that is being committed')],
+  },
+  {
+    fault: 'guard: what an own operation has deferred survives a savepoint of the callback',
+    package: 'client',
+    code: 'noteCall(() => savepoint.abort())',
+    replacement: 'noteCall(() => undefined)',
+    caughtBy: everywhere('a savepoint of the callback applies to what an own operation has deferred'),
+  },
+  {
+    fault: 'guard: a job that misuses its branch repeats its effects',
+    package: 'participant',
+    code: "if (kind === 'failed' && result.isMisuse) return { state: 'failed', reason }",
+    replacement: '',
+    caughtBy: everywhere('a job is retried only if its code can succeed: a missing await'),
+  },
+]

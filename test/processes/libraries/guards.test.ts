@@ -1,0 +1,265 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { setImmediate } from 'node:timers/promises'
+import { EntitySchema, MikroORM } from '@mikro-orm/postgresql'
+import { afterCommit } from '@verdict/client'
+import { postgres } from '@verdict/postgres'
+import { systemClock } from '@verdict/runtime'
+import pg from 'pg'
+import { DataTypes, type Model, Sequelize } from 'sequelize'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { type Database, isAvailable, type ServerName, startServer } from '../differential/database.ts'
+import { librariesOf, type Session } from '../differential/libraries.ts'
+import { TenantHooks } from '../differential/tenant-hooks.ts'
+import { type Place, type Places, places, startPlaces } from './five-places.ts'
+
+// Each guard in each kind of branch. To test another guard, add a row to `guards`.
+
+let database: Database
+let pool: Session
+let run: Places['run']
+
+const note = async (step: number, session = pool): Promise<void> =>
+  void (await session.query(`insert into note values (${step})`))
+
+const failureOf = (work: Promise<unknown>): Promise<string | undefined> => work.then(() => undefined, String)
+
+/** Runs work in a transaction of the library that is then rolled back. */
+async function rolledBack(work: () => unknown): Promise<void> {
+  const failing = pool.transaction(async (inner) => {
+    await note(9, inner)
+    await work()
+    throw new Error('undone')
+  })
+  await expect(failing).rejects.toThrow('undone')
+}
+
+/** Runs code that writes note 1. Code that it leaves running writes note 2 when the branches vote. */
+async function writeLate(place: Place, { aborts = false } = {}) {
+  let here: ReturnType<typeof AsyncLocalStorage.snapshot>
+  let late: Promise<string | undefined> | undefined
+  const code = async (): Promise<void> => {
+    await note(1)
+    here = AsyncLocalStorage.snapshot()
+  }
+  const atVote = async (): Promise<void> => {
+    late = failureOf(here(() => note(2)))
+    await setImmediate()
+  }
+  const { outcome } = await run(place, code, { aborts, atVote })
+  return { outcome, failure: await late, changes: await database.takeChanges() }
+}
+
+/** Returns a function that runs code as a timer of work that was rolled back an hour ago. */
+async function timerOfAbortedWork(place: Place): Promise<(work: () => Promise<void>) => Promise<void>> {
+  let here = AsyncLocalStorage.snapshot()
+  const code = async (): Promise<void> => {
+    await note(1)
+    here = AsyncLocalStorage.snapshot()
+  }
+  await run(place, code, { aborts: true })
+  return async (work) => {
+    using _clock = vi.spyOn(systemClock, 'nowMs').mockReturnValue(systemClock.nowMs() + 3_600_000)
+    await here(work)
+  }
+}
+
+const lateWrites: Readonly<Record<string, (place: Place) => Promise<void>>> = {
+  async 'a late write runs after a commit'(place) {
+    expect(await writeLate(place)).toEqual({ outcome: 'committed', changes: ['note 1', 'note 2'] })
+  },
+  async 'a late write is rejected after an abort'(place) {
+    expect(await writeLate(place, { aborts: true })).toMatchObject({ failure: expect.any(String), changes: [] })
+  },
+}
+
+const guards: typeof lateWrites = {
+  ...lateWrites,
+  async 'code of aborted work never returns to the pool'(place) {
+    const inTimer = await timerOfAbortedWork(place)
+    const callback = vi.fn()
+    await expect(inTimer(() => note(2))).rejects.toThrow()
+    await inTimer(async () => afterCommit(callback))
+    expect([await database.takeChanges(), callback.mock.calls]).toEqual([[], []])
+  },
+  async 'a query whose await is missing rolls the work back'(place) {
+    const { outcome } = await run(place, async () => {
+      await note(1)
+      void failureOf(Promise.resolve(pool.query('select pg_sleep(0.05)')))
+    })
+    expect(outcome).toMatch(/still running|requested afterwards/)
+    expect(await database.takeChanges()).toEqual([])
+  },
+  async 'a call that is deferred in a savepoint that is rolled back rolls the work back'(place) {
+    const result = await run(place, ({ defer }) => rolledBack(defer))
+    expect(result).toEqual({ outcome: expect.stringContaining('shop.count'), deferred: 0 })
+  },
+  async 'afterCommit in a savepoint that is rolled back does not run'(place) {
+    const [kept, dropped] = [vi.fn(), vi.fn()]
+    const { outcome } = await run(place, async () => {
+      afterCommit(kept)
+      await rolledBack(() => afterCommit(dropped))
+    })
+    expect([outcome, kept.mock.calls.length, dropped.mock.calls.length]).toEqual(['committed', 1, 0])
+  },
+  async 'a query through a second pool rolls the work back, even if its error is caught'(place) {
+    const second = new pg.Pool({ connectionString: database.url })
+    onTestFinished(() => second.end())
+    const { outcome } = await run(place, () => failureOf(second.query('insert into note values (1)')))
+    expect(outcome).toContain('through another connection')
+    expect(await database.takeChanges()).toEqual([])
+  },
+}
+
+function useServer(name: ServerName): void {
+  beforeAll(async () => {
+    const server = await startServer(name)
+    database = await server.createDatabase()
+    return () => database.close().then(() => server.stop())
+  })
+  beforeEach(async () => void (await database.takeChanges()))
+}
+
+function useLibrary(server: ServerName, name: string, strict: boolean): void {
+  beforeAll(async () => {
+    const isPostgres = server === 'postgres'
+    const target = { url: database.url, isPostgres, hooks: new TenantHooks(isPostgres) }
+    const library = (await librariesOf(server)[name]?.(target)) ?? expect.fail(`There is no library ${name}.`)
+    const started = await startPlaces(library.join({ strict, capacity: 4 }))
+    ;({ pool } = library)
+    ;({ run } = started)
+    return async () => {
+      await started[Symbol.asyncDispose]()
+      await library.end()
+    }
+  })
+}
+
+function testEverywhere(rows: typeof guards, where: readonly Place[] = places): void {
+  for (const [title, check] of Object.entries(rows)) test.each(where)(`${title}, in: %s`, check)
+}
+
+const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+afterAll(() => warnings.mockRestore())
+
+describe('on PostgreSQL', () => {
+  useServer('postgres')
+
+  describe('with strict', () => {
+    useLibrary('postgres', 'knex', true)
+    testEverywhere(guards)
+
+    const inJob: Readonly<Record<string, readonly [() => unknown, true | undefined]>> = {
+      'an ordinary error': [() => Promise.reject(new Error('The mail server is down.')), true],
+      'a failed statement': [() => pool.query('select from missing'), true],
+      'a statement that would end the transaction': [() => pool.query("prepare transaction 'mine'"), undefined],
+      'a missing await': [() => void failureOf(note(1)), undefined],
+      'a caught error of misuse': [() => failureOf(rolledBack(() => note(1))), undefined],
+    }
+    test.each(Object.entries(inJob))(
+      'a job is retried only if its code can succeed: %s',
+      async (_, [code, expected]) => {
+        const { outcome, isRetried } = await run('job', code)
+        expect([outcome === 'committed', isRetried]).toEqual([false, expected])
+      },
+    )
+
+    test('a savepoint of the callback applies to what an own operation has deferred', async () => {
+      const result = await run('own operation', ({ defer }) => defer(), { aroundCall: rolledBack })
+      expect(result).toEqual({ outcome: expect.stringContaining('shop.count'), deferred: 0 })
+    })
+
+    test('a savepoint of the callback applies to afterCommit in an own operation', async () => {
+      const callback = vi.fn()
+      const { outcome } = await run('own operation', () => afterCommit(callback), { aroundCall: rolledBack })
+      expect([outcome, callback.mock.calls]).toEqual(['committed', []])
+    })
+  })
+
+  describe('in the default mode', () => {
+    useLibrary('postgres', 'pg', false)
+    testEverywhere({
+      ...lateWrites,
+      async 'a long-lived timer of aborted work returns to the pool with a warning'(place) {
+        const inTimer = await timerOfAbortedWork(place)
+        await inTimer(() => note(2))
+        expect(await database.takeChanges()).toEqual(['note 2'])
+        if (place === 'own operation') return // the warning about this operation was emitted before
+        const name = { callback: 'a transaction callback', job: 'shop.job' }[place as string] ?? 'shop.'
+        expect(warnings).toHaveBeenCalledWith(expect.stringMatching(`^Code that ${name}.* had been rolled back`), {
+          code: 'VERDICT_DIFFERS_FROM_POOL',
+        })
+      },
+      async 'a write with an error handler and without await is part of the work'(place) {
+        const code = async (): Promise<void> => {
+          await note(1)
+          void (pool.query('insert into note select 2 from pg_sleep(0.02)') as Promise<unknown>).catch(() => undefined)
+        }
+        await run(place, code, { aborts: true })
+        expect(await database.takeChanges()).toEqual([])
+        expect((await run(place, code)).outcome).toBe('committed')
+        expect(await database.takeChanges()).toEqual(['note 1', 'note 2'])
+      },
+    })
+  })
+
+  describe.each(['typeorm', 'sequelize'])('with %s', (name) => {
+    useLibrary('postgres', name, true)
+    testEverywhere(lateWrites, ['route'])
+  })
+
+  describe('an object of Sequelize', () => {
+    let load: () => Promise<Model>
+    beforeAll(async () => {
+      const sequelize = new Sequelize(database.url, { logging: false })
+      const Cell = sequelize.define('cell', { v: DataTypes.INTEGER }, { timestamps: false, freezeTableName: true })
+      load = () => Cell.findByPk(0, { rejectOnEmpty: true })
+      const started = await startPlaces(postgres(sequelize))
+      ;({ run } = started)
+      return () => started[Symbol.asyncDispose]().then(() => sequelize.close())
+    })
+
+    testEverywhere({
+      async 'is refused after aborted work has saved it, until it is reloaded'(place) {
+        const cached = await load()
+        const save = () => cached.update({ v: 5 })
+        await run(place, save, { aborts: true })
+        expect((await run(place, save)).outcome).toContain('was saved by an attempt that is aborted')
+        await cached.reload()
+        expect((await run(place, save)).outcome).toBe('committed')
+        expect(await database.takeChanges()).toEqual(['cell 0 = 5'])
+      },
+    })
+  })
+
+  describe('an EntityManager of MikroORM', () => {
+    const properties = { id: { type: 'integer', primary: true }, v: { type: 'integer' } } as const
+    const Cell = new EntitySchema<{ id: number; v: number }>({ name: 'Cell', properties })
+    let orm: MikroORM
+    beforeAll(async () => {
+      orm = await MikroORM.init({ clientUrl: database.url, entities: [Cell] })
+      const started = await startPlaces(postgres(orm))
+      ;({ run } = started)
+      return () => started[Symbol.asyncDispose]().then(() => orm.close())
+    })
+
+    testEverywhere({
+      async 'forgets what aborted work has loaded'(place) {
+        const em = orm.em.fork()
+        const add = async (): Promise<void> => {
+          const cell = await em.findOneOrFail(Cell, 0)
+          cell.v += 10
+          await em.flush()
+        }
+        await run(place, add, { aborts: true })
+        expect((await run(place, add)).outcome).toBe('committed')
+        expect(await database.takeChanges()).toEqual(['cell 0 = 11'])
+      },
+    })
+  })
+})
+
+describe.runIf(isAvailable('mariadb'))('on MariaDB', () => {
+  useServer('mariadb')
+  useLibrary('mariadb', 'mysql2', true)
+  testEverywhere(lateWrites)
+})
