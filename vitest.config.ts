@@ -21,6 +21,8 @@ const parts = {
   'end-to-end': 'test/processes/end-to-end/**/*.test.ts',
 }
 const others = ['{packages,services}/*/test/**/*.test.ts', 'test/{lab,mutants,processes,repository}/**/*.test.ts']
+/** Released programs that call `joinHttp`, which changes their process permanently. */
+const joiningHttp = 'test/released/**/*.http.test.ts'
 /** Tests of a project that the test of installing makes, and runs there. */
 const installed = 'test/processes/install/project/**'
 
@@ -81,8 +83,13 @@ const everything = [
   part('servers', others, { exclude: [...Object.values(parts), ...inMemory], isolate: true }),
   part('transformed', transformed, { isolate: true }),
   ...Object.entries(parts).map(([name, files]) =>
-    part(name, [files], { isolate: name === 'end-to-end', simulated: simulated.includes(name) }),
+    part(name, [files], {
+      exclude: [joiningHttp],
+      isolate: name === 'end-to-end',
+      simulated: simulated.includes(name),
+    }),
   ),
+  part('released-http', [joiningHttp], { isolate: true }),
 ]
 
 /** What other commands run: after a change, and before a release. */

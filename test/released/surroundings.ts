@@ -12,7 +12,8 @@ import { withGroupClient } from '../../packages/cli/src/requests/connection.ts'
 export { startConfiguredNats } from '../../infra/servers/configured-nats.ts'
 export { startNats } from '../../infra/servers/nats.ts'
 export { makeCertificates, makeNkey, makeOperator } from '../../infra/servers/nats-keys.ts'
-export { startPostgres } from '../../infra/servers/postgres.ts'
+export { freePort } from '../../infra/servers/port.ts'
+export { postgresPrograms, startPostgres } from '../../infra/servers/postgres.ts'
 
 const replicaProgram = [
   '--conditions=@verdict/source',
