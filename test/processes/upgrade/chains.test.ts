@@ -1,21 +1,16 @@
 /** Call chains and HTTP beside the real code of 0.3.0, which is read from the history of the repository. Its replica decides every transaction here. */
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempDisposableSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { connect, type Transaction, type Verdict } from '@verdict/client'
 import { joinHttp } from '@verdict/http'
 import { defineParticipant } from '@verdict/participant'
 import { memoryDatabase, memoryResource } from '@verdict/testing'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
-import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { until } from '../end-to-end/until.ts'
 import type { Commands, Ledger } from './earlier-release.ts'
-import { checkOutSources, hasCommit, root } from './released-sources.ts'
+import { type Ask, hasCommit, startRelease } from './released-sources.ts'
 
 const commit = '6f83249a'
 const program = 'test/processes/upgrade/earlier-release.ts'
@@ -48,31 +43,13 @@ type Stock = typeof stock
 
 describe.skipIf(!hasCommit(commit))('beside release 0.3.0', () => {
   const end = new AsyncDisposableStack()
-  let ask: <N extends keyof Commands>(name: N, ...args: Parameters<Commands[N]>) => ReturnType<Commands[N]>
+  let ask: Ask<Commands>
   let orders: Verdict
   let networkRequests = 0
 
   beforeAll(async () => {
     const { url: servers } = end.use(await startNats())
-    const folder = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-release-'))).path
-    checkOutSources(commit, folder)
-    cpSync(join(root, program), join(folder, program))
-    const guard = new Guard('KILL', folder)
-    const child = spawn(process.execPath, [...startOptions, join(folder, program), servers], {
-      env: cleanEnvironment({ NODE_COMPILE_CACHE: undefined }), // the paths are new in every run
-      stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
-    })
-    guard.watch(child)
-    end.defer(async () => {
-      child.kill('SIGKILL')
-      await ended(child)
-      guard.release()
-    })
-    await lineOf(child.stdout ?? expect.unreachable(), /^ready$/, 'release 0.3.0')
-    ask = (name, ...args) => {
-      child.send([name, ...args])
-      return once(child, 'message').then(([answer]) => answer) as never
-    }
+    ask = await startRelease<Commands>(commit, program, servers, end)
     expect(await ask('version')).toBe('0.3.0')
 
     const network = end.use(createServer((_, response) => response.end(`${++networkRequests}`)))

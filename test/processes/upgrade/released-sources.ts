@@ -1,19 +1,73 @@
-import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
 
-export const root: string = join(import.meta.dirname, '..', '..', '..')
+const root: string = join(import.meta.dirname, '..', '..', '..')
 
 /** Whether this clone has a commit. A shallow clone has only the newest ones. */
 export function hasCommit(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status === 0
 }
 
+type Commands = Readonly<Record<string, (...args: never[]) => Promise<unknown>>>
+
+/** Runs a command in the process of an earlier release, one at a time. */
+export type Ask<C extends Commands> = <N extends keyof C & string>(
+  name: N,
+  ...args: Parameters<C[N]>
+) => ReturnType<C[N]>
+
+/**
+ * Runs a program of this clone on the packages of an earlier commit, until `end` is disposed. The program gets the address of NATS as its argument, prints
+ * `ready`, and then replies to commands over IPC.
+ */
+export async function startRelease<C extends Commands>(
+  commit: string,
+  program: string,
+  servers: string,
+  end: AsyncDisposableStack,
+): Promise<Ask<C>> {
+  const folder = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-release-'))).path
+  checkOutSources(commit, folder)
+  const home = dirname(program)
+  for (const file of readdirSync(join(root, home)).filter((name) => name.endsWith('.ts')))
+    cpSync(join(root, home, file), join(folder, home, file))
+  const guard = new Guard('KILL', folder)
+  const child = spawn(process.execPath, [...startOptions, join(folder, program), servers], {
+    env: cleanEnvironment({ NODE_COMPILE_CACHE: undefined }), // the paths are new in every run
+    stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+  })
+  guard.watch(child)
+  end.defer(async () => {
+    child.kill('SIGKILL')
+    await ended(child)
+    guard.release()
+  })
+  if (child.stdout === null) throw new Error('The program was started without a pipe for its output.')
+  await lineOf(child.stdout, /^ready$/, `the release ${commit}`)
+  return (name, ...args) => {
+    child.send([name, ...args])
+    return once(child, 'message').then(([answer]) => answer) as never
+  }
+}
+
 /**
  * Writes the packages of an earlier commit into a folder. A program in that folder imports them as `@verdict/*`. They use the libraries of this clone, so
  * nothing is installed.
  */
-export function checkOutSources(commit: string, folder: string): void {
+function checkOutSources(commit: string, folder: string): void {
   const paths = [':(glob)packages/*/package.json', ':(glob)packages/*/src/**']
   const input = execFileSync('git', ['archive', commit, ...paths], { cwd: root, maxBuffer: 64 * 1024 * 1024 })
   execFileSync('tar', ['-x', '-C', folder], { input })
