@@ -17,6 +17,7 @@ import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
+import { runtimeMutants } from './runtime-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
 import { snapshotMutants } from './snapshot-mutants.ts'
@@ -31,7 +32,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   values: valueMutants,
   services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants],
   sessions: sessionMutants,
-  functions: [...ownBranchMutants, ...guardMutants],
+  functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants],
   chains: chainMutants,
   http: httpMutants,
   snapshots: snapshotMutants,

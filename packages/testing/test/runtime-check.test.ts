@@ -8,6 +8,7 @@ import { memoryResource } from '../src/index.ts'
 afterEach(() => {
   vi.useRealTimers()
   vi.restoreAllMocks()
+  vi.unstubAllGlobals()
 })
 
 /** Loads the check again, because a process runs it only once. Returns its result after all probes have ended. */
@@ -48,6 +49,30 @@ test('the check names the pattern in which the context is lost', async () => {
   expect(await faultWith({}, breakSnapshot)).toContain('AsyncLocalStorage.snapshot()')
   const breakBind = () => vi.spyOn(AsyncResource, 'bind').mockImplementation((work) => work)
   expect(await faultWith({}, breakBind)).toMatch(/snapshot\(\)|bind\(\)/) // Node 22 builds one on the other
+})
+
+const withVersion = (entry: string) => () =>
+  vi.stubGlobal('process', Object.create(process, { versions: { value: { ...process.versions, [entry]: '9.1.0' } } }))
+
+test.each(['Bun', 'Deno'])('%s is refused even if it passes every probe', async (name) => {
+  expect(await faultWith({}, withVersion(name.toLowerCase()))).toContain(`does not run on ${name} (version 9.1.0)`)
+})
+
+test('Electron passes the check, because it contains Node.js', async () => {
+  expect(await faultWith({}, withVersion('electron'))).toBeUndefined()
+})
+
+test('the check finds a runtime that loses the context only in a query builder that is returned after await', async () => {
+  const { getStore } = AsyncLocalStorage.prototype
+  vi.resetModules()
+  const { faultInRuntime } = await import('@verdict/protocol/internal')
+  vi.spyOn(AsyncLocalStorage.prototype, 'getStore').mockImplementation(function (this: AsyncLocalStorage<unknown>) {
+    const store: unknown = getStore.call(this)
+    return typeof store === 'string' && store.endsWith('returned after await') ? undefined : store
+  })
+  faultInRuntime(globalThis)
+  await new Promise(setImmediate)
+  expect(faultInRuntime(globalThis)).toContain('returned after await')
 })
 
 test.each(['connect', 'serve'])('%s refuses a runtime that loses the context in promises', async (role) => {

@@ -20,7 +20,7 @@ export type ParticipantErrorCode =
    * that the other has prepared. Make both act as the same role: docs/reference/resources.md#rotating-database-credentials.
    */
   | 'other-role'
-  /** The JavaScript runtime does not propagate the context of `AsyncLocalStorage` in all cases. Use a supported version of Node.js. */
+  /** The JavaScript runtime is Bun or Deno, or loses the context of `AsyncLocalStorage`. Use a supported version of Node.js. */
   | 'unsupported-runtime'
 
 /** A participant is defined or used incorrectly. The message explains what to change. */

@@ -6,12 +6,18 @@ type Timers = Pick<typeof globalThis, 'setTimeout' | 'setImmediate'>
 /** Calls `observe` once, in a callback to which the asynchronous context must be carried. */
 type Probe = (observe: () => void, storage: AsyncLocalStorage<string>) => unknown
 
+/**
+ * Runtimes that imitate Node.js, by their entries in `process.versions`. Each has its own implementation of `AsyncLocalStorage`, and probes can find only the
+ * faults that someone has thought of. Electron, Jest and bundled programs use the implementation of Node.js, and have none of these entries.
+ */
+const otherRuntimes: Readonly<Record<string, string>> = { bun: 'Bun', deno: 'Deno' }
+
 let isStarted = false
 let fault: string | undefined
 
 /**
- * Checks that the JavaScript runtime carries the asynchronous context wherever Verdict relies on that. Code that lost it would count as outside of its
- * transaction, and its writes would stay after an abort.
+ * Checks that the JavaScript runtime is Node.js, and carries the asynchronous context wherever Verdict relies on that. Code that lost it would count as
+ * outside of its transaction, and its writes would stay after an abort.
  *
  * The first call starts the probes, and each call returns what they have found so far. So call it when a startup begins, and again when it ends. Nothing
  * waits for the probes, because that would hang under fake timers, and would change the order of events in a simulation.
@@ -21,8 +27,16 @@ let fault: string | undefined
 export function faultInRuntime(timers: Timers): string | undefined {
   if (isStarted) return fault
   isStarted = true
+  fault = faultInOtherRuntime()
   for (const [pattern, probe] of probes(timers)) runProbe(pattern, probe)
   return fault
+}
+
+function faultInOtherRuntime(): string | undefined {
+  const found = Object.entries(otherRuntimes).find(([entry]) => process.versions[entry] !== undefined)
+  if (found === undefined) return undefined
+  const [entry, name] = found
+  return `Verdict does not run on ${name} (version ${process.versions[entry]}), because it cannot rely on the AsyncLocalStorage of that runtime. If a query lost its context, its write would stay after an abort. Run the service on Node.js: docs/start/requirements.md#javascript-runtimes.`
 }
 
 function runProbe(pattern: string, probe: Probe): void {
@@ -45,7 +59,17 @@ function probes(timers: Timers): ReadonlyMap<string, Probe> {
   const all = new Map<string, Probe>([
     ['after await', observeAfterAwait],
     ['in the callback of a promise', (observe) => Promise.resolve().then(observe)],
-    ['in the then method of an awaited object', observeInThenable],
+    ['after a rejected await', observeAfterRejection],
+    ['in an async generator', (observe) => observeInGenerator(observe).next()],
+    // A query builder sends its query in `then`. The engine calls that method by a different path in each of these cases.
+    ['in the then method of an awaited object', async (observe) => void (await thenable(observe))],
+    ['in the then method of an object that an async function returns', async (observe) => thenable(observe)],
+    ['in the then method of an object that is returned after await', returnThenableAfterAwait],
+    [
+      'in the then method of an object that the callback of a promise returns',
+      (observe) => Promise.resolve().then(() => thenable(observe)),
+    ],
+    ['in the then method of an object in Promise.all', (observe) => Promise.all([thenable(observe)])],
     [
       'in AsyncLocalStorage.snapshot()',
       (observe, storage) => storage.run('other', AsyncLocalStorage.snapshot(), observe),
@@ -62,12 +86,31 @@ async function observeAfterAwait(observe: () => void): Promise<void> {
   observe()
 }
 
-async function observeInThenable(observe: () => void): Promise<void> {
+async function observeAfterRejection(observe: () => void): Promise<void> {
+  try {
+    await Promise.reject(new Error('This rejection is a probe.'))
+  } catch {
+    observe()
+  }
+}
+
+async function* observeInGenerator(observe: () => void): AsyncGenerator<void> {
+  await Promise.resolve()
+  yield observe()
+}
+
+/** Bun 1.3 loses the context here, and in none of the other probes. */
+async function returnThenableAfterAwait(observe: () => void): Promise<void> {
+  await Promise.resolve()
+  return thenable(observe)
+}
+
+function thenable(observe: () => void): PromiseLike<void> {
   const then = (resolve: () => void): void => {
     observe()
     resolve()
   }
-  await { then }
+  return { then } as PromiseLike<void>
 }
 
 /** Fake timers run their callbacks in the context of the test that advances them, which proves nothing about the runtime. */

@@ -1,0 +1,19 @@
+import { type Mutant, test } from './mutant.ts'
+
+/** A runtime that may lose the asynchronous context is refused. */
+export const runtimeMutants: readonly Mutant[] = [
+  {
+    fault: 'an untested runtime starts because it passes the probes',
+    package: 'protocol',
+    code: 'fault = faultInOtherRuntime()',
+    replacement: '',
+    caughtBy: [test('testing/runtime-check', 'Deno is refused even if it passes every probe')],
+  },
+  {
+    fault: 'no probe of the runtime returns a query builder after await',
+    package: 'protocol',
+    code: 'return thenable(observe)\n',
+    replacement: '\n',
+    caughtBy: [test('testing/runtime-check', 'only in a query builder that is returned after await')],
+  },
+]
