@@ -187,8 +187,26 @@ test('before it ends a call for another service, the command warns that the serv
   })
   const key = `${receipt.id}.1`
   const order = ['orders', key, '--by', 'alice', '--because', 'the mailer is down']
-  expect(await run('call', 'stop', ...order, '--yes')).toMatchObject({ code: 0 })
+  const warned = { code: 0, err: expect.stringContaining('it may already have received the call') }
+  expect(await run('call', 'stop', ...order, '--yes')).toMatchObject(warned)
   const { err } = await run('call', 'discard', ...order)
   expect(err).toContain('If mailer has the option preparedTransactions: false')
   expect(err).toContain(`begins with "${key}."`)
+  expect(await run('call', 'discard', ...order, '--yes')).toMatchObject(warned)
+})
+
+test('verdict call undo refuses a call for a service that does not reply, unless the operator declares it gone', async () => {
+  const otherwise = verdict.client.call('orders').retract('placed 10')
+  const { receipt } = await verdict.client.transaction(async (tx) => {
+    await tx.local(orders, ({ table }) => table.put('placed 10', 'placed'))
+    tx.after<typeof orders>('mailer' as 'orders', { otherwise }).publish('placed 10')
+  })
+  const order = ['orders', `${receipt.id}.1`, '--by', 'alice', '--because', 'the mailer is down', '--yes']
+  expect(await run('call', 'stop', ...order)).toMatchObject({ code: 0 })
+  expect(await run('call', 'undo', ...order)).toMatchObject({
+    code: 4,
+    err: expect.stringContaining('it may have reached mailer'),
+  })
+  expect(await run('call', 'undo', ...order, '--receiver-is-gone')).toMatchObject({ code: 0 })
+  await vi.waitFor(() => expect(resource.value('placed 10')).toContain('retracted'), { timeout: 10_000 })
 })

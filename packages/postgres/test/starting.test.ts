@@ -55,6 +55,24 @@ test('the option preparedTransactions takes only true or false', async () => {
   await expect(testDb.start({ preparedTransactions })).rejects.toThrow('expected true or false')
 })
 
+test('a withdrawn call is refused, and a received call cannot be withdrawn', async () => {
+  const shop = await shopDatabase('withdrawing')
+  const { id } = makeNote()
+  const group = groupOf(id)
+  const call = (n: number) => ({ key: callKey(id, n), operation: 'send', input: encodePayload(n, 'an input') })
+  const { calls } = (await testDb.startWithFacts({ ...shop, preparedTransactions: false })).facts
+  const withdraw = (n: number) => calls?.withdraw?.(call(n).key, group)
+  await calls?.receive?.([call(1)], group)
+  expect([await withdraw(1), await withdraw(2), await withdraw(2)]).toEqual([false, true, true])
+  await expect(calls?.receive?.([call(2), call(3)], group)).rejects.toThrow('an operator has begun to undo it')
+  expect(await calls?.receive?.([call(1), call(3)], group)).toEqual([call(3).key])
+
+  for (let n = 4; n < 24; n += 1) {
+    const [received, isWithdrawn] = await Promise.all([calls?.receive?.([call(n)], group).catch(() => []), withdraw(n)])
+    expect(received).toEqual(isWithdrawn ? [] : [call(n).key])
+  }
+})
+
 test('a received call that was made is not stored again, even after preparedTransactions: false was removed', async () => {
   const shop = await shopDatabase('receiving')
   expect((await testDb.startWithFacts(shop)).facts.calls).not.toHaveProperty('receive')

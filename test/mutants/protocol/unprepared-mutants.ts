@@ -62,4 +62,62 @@ export const unpreparedMutants: readonly ProtocolMutant[] = [
     replacement: '',
     caughtBy: [test('postgres/setting-changes', 'even if its sender repeats it')],
   },
+  {
+    rule: 'R34',
+    fault: 'a call is undone without asking its receiver',
+    package: 'participant',
+    code: 'if (open.operation !== found.operation)',
+    replacement: 'if (false)',
+    caughtBy: [
+      attack(
+        'withdrawn-calls',
+        'R34: a call that its receiver has committed is not undone, whether the receiver is down or up',
+      ),
+    ],
+  },
+  {
+    rule: 'R34',
+    fault: 'a call is undone although its receiver does not reply',
+    package: 'participant',
+    code: 'if (isReceiverGone) return',
+    replacement: 'return',
+    caughtBy: [
+      attack(
+        'withdrawn-calls',
+        'R34: a call that its receiver has committed is not undone, whether the receiver is down or up',
+      ),
+    ],
+  },
+  {
+    rule: 'R34',
+    fault: 'a call is undone on the word of an operator, although its receiver has it',
+    package: 'participant',
+    code: "if (result.kind === 'received')",
+    replacement: 'if (false)',
+    caughtBy: [
+      attack(
+        'withdrawn-calls',
+        'R34: a call that its receiver has committed is not undone, whether the receiver is down or up',
+      ),
+    ],
+  },
+  {
+    rule: 'R34',
+    fault: 'a receiver confirms a withdrawal without refusing a late copy',
+    package: 'participant',
+    code: 'if (store.receive === undefined) return { isWithdrawn: true }',
+    replacement: 'return { isWithdrawn: true }',
+    caughtBy: [
+      attack('withdrawn-calls', 'R34: a call that is still on its way when it is undone does not run'),
+      attack('withdrawn-calls', 'R34: a call is not undone if its receiver cannot refuse a late copy'),
+    ],
+  },
+  {
+    rule: 'R34',
+    fault: 'PostgreSQL skips a withdrawn call, so that its sender deletes the only copy',
+    package: 'postgres',
+    code: 'const withdrawnTries = 2 ** 31 - 1',
+    replacement: 'const withdrawnTries = 2 ** 30',
+    caughtBy: [test('postgres/starting', 'and a received call cannot be withdrawn')],
+  },
 ]

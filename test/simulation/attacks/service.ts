@@ -8,6 +8,7 @@ import {
   type Serving,
 } from '@verdict/participant'
 import {
+  encodePayload,
   groupOf,
   type InstanceId,
   type OperationContract,
@@ -178,6 +179,18 @@ function defineService(
         note('give')
         for (const one of to) after<Receiver>(one).add({ key, amount })
         return await table.add(key, -amount * to.length, { min: 0 })
+      },
+    }),
+    /** Takes an amount, and defers a call that gives it to another service. Its compensation returns the amount. */
+    lend: operation({
+      input: z.object({ key: z.string(), amount: z.number(), to: z.string() }),
+      async run({ key, amount, to }, { table, after }: SimulatedSession & DeferringContext) {
+        const refund = { name: 'add', args: encodePayload({ key, amount }, 'A refund') }
+        after<Receiver>(to, { otherwise: { participant: participantName(name), operation: refund } }).add({
+          key,
+          amount,
+        })
+        return await table.add(key, -amount, { min: 0 })
       },
     }),
     /** Keeps its lock for so long before it returns. */

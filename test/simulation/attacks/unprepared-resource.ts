@@ -6,6 +6,10 @@ import type { SimulatedBranch } from '../../../packages/testing/src/simulated-re
 const cannotPrepare = 'its database cannot prepare'
 const refusal = { code: reasonCodes.resourceRefused, message: cannotPrepare, retryable: false }
 const uncommitted = { code: reasonCodes.resourceRefused, message: 'The calls may not be stored.', retryable: true }
+const withdrawn = { code: reasonCodes.resourceRefused, message: 'The call was withdrawn.', retryable: false }
+
+/** The count of a withdrawn key. It stays negative when `receive` adds 1. */
+const withdrawnCount = -2
 
 /** Makes a simulated resource behave like PostgreSQL with the option `preparedTransactions: false`. */
 export function disablePreparing(resource: Resource<SimulatedSession>): void {
@@ -15,7 +19,11 @@ export function disablePreparing(resource: Resource<SimulatedSession>): void {
     const branch = (await open({ lockTimeoutMs: 100 })) as SimulatedBranch
     try {
       const added: NewCall[] = []
-      for (const call of calls) if ((await branch.session.table.add(`received ${call.key}`, 1)) === 1) added.push(call)
+      for (const call of calls) {
+        const times = await branch.session.table.add(`received ${call.key}`, 1)
+        if (times < 0) throw new ResourceRefusal(withdrawn)
+        if (times === 1) added.push(call)
+      }
       const { kind } = await branch.commitCall({ group, trace: undefined }, added)
       if (kind !== 'committed') throw new ResourceRefusal(uncommitted)
       return added.map(({ key }) => key)
@@ -24,9 +32,23 @@ export function disablePreparing(resource: Resource<SimulatedSession>): void {
     }
   }
 
+  async function withdraw(key: CallKey, group: GroupId): Promise<boolean> {
+    const branch = (await open({ lockTimeoutMs: 100 })) as SimulatedBranch
+    try {
+      const { table } = branch.session
+      if ((await table.add(`received ${key}`, 0)) > 0) return false
+      await table.put(`received ${key}`, withdrawnCount)
+      const { kind } = await branch.commitCall({ group, trace: undefined }, [])
+      if (kind !== 'committed') throw new ResourceRefusal(uncommitted)
+      return true
+    } finally {
+      await branch.rollback()
+    }
+  }
+
   resource.start = async (context) => {
     const facts = await start(context)
-    return { ...facts, cannotPrepare, ...(facts.calls && { calls: { ...facts.calls, receive } }) }
+    return { ...facts, cannotPrepare, ...(facts.calls && { calls: { ...facts.calls, receive, withdraw } }) }
   }
   resource.open = async (options) => {
     const branch = (await open(options)) as SimulatedBranch

@@ -45,7 +45,9 @@ export interface CallDetails {
   readonly traceparent: string | null
 }
 
-interface EndOptions extends DecisionOptions, GroupOptions, FilterOptions {}
+interface EndOptions extends DecisionOptions, GroupOptions, FilterOptions {
+  readonly receiverIsGone?: true
+}
 
 interface RetryOptions extends GroupOptions, FilterOptions {
   readonly all?: true
@@ -97,6 +99,10 @@ export function addCallCommand(commands: Command, context: CommandContext): void
     )
   withDecisionOptions(calls.command('undo <participant> <key>'))
     .description('give up a failed or stopped call and run its compensation (otherwise)')
+    .option(
+      '--receiver-is-gone',
+      'undo a call for another service without its confirmation, because that service will never run the call',
+    )
     .addOption(groupOption())
     .addHelpText(
       'after',
@@ -193,16 +199,19 @@ async function end(
   participant: string,
   typed: string,
   how: CallEnd['how'],
-  { by, because, yes, ...options }: EndOptions,
+  { by, because, yes, receiverIsGone, ...options }: EndOptions,
 ): Promise<void> {
   const key = typedCallKey(typed)
-  const { shown, ended } = await sendOrder(context, participant, key, yes && { how, by, because }, options)
+  const order = { how, by, because, ...(receiverIsGone && { isReceiverGone: true as const }) }
+  const { shown, ended } = await sendOrder(context, participant, key, yes && order, options)
   printCall(context, participant, shown, options)
   const fault = ended ? undefined : whyNotEndable(participant, shown, how)
   if (fault !== undefined) throw new CommandError('failure', `Nothing was done. ${fault}`)
   if (!yes) throw new CommandError('unsafe', `Nothing was done. ${confirmationAdvice(participant, shown, how)}`)
   if (!ended) throw new CommandError('failure', unconfirmedMessages[how])
   context.terminal.err(done[how])
+  const warning = how === 'undone' ? undefined : receiverWarning(shown)
+  if (warning !== undefined) context.terminal.err(`${warning}\n`)
 }
 
 /** Why the state of a call does not allow this. Undefined if it does. */
@@ -216,15 +225,23 @@ function whyNotEndable(participant: string, { key, state, undo }: ShownCall, how
     : undefined
 }
 
-function confirmationAdvice(participant: string, { key, operation }: ShownCall, how: CallEnd['how']): string {
+function confirmationAdvice(participant: string, shown: ShownCall, how: CallEnd['how']): string {
   if (how === 'stopped') return 'Add --yes to stop the call.'
-  const advice = `An attempt may have taken effect in an external system without being recorded here. Search that system for the key ${key} first, then add --yes.`
+  const advice = `An attempt may have taken effect in an external system without being recorded here. Search that system for the key ${shown.key} first, then add --yes.`
+  const warning = receiverWarning(shown)
+  if (warning === undefined) return advice
+  if (how === 'discarded') return `${advice} ${warning}`
+  return `${advice} ${warning} If ${participant} runs Verdict 0.5.0 or later, it checks this itself, and refuses to undo such a call.`
+}
+
+/** Warns that another service may have a copy of the call. Undefined for a call of the service that stores it. */
+function receiverWarning({ key, operation }: ShownCall): string | undefined {
   // The name of a call that is stored for another participant begins with that participant's name.
-  if (!operation.includes('.')) return advice
+  if (!operation.includes('.')) return undefined
   const [called] = operation.split('.')
   return (
-    `${advice} If ${called} has the option preparedTransactions: false, it may have received the call, and will make it even if you end it here. ` +
-    `It has received the call if its table verdict.call has a row whose key begins with "${key}.". Then retry the call at ${participant} instead.`
+    `If ${called} has the option preparedTransactions: false, it may already have received the call, and will then run it although it is stopped or ended here. ` +
+    `In that case its table verdict.call has a row whose key begins with "${key}.".`
   )
 }
 

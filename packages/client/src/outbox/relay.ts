@@ -1,4 +1,6 @@
 import {
+  type CallKey,
+  callsOperation,
   encodePayload,
   makeToken,
   type Nonce,
@@ -13,6 +15,8 @@ import {
   type PassResult,
   passedInParts,
   relayOwnerOf,
+  type Withdrawal,
+  type WithdrawalResult,
 } from '@verdict/protocol/internal'
 import { type ConnectOptions, connectClient, type Verdict } from '../connect.ts'
 import { isCommittedWithHazards, isInDoubt, isTransactionAborted } from '../core/errors.ts'
@@ -53,6 +57,7 @@ export async function connectCallPassing({ participant, group, ...others }: Pass
   return {
     ask: probe,
     pass: async (batch) => (batch.asksFirst ? await probe(batch.to) : undefined) ?? (await passOn(client, batch)),
+    withdraw: async (to, key) => (await probe(to).catch(refused)) ?? (await withdraw(client, to, key).catch(refused)),
     close: () => client.close(),
   }
 }
@@ -103,6 +108,19 @@ async function passOn(client: Verdict, { from, to, take }: PassRequest): Promise
       ? { kind: 'silent' }
       : { kind: 'refused', reason }
   }
+}
+
+async function withdraw(client: Verdict, to: ParticipantName, key: CallKey): Promise<WithdrawalResult> {
+  const { value } = await client.transaction((tx) => tx.on(to)[callsOperation]?.({ withdraw: key }), {
+    budgetMs: replyMs,
+  })
+  const { isWithdrawn }: Partial<Withdrawal> = Object(value)
+  if (typeof isWithdrawn !== 'boolean') throw new Error(`The reply of ${to} does not say whether it has the call.`)
+  return { kind: isWithdrawn ? 'withdrawn' : 'received' }
+}
+
+function refused(error: unknown): WithdrawalResult {
+  return { kind: 'refused', reason: reasonOf(error) }
 }
 
 /** After a doubt the rows show what happened to the calls: they are locked until the outcome. */

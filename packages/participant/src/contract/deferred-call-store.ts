@@ -154,6 +154,14 @@ export interface DeferredCallStore {
   receive?(calls: readonly NewCall[], group: GroupId): Promise<readonly CallKey[]>
 
   /**
+   * For a store that has `receive`: returns false if `receive` has stored this key. Otherwise it durably records the key as withdrawn, and returns true, also
+   * if it is called again. From then on `receive` must reject a list that has the key, even if it began earlier. It must not skip the key, because the sender
+   * would then delete a call that nobody runs (rule R34). Without this method, the sender cannot undo the calls that it stores for this participant.
+   * @since 0.5
+   */
+  withdraw?(key: CallKey, group: GroupId): Promise<boolean>
+
+  /**
    * Sets the state of a call after a failed attempt, or when an operator stops or discards it. Returns false and changes nothing if a newer attempt has started
    * or has locked the row, because that attempt then decides the state. Discarding a call also deletes its `input` and its `undo`.
    */

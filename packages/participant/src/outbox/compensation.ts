@@ -12,6 +12,7 @@ import type { CallTry, DeferredCallStore, FoundCall, NewCall } from '../contract
 import type { OpenOptions } from '../contract/open-options.ts'
 import { Refusal } from '../contract/refusal.ts'
 import type { OutboxContext } from './host.ts'
+import { withdrawJob } from './withdrawal.ts'
 
 // Replaces a refused job by its compensation (the calls in `otherwise`), and lets an operator stop, discard or compensate a job. Stores and messages call a
 // compensation `undo`.
@@ -108,7 +109,7 @@ type EndContext = Pick<OutboxContext, 'participant' | 'facts' | 'settings' | 're
  * For an operator, stops the retries of a job, or ends a job that is no longer retried (rule R34). A job that may still be retried cannot be ended, because an
  * attempt could take effect in another system after the operator has checked that system.
  * @returns false if the job is not in the required state, another request came first, or the COMMIT got no reply
- * @throws Refusal if the compensation cannot begin
+ * @throws Refusal if the compensation cannot begin, or if the job may have reached another participant
  */
 export async function endJob(
   context: EndContext,
@@ -124,7 +125,7 @@ export async function endJob(
   const reason = { code: reasonCodes.operatorAborted, message: `${by} (${as}): ${because}`, retryable: false }
   const isEnded =
     how === 'undone'
-      ? await beginCompensation(context, store, group, found, reason)
+      ? await beginCompensation(context, store, group, found, end, reason)
       : await store.settle(last, {
           reason,
           ...(how === 'stopped' ? { state: 'failed', isStopped: true } : { state: how }),
@@ -140,10 +141,19 @@ async function beginCompensation(
   store: DeferredCallStore,
   group: GroupId,
   found: FoundCall,
+  end: CallEnd,
   reason: Reason,
 ): Promise<boolean> {
   const { lockTimeoutMs, callBudgetMs } = context.settings
   const options = { lockTimeoutMs, budgetMs: callBudgetMs, leaseMs: 0, found }
+  // A job for another participant is listed as `participant.operation`, but an operation's own name may contain a dot too. Only the row tells them apart.
+  if (found.operation.includes('.')) {
+    const open = await store.open(found.last, { lockTimeoutMs, budgetMs: callBudgetMs })
+    if (open === undefined) return false
+    await open.rollback()
+    const receiver = found.operation.slice(0, -`.${open.operation}`.length) as ParticipantName
+    if (open.operation !== found.operation) await withdrawJob(context, group, { receiver, key: found.key }, end)
+  }
   const ended = await replaceByCompensation(context, store, found.last, reason, options)
   if (ended.kind === 'refused') throw new Refusal(ended.reason.code, ended.reason.message, ended.reason.retryable)
   if (ended.kind === 'unknown') return false

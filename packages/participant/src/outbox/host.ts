@@ -1,4 +1,5 @@
-import type { CallEnded, GroupId, Operation, ParticipantName, Reason, TransactionId } from '@verdict/protocol'
+import type { CallEnded, CallKey, GroupId, Operation, ParticipantName, Reason, TransactionId } from '@verdict/protocol'
+import type { WithdrawalResult } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 import type { NewCall } from '../contract/deferred-call-store.ts'
 import type { AnyOperation } from '../contract/operation.ts'
@@ -49,6 +50,8 @@ export interface RelayHandle {
   refusal(group: GroupId): Promise<Reason | undefined>
   /** These jobs have been committed. Some of them may be for this participant itself. */
   onStored(group: GroupId, calls: readonly NewCall[]): void
+  /** Asks a participant to confirm that it has not received a job, and to refuse the job from now on. Undefined if the client cannot ask. */
+  withdraw(group: GroupId, from: ParticipantName, key: CallKey): Promise<WithdrawalResult | undefined>
 }
 
 /** What the parts of the outbox share. */

@@ -47,6 +47,7 @@ export class Outbox {
         connect && {
           refusal: (group) => this.#relay.refusal(group),
           onStored: (group, calls) => this.#relay.onStored(group, calls),
+          withdraw: (group, from, key) => this.#relay.withdraw(group, from, key),
         },
       received: (id, calls) => this.onCommitted(id, calls),
     }

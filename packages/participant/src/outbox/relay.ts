@@ -1,4 +1,5 @@
 import {
+  type CallKey,
   cutReason,
   describeError,
   encodePayload,
@@ -13,7 +14,13 @@ import {
   type Reason,
   reasonCodes,
 } from '@verdict/protocol'
-import { bytesOfCall, type CallPassing, currentContext, withStoringParticipant } from '@verdict/protocol/internal'
+import {
+  bytesOfCall,
+  type CallPassing,
+  currentContext,
+  type WithdrawalResult,
+  withStoringParticipant,
+} from '@verdict/protocol/internal'
 import { inRootContext } from '@verdict/runtime/internal'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Destination } from '../core/job-types.ts'
@@ -138,6 +145,12 @@ export class Relay implements RelayHandle {
     const called = new Set(calls.flatMap((call) => call.called ?? []))
     const found = [...called].map((one): Destination => ({ called: one, group }))
     if (found.length > 0) this.#apply({ kind: 'stored', found })
+  }
+
+  async withdraw(group: GroupId, from: ParticipantName, key: CallKey): Promise<WithdrawalResult | undefined> {
+    const connected = await this.#connected(group)
+    if (connected.kind !== 'connected') return { kind: 'refused', reason: connected.reason }
+    return await inRootContext(() => connected.passing.withdraw?.(from, key))
   }
 
   /** Stops polling. Jobs that this instance stores itself are still forwarded. */

@@ -21,6 +21,7 @@ import type { NewCall } from '../contract/deferred-call-store.ts'
 import { jobStore, leaseOf, validateJobs } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
 import { answerCallsRequest } from './operator.ts'
+import { answerWithdrawal } from './withdrawal.ts'
 
 type Context = Pick<
   OutboxContext,
@@ -69,6 +70,10 @@ export const reservedOperations: Readonly<Record<string, (context: Context, call
         leased.filter(({ key }) => added.has(key)),
       )
     },
-    [callsOperation]: async (context, { id, args }) =>
-      await answerCallsRequest(context, groupOf(id), decodeCallsRequest(args)),
+    [callsOperation]: async (context, { id, args }) => {
+      const request = decodeCallsRequest(args)
+      if (request.withdraw === undefined) return await answerCallsRequest(context, groupOf(id), request)
+      const job = { sender: ownerOf(id), key: request.withdraw }
+      return await answerWithdrawal(context.participant, jobStore(context), groupOf(id), job)
+    },
   }

@@ -25,6 +25,7 @@ export const sqlStates = {
   failedTransaction: '25P02',
   idleInTransaction: '25P03',
   readOnlyTransaction: '25006',
+  numberOutOfRange: '22003',
   divisionByZero: '22012',
   noFreeSlot: '53200',
   tooManyConnections: '53300',

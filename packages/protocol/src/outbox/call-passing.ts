@@ -1,6 +1,7 @@
 import type { ParticipantName } from '../model/names.ts'
 import type { LocalParticipant } from '../model/participant-contract.ts'
 import type { Reason } from '../model/reason.ts'
+import type { CallKey } from './deferred-call.ts'
 import type { PassedCall } from './passed-call.ts'
 
 /** What an instance passes on by one transaction, and to which participant (rule R31). */
@@ -21,6 +22,12 @@ export type PassResult =
   | { readonly kind: 'silent' }
   | { readonly kind: 'refused'; readonly reason: Reason }
 
+/** Whether the called participant has confirmed that it does not have a call and will refuse it (`withdrawn`), has it (`received`), or did not answer. */
+export type WithdrawalResult =
+  | { readonly kind: 'withdrawn' }
+  | { readonly kind: 'received' }
+  | Exclude<PassResult, { kind: 'passed' }>
+
 /** Begins the transactions by which an instance passes calls on, as a client in the name of its participant. */
 export interface CallPassing {
   /**
@@ -30,6 +37,11 @@ export interface CallPassing {
   ask?(to: ParticipantName): Promise<Exclude<PassResult, { kind: 'passed' }> | undefined>
   /** Never rejects. */
   pass(request: PassRequest): Promise<PassResult>
+  /**
+   * Withdraws a call from the participant for which it is stored (rule R34). Never rejects.
+   * @since 0.5
+   */
+  withdraw?(to: ParticipantName, key: CallKey): Promise<WithdrawalResult>
   /** Waits for the transaction that runs. */
   close(): Promise<void>
 }

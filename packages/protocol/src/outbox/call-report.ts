@@ -59,7 +59,7 @@ export interface MatchingCall extends Omit<ListedCall, 'state'> {
   readonly state: ListedCall['state'] | 'discarded'
 }
 
-/** The input of `callsOperation`. Without `retry` nothing changes. */
+/** The input of `callsOperation`. Without `retry` or `withdraw` nothing changes. */
 export interface CallsRequest {
   readonly retry?: RetriedCalls
   /** The call that is shown. */
@@ -70,6 +70,18 @@ export interface CallsRequest {
    * @since 0.4
    */
   readonly search?: CallSearch
+  /**
+   * Withdraws the call with this key, which the owner of the transaction stores for the participant, and requests `{ isWithdrawn: boolean }` instead of a
+   * `CallReport` (rule R34). It cannot be combined with the other fields.
+   * @since 0.5
+   */
+  readonly withdraw?: CallKey
+}
+
+/** The reply to `withdraw` of a `CallsRequest`. */
+export interface Withdrawal {
+  /** True if the participant has not received the call, and never will. False if it has received it. */
+  readonly isWithdrawn: boolean
 }
 
 /** What an operator decides of a call that is not done (rule R34). */
@@ -81,6 +93,12 @@ export interface CallEnd {
   readonly how: 'stopped' | 'undone' | 'discarded'
   readonly by: string
   readonly because: string
+  /**
+   * For `undone` of a call that is stored for another participant: the operator declares that this participant will never run the call, so the compensation
+   * starts without its confirmation. The request is still refused if that participant replies that it has the call.
+   * @since 0.5
+   */
+  readonly isReceiverGone?: true
 }
 
 /** A deferred call that is not done. */
@@ -176,6 +194,7 @@ export const callEnd: z.ZodType<CallEnd> = objectOf<CallEnd>()({
   how: z.enum(['stopped', 'undone', 'discarded']),
   by: label(),
   because: boundedText(1, maxTextLength),
+  isReceiverGone: z.exactOptional(z.literal(true)),
 })
 
 // These schemas are strict, because a condition that was dropped would select more calls than the operator meant.
@@ -198,10 +217,14 @@ const callsRequest: z.ZodType<CallsRequest> = objectOf<CallsRequest>()({
   retry: z.exactOptional(z.union([z.enum(['all', 'failed', 'foreign']), listOf(callKey, 1, maxIdsPerMessage)])),
   show: z.exactOptional(callKey),
   search: z.exactOptional(callSearch),
+  withdraw: z.exactOptional(callKey),
 })
   .strict()
   .refine(({ search, retry, show }) => search === undefined || (retry ?? show) === undefined, {
     error: '`search` cannot be combined with `retry` or `show`',
+  })
+  .refine(({ withdraw, search, retry, show }) => withdraw === undefined || (search ?? retry ?? show) === undefined, {
+    error: '`withdraw` cannot be combined with other fields',
   })
 
 /** @throws ProtocolError `bad-payload` */
