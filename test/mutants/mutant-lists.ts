@@ -3,6 +3,7 @@ import { modelMutants } from '../protocol/model-mutants.ts'
 import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
 import { consoleMutants } from './console-mutants.ts'
+import { followMutants } from './follow-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
 import { guardMutants } from './guard-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
@@ -32,7 +33,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   values: valueMutants,
   services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants],
   sessions: sessionMutants,
-  functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants],
+  functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],
   chains: chainMutants,
   http: httpMutants,
   snapshots: snapshotMutants,

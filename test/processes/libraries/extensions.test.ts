@@ -1,9 +1,10 @@
 import { PrismaPg } from '@prisma/adapter-pg'
 import { connect, type Verdict } from '@verdict/client'
 import { defineParticipant, type Resource } from '@verdict/participant'
-import { follow, postgres } from '@verdict/postgres'
+import { follow, postgres, postgresJs } from '@verdict/postgres'
 import { type InProcess, startInProcess } from '@verdict/testing'
 import pg from 'pg'
+import createSql from 'postgres'
 import { DataSource } from 'typeorm'
 import {
   addTransactionalDataSource,
@@ -19,7 +20,7 @@ import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { collectDifferences } from './pool-differences.ts'
 import { PrismaClient } from './programs/generated/prisma/client.ts'
 
-// Code that a service puts on top of its ORM: extensions of Prisma, and the package typeorm-transactional.
+// Code that a service puts on top of its ORM: options of Prisma and postgres.js, extensions of Prisma, and the package typeorm-transactional.
 
 let testDb: TestDatabase
 let verdict: InProcess
@@ -114,6 +115,110 @@ describe('extensions of Prisma', () => {
     const resource = database(withA)
     const call = await serve(resource, create(follow(resource, stamped(plain(pool), 'b'))))
     await expect(call()).rejects.toThrow('follow(database, client).$extends')
+  })
+})
+
+describe('options of the clients of follow', () => {
+  const inStaging = '?options=-c%20search_path%3Dstaging'
+  beforeAll(() => testDb.sql('create schema staging; create table staging.account (like account including all)'))
+
+  const database = <Db>(db: (on: pg.Pool) => Db, { strict = true, query = '' } = {}) =>
+    postgres({ connectionString: `${testDb.server.url}${query}`, capacity: 4, strict, db })
+  const ended = (sql: createSql.Sql): createSql.Sql => {
+    onTestFinished(() => sql.end())
+    return sql
+  }
+  const ownSql = (options: createSql.Options<never>, query = '') => ended(createSql(testDb.server.url + query, options))
+  const camel = { transform: createSql.camel }
+  const read = (sql: createSql.Sql) => async () => ({
+    ...(await sql`select 1 as credit_limit, current_schema() as found_in`)[0],
+  })
+  const prismaOn = (on: pg.Pool | pg.PoolConfig, adapter = {}, options = {}): PrismaClient =>
+    new PrismaClient({ adapter: new PrismaPg(on, adapter), ...options })
+
+  test('follow(database) gives postgres.js the same options and settings inside and outside transactions', async () => {
+    const db = postgresJs((given) => createSql({ ...given, ...camel, connection: { application_name: 'shop' } }))
+    const resource = database(db, { query: inStaging })
+    const sql = ended(follow(resource))
+    const row = { creditLimit: 1, foundIn: 'staging' }
+    expect([await read(sql)(), await (await serve(resource, read(sql)))()]).toEqual([row, row])
+  })
+
+  test('follow(database) gives Prisma the same options inside and outside transactions', async () => {
+    const resource = database((on) => prismaOn(on, { schema: 'staging' }))
+    const prisma = follow(resource)
+    await prisma.account.create({ data: { id: 'outside', cents: 0 } })
+    const call = await serve(resource, () => prisma.account.create({ data: { id: 'inside', cents: 0 } }))
+    await expect(call(true)).rejects.toThrow('changed my mind')
+    await call()
+    expect(await testDb.sql('select id from staging.account order by id')).toEqual([
+      { id: 'inside' },
+      { id: 'outside' },
+    ])
+  })
+
+  test('follow(database) gives Prisma the option pool, whose hooks apply inside and outside transactions', async () => {
+    const hooked = new pg.Pool({ connectionString: testDb.server.url })
+    hooked.on('connect', (one) => void one.query('set search_path = staging'))
+    onTestFinished(() => hooked.end())
+    const resource = postgres({ pool: hooked, capacity: 4, strict: true, db: (on) => prismaOn(on) })
+    const prisma = follow(resource) as PrismaClient & { $queryRawUnsafe(text: string): Promise<unknown> }
+    const schema = () => prisma.$queryRawUnsafe('select current_schema()::text as name')
+    expect([await schema(), await (await serve(resource, schema))()]).toEqual([
+      [{ name: 'staging' }],
+      [{ name: 'staging' }],
+    ])
+  })
+
+  test('follow(database) refuses a resource from which it cannot create an equal client', () => {
+    expect(() => follow(postgres({ pool, db: postgresJs(createSql) }))).toThrow('instead of pool')
+    const resource = postgres({ connectionString: testDb.server.url })
+    expect(() => follow(resource as never)).toThrow('needs the result of postgres({ connectionString, db })')
+  })
+
+  test('a client of postgres.js keeps its transform and types in a transaction', async () => {
+    const resource = database(postgresJs(createSql))
+    const types = { marked: { to: 23, from: [23], serialize: String, parse: (text: string) => `${text} cents` } }
+    const sql = follow(resource, ownSql({ ...camel, types } as never))
+    expect(await (await serve(resource, read(sql)))()).toEqual({ creditLimit: '1 cents', foundIn: 'public' })
+  })
+
+  test('connection parameters that the branch has too, or that change no result, are accepted', async () => {
+    const resource = database(postgresJs(createSql), { query: inStaging })
+    const connection = { search_path: 'staging', client_encoding: 'utf8', statement_timeout: 5_000 }
+    const sql = follow(resource, ownSql({ connection }, inStaging))
+    expect(await (await serve(resource, read(sql)))()).toEqual({ credit_limit: 1, found_in: 'staging' })
+  })
+
+  const withPostgresJs = (branch: object, own: createSql.Options<never>) => (strict: boolean) => {
+    const resource = database(
+      postgresJs((given) => createSql({ ...branch, ...given })),
+      { strict },
+    )
+    return serve(resource, read(follow(resource, ownSql(own))))
+  }
+  const withPrisma = (own: () => PrismaClient) => (strict: boolean) => {
+    const resource = database((on) => prismaOn(on), { strict })
+    const prisma = follow(resource, own())
+    return serve(resource, async () => prisma.account.findMany())
+  }
+  const serializable = { transactionOptions: { isolationLevel: 'Serializable' } }
+
+  test.each([
+    ['differ in transform', withPostgresJs(camel, { transform: createSql.pascal })],
+    ['sets search_path', withPostgresJs({}, { connection: { search_path: 'staging' } })],
+    ['differ in schema', withPrisma(() => prismaOn(pool, { schema: 'staging' }))],
+    ['differ in omit', withPrisma(() => prismaOn(pool, {}, { omit: { account: { cents: true } } }))],
+    ['differ in isolationLevel', withPrisma(() => prismaOn(pool, {}, serializable))],
+    ['sets options', withPrisma(() => prismaOn({ connectionString: testDb.server.url + inStaging }))],
+  ])('strict aborts the transaction with "%s"', async (problem, start) => {
+    await expect((await start(true))()).rejects.toThrow(problem)
+  })
+
+  test('the default mode warns about a difference, and runs the query', async () => {
+    const differences = collectDifferences()
+    expect(await (await withPrisma(() => prismaOn(pool, { schema: 'staging' }))(false))()).toEqual([])
+    expect(differences).toEqual([expect.stringContaining('differ in schema')])
   })
 })
 

@@ -586,7 +586,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'a client of Prisma is given': {
     make: () => postgres(loosely(new PrismaClient({ adapter: new PrismaPg({}) }))),
     cause: 'That is a client of Prisma',
-    cure: 'follow(database, client)',
+    cure: 'follow(database)',
     code: 'resource-unfit',
   },
   'postgres.js is given': {

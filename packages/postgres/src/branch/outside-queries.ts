@@ -82,9 +82,9 @@ const remedies: OutsideRemedies = {
   refused:
     'If a transaction of the library, such as dataSource.transaction or sequelize.transaction, surrounds verdict.transaction, remove it. If you use a second pool or DataSource, use the one that was given to postgres(…) or that follow(…) returned. Use outside(() => …) for a statement that should commit separately.',
   operation:
-    'Use the sql or db that the operation receives, currentSession(resource) in nested code, or a client that follow(database, client) returned.',
+    'Use the sql or db that the operation receives, currentSession(resource) in nested code, or the client that follow(database) returned.',
   callback:
-    'To include the statement in the transaction, pass the object that sends it to postgres(…). For Prisma and postgres.js, wrap the client in follow(database, client) and use it in tx.local(…). If the statement should commit separately, wrap it in outside(() => …).',
+    'To include the statement in the transaction, pass the object that sends it to postgres(…). For Prisma and postgres.js, use the client that follow(database) returns in tx.local(…). If the statement should commit separately, wrap it in outside(() => …).',
 }
 
 /** Knex and Kysely cancel a query through a second connection. */

@@ -18,13 +18,10 @@ export const databases: ServiceDatabases<ClientSource, CallerBranch, pg.Pool> = 
       'getExecutor',
       'That is a Kysely instance, which does not expose its pool. Pass the pool of its dialect to postgres().',
     ],
-    [
-      '$transaction',
-      'That is a client of Prisma: write postgres({ connectionString, db }) and follow(database, client).',
-    ],
+    ['$transaction', 'That is a client of Prisma: write postgres({ connectionString, db }) and follow(database).'],
     [
       'unsafe',
-      'That is postgres.js: write postgres({ connectionString, db: postgresJs(createSql) }) and follow(database, sql).',
+      'That is postgres.js: write postgres({ connectionString, db: postgresJs(createSql) }) and follow(database).',
     ],
     ['connectionParameters', 'That is a single connection of pg. Pass a pool to postgres().'],
   ],

@@ -1,33 +1,71 @@
 import type { Resource } from '@verdict/participant'
 import { ambientSessionNow } from '@verdict/participant/internal'
 import { asTransactionCallback, withNote } from '@verdict/sql'
+import pg from 'pg'
+import { withOptions } from '../connection/address.ts'
+import { type Login, loginOf } from '../connection/login.ts'
 import { PostgresResource } from '../resource.ts'
+import { ordinaryPostgresJs, speaksProtocol, withOptionsOf } from './postgres-js/postgres-js.ts'
 import { extend, withExtensionsOf } from './prisma-extensions.ts'
+import { prismaOptionsCheck } from './prisma-options.ts'
 
 /** The methods by which postgres.js and Prisma begin a transaction. */
 const beginnings: Readonly<Record<string, string>> = { $transaction: 'prisma.$transaction', begin: 'sql.begin' }
 
 /**
- * Wraps a postgres.js or Prisma client so that it takes part in transactions:
- * `export const sql = follow(database, createSql(url))`, or `follow(database, new PrismaClient({ adapter }))`. Inside
- * operations and `tx.local`, the result uses the `db` of the branch. Everywhere else it uses `own`.
+ * Returns a postgres.js or Prisma client that takes part in transactions: `export const prisma = follow(database)`.
+ * Inside operations and `tx.local`, the result uses the `db` of the branch. Everywhere else it uses an ordinary client,
+ * which the same option `db` creates for the same address, so both clients have the same options. Each call creates an
+ * ordinary client with its own connections, so call it once.
  *
  * Prisma extensions also apply in transactions, both those of `own` and those that you add with
  * `follow(…).$extends(…)`.
  *
  * Do not store a model or method of the result in a variable, because it stays bound to the branch or client that was
  * current when you read it.
- * @param database the result of `postgres({ …, db })`, whose `db` creates the same kind of object as `own`
- * @param own the client that uses the service's own connections
+ * @param database the result of `postgres({ …, db })`
+ * @param own an ordinary client that you have created, for example for the address of a pooler. It must be the same
+ * kind of object as `db` creates. If their options differ, `strict` aborts the transaction, and the default mode warns.
+ * @throws TypeError without `own`, if `database` has no option `db`, or combines `postgresJs` with the option `pool`
  */
-export function follow<Db extends object>(database: Resource<{ readonly db: Db }>, own: Db): Db {
-  if (database instanceof PostgresResource) database.refuseOthers()
-  const isStrict = database instanceof PostgresResource && database.isStrict
+export function follow<Db extends object>(
+  database: Resource<{ readonly db: Db }>,
+  own: Db = ordinaryClient(database),
+): Db {
+  const resource = database instanceof PostgresResource ? database : undefined
+  resource?.refuseOthers()
+  const isStrict = resource?.isStrict === true
+  let login: Partial<Login> | undefined
+  const branchOptions = (): string | undefined => {
+    login ??= resource?.addressed ? loginOf(resource.addressed.config) : {}
+    return login.options
+  }
+  const checkPrismaOptions = prismaOptionsCheck(own, branchOptions, isStrict)
   const ofBranch = (): Db | undefined => ambientSessionNow(database)?.db
-  return switching(
-    own,
-    derived(ofBranch, (db) => withExtensionsOf(own, db, isStrict)),
+  const likeOwn = (db: Db): Db => {
+    checkPrismaOptions(db)
+    return withExtensionsOf(own, withOptionsOf(own, db, branchOptions, isStrict), isStrict)
+  }
+  return switching(own, derived(ofBranch, likeOwn))
+}
+
+/** Creates the client for code outside transactions, with the function that creates the clients of branches. */
+function ordinaryClient<Db>(database: Resource<{ readonly db: Db }>): Db {
+  const { library, pool, config } = (database instanceof PostgresResource && database.addressed) || {}
+  if (library === undefined || config === undefined)
+    throw new TypeError(
+      'follow(database) needs the result of postgres({ connectionString, db }), whose option db creates a client of Prisma or postgres.js.',
+    )
+  if (!speaksProtocol(library)) return library((pool as pg.Pool | undefined) ?? newPool(config)) as Db
+  if (pool === undefined) return ordinaryPostgresJs(library, loginOf(config)) as Db
+  throw new TypeError(
+    'follow(database) cannot give postgres.js the hooks and options of a pool of pg. Pass connectionString to postgres() instead of pool.',
   )
+}
+
+/** The service cannot end this pool, so it must not keep the process alive. The pool replaces an idle connection that has failed. */
+function newPool(config: pg.PoolConfig): pg.Pool {
+  return new pg.Pool(withOptions(config, { allowExitOnIdle: true })).on('error', () => undefined)
 }
 
 /** Derives an object from the `db` of the current branch, once for each branch. */

@@ -10,7 +10,7 @@ interface Account {
 
 const connectionString = process.env['DATABASE_URL'] ?? ''
 const database = postgres({ connectionString, strict: true, db: postgresJs(createSql) })
-const sql = follow(database, createSql(connectionString))
+const sql = follow(database)
 
 export const payments = defineParticipant({
   name: 'payments',

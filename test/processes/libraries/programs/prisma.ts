@@ -10,7 +10,7 @@ const database = postgres({
   strict: true,
   db: (pool) => new PrismaClient({ adapter: new PrismaPg(pool) }),
 })
-const prisma = follow(database, new PrismaClient({ adapter: new PrismaPg({ connectionString }) }))
+const prisma = follow(database)
 
 export const payments = defineParticipant({
   name: 'payments',

@@ -2,9 +2,15 @@ import { BranchMisuseError, inTransactionCallback, parallelTransactions } from '
 import type pg from 'pg'
 import { sessionBehind } from '../../branch/branch-pool.ts'
 import type { BranchSession } from '../../branch/session.ts'
+import type { Login } from '../../connection/login.ts'
+import { differentOptions, missingSettings, reportDifference } from '../client-options.ts'
 import { Backend } from './backend.ts'
+import { addressOptions, differingOptions, missingParameters, type ParsedOptions, unsetOptions } from './options.ts'
 
-/** Options of postgres.js by which its `sql` works in a branch. Others may stand beside them. */
+/**
+ * Options of postgres.js by which its `sql` works in a branch. Pass them on unchanged, beside your own. For the ordinary client of `follow(database)`, the
+ * object has the address of the database instead of these members.
+ */
 export interface PostgresJsOptions {
   /** Gives the branch instead of a connection. */
   readonly socket: () => Backend
@@ -20,7 +26,20 @@ export interface PostgresJsOptions {
 /** The database name that a client of a branch sees. */
 export const branchDatabase = 'a branch of Verdict'
 
-const speaking = new WeakSet<object>()
+/** For each result of `postgresJs`, the function that creates a client with real connections. */
+const ordinaryClients = new WeakMap<object, (login: Login) => unknown>()
+
+/** The client of a branch. */
+interface BranchClient {
+  /** What operations receive. */
+  readonly db: unknown
+  readonly options: ParsedOptions
+  readonly session: BranchSession
+  /** Creates another client of the branch, with further options. */
+  readonly remake: (inherited: ParsedOptions) => BranchClient
+}
+
+const branchClients = new WeakMap<object, BranchClient>()
 
 /**
  * Creates the `db` option for a service that uses postgres.js: `postgresJs(createSql)`, or
@@ -50,7 +69,13 @@ export function postgresJs<Sql extends object>(
         'Pass the result of postgresJs directly as the option db: postgres({ db: postgresJs(createSql) }). To wrap the client, pass the wrapper as the second argument: postgresJs(createSql, drizzle).',
       )
     }
+    const client = clientOf(session, {})
+    branchClients.set(Object(client.db), client)
+    return client.db
+  }
+  const clientOf = (session: BranchSession, inherited: ParsedOptions): BranchClient => {
     const sql = make({
+      ...inherited,
       socket: () => new Backend(session),
       database: branchDatabase,
       prepare: false, // names would be the session's, and values would come in binary
@@ -58,10 +83,51 @@ export function postgresJs<Sql extends object>(
       ...{ ssl: false, channel_binding: 'disable', require_auth: 'none' },
       ...{ idle_timeout: 0, max_lifetime: 0 }, // their timers would outlive the branch
     })
-    return use(guarded(sql, session))
+    const remake = (options: ParsedOptions): BranchClient => clientOf(session, options)
+    return { db: use(guarded(sql, session)), options: optionsOf(sql) ?? {}, session, remake }
   }
-  speaking.add(library)
+  ordinaryClients.set(library, (login) => {
+    const sql = make(addressOptions(login) as PostgresJsOptions)
+    // This is set afterwards, because an option `connection` of the service would replace it.
+    if (login.options !== undefined) Object(optionsOf(sql)?.connection).options ??= login.options
+    return use(sql)
+  })
   return library
+}
+
+/** The options of a client of postgres.js, also of one inside Drizzle. */
+function optionsOf(db: object): ParsedOptions | undefined {
+  const { $client: sql = db }: { readonly $client?: unknown } = db
+  return typeof sql === 'function' ? Reflect.get(sql, 'options') : undefined
+}
+
+/** Creates a client with real connections, if the library is a result of `postgresJs`. */
+export function ordinaryPostgresJs(library: object, login: Login): unknown {
+  return ordinaryClients.get(library)?.(login)
+}
+
+/**
+ * Returns a client of the branch that has the options of `own`, as far as the option `db` leaves them unset, and reports the remaining differences. The `db`
+ * that operations receive keeps its options. For other libraries it returns `ofBranch`.
+ * @param branchOptions returns the parameter `options` of Verdict's connections
+ * @throws BranchMisuseError in strict mode, if a difference remains
+ */
+export function withOptionsOf<Db extends object>(
+  own: Db,
+  ofBranch: Db,
+  branchOptions: () => string | undefined,
+  isStrict: boolean,
+): Db {
+  const first = branchClients.get(ofBranch)
+  const wanted = first && optionsOf(own)
+  if (first === undefined || wanted === undefined) return ofBranch
+  const inherited = unsetOptions(wanted, first.options)
+  const { db, options, session } = Object.keys(inherited).length === 0 ? first : first.remake(inherited)
+  const names = differingOptions(wanted, options)
+  if (names.length > 0) reportDifference(differentOptions(names), isStrict)
+  const parameters = missingParameters(wanted, session.connection.parameters, branchOptions())
+  if (parameters.length > 0) reportDifference(missingSettings(parameters), isStrict)
+  return db as Db
 }
 
 /**
@@ -111,5 +177,5 @@ const transactions: ReadonlySet<string | symbol> = new Set(['begin', 'savepoint'
 
 /** Whether a library speaks PostgreSQL's protocol itself. It then needs sessions that are not pipelined. */
 export function speaksProtocol(library: object | undefined): boolean {
-  return library !== undefined && speaking.has(library)
+  return library !== undefined && ordinaryClients.has(library)
 }

@@ -1,0 +1,47 @@
+import { surroundingWork } from '@verdict/participant/internal'
+import { BranchMisuseError, checkDifference, type PoolDifference } from '@verdict/sql'
+
+// Compares the ordinary client of `follow` with the client of a branch.
+
+/** The deepest members are those of `result.model.field.needs` in an extension of Prisma. Anything deeper is a value of the application, which may be cyclic. */
+const comparedDepth = 5
+
+/** Whether two options have the same members and source text. A factory that is called for each client creates such copies. */
+export function isAlike(one: unknown, other: unknown, depth: number = comparedDepth): boolean {
+  if (one === other || depth < 0) return true
+  if (typeof one === 'function') return String(one) === String(other)
+  if (!isObject(one) || !isObject(other)) return false
+  return Object.keys({ ...one, ...other }).every((key) => isAlike(one[key], other[key], depth - 1))
+}
+
+const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null
+
+/**
+ * Warns about a difference between the two clients.
+ * @throws BranchMisuseError instead in strict mode. The operation then fails even if it catches the error.
+ */
+export function reportDifference(difference: PoolDifference, isStrict: boolean): void {
+  const refusal = checkDifference(difference, isStrict)
+  if (refusal === undefined) return
+  surroundingWork()?.refuse(refusal)
+  throw new BranchMisuseError(refusal)
+}
+
+/** The difference for options that the two clients do not share. It has only their names, because a value may be a secret. */
+export function differentOptions(names: readonly string[]): PoolDifference {
+  return {
+    problem: `The client that was passed to follow and the client that the option db creates differ in ${names.join(' and ')}, so a query can have another result in a transaction.`,
+    remedy:
+      'Set the options in the function that you pass as db, and write follow(database), which creates both clients with that function.',
+  }
+}
+
+/** The difference for server settings that only the connections of the ordinary client have. */
+export function missingSettings(names: readonly string[]): PoolDifference {
+  return {
+    problem: `The client that follow uses outside transactions sets ${names.join(' and ')} for its connections, but a transaction runs on a connection of Verdict, which lacks that setting.`,
+    remedy:
+      'Move the setting into the connectionString of postgres(), as in ?options=-c%20search_path%3Dshop, or set it with ALTER ROLE.',
+  }
+}
