@@ -200,7 +200,7 @@ describe('options of the clients of follow', () => {
   const withPrisma = (own: () => PrismaClient) => (strict: boolean) => {
     const resource = database((on) => prismaOn(on), { strict })
     const prisma = follow(resource, own())
-    return serve(resource, async () => prisma.account.findMany())
+    return serve(resource, async () => prisma.account.create({ data: { id: 'ann', cents: 0 } }))
   }
   const serializable = { transactionOptions: { isolationLevel: 'Serializable' } }
 
@@ -217,7 +217,8 @@ describe('options of the clients of follow', () => {
 
   test('the default mode warns about a difference, and runs the query', async () => {
     const differences = collectDifferences()
-    expect(await (await withPrisma(() => prismaOn(pool, { schema: 'staging' }))(false))()).toEqual([])
+    await (await withPrisma(() => prismaOn(pool, { schema: 'staging' }))(false))()
+    expect(await accounts()).toEqual(['ann'])
     expect(differences).toEqual([expect.stringContaining('differ in schema')])
   })
 })
