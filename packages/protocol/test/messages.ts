@@ -734,7 +734,15 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       participant: participants,
       key: fc.string({ minLength: 1, maxLength: 200 }),
       keys: fc.array(fc.string({ minLength: 1, maxLength: 200 }), { minLength: 1, maxLength: 3 }),
-      end: fc.record({ how: fc.constantFrom('stopped', 'undone', 'discarded'), by: operator.by, because }),
+      end: fc.record(
+        {
+          how: fc.constantFrom('stopped', 'undone', 'discarded'),
+          by: operator.by,
+          because,
+          isReceiverGone: fc.constant(true as const),
+        },
+        { requiredKeys: ['how', 'by', 'because'] },
+      ),
       passed: fc.record({ as: owners, n: fc.integer({ min: 1 }) }),
     },
     'keys',

@@ -156,7 +156,7 @@ export interface DeferredCallStore {
   /**
    * For a store that has `receive`: returns false if `receive` has stored this key. Otherwise it durably records the key as withdrawn, and returns true, also
    * if it is called again. From then on `receive` must reject a list that has the key, even if it began earlier. It must not skip the key, because the sender
-   * would then delete a call that nobody runs (rule R34). Without this method, the sender cannot undo the calls that it stores for this participant.
+   * would then delete a call that has not run (rule R34). Without this method, the sender cannot undo the calls that it stores for this participant.
    * @since 0.5
    */
   withdraw?(key: CallKey, group: GroupId): Promise<boolean>
