@@ -196,6 +196,19 @@ test('a client can neither make a participant store a call for another participa
   expect(sent).toEqual([{ to: 'ivo', key: `${key}.test` }])
 })
 
+test('a call that the receiver holds cannot be withdrawn, as by a sender that was restored from a backup', async () => {
+  await startMailer()
+  const [key, other] = [1, 2].map((n) => `${verdict.client.newId()}.${n}`)
+  const at = new Date(Date.now() + 3_600_000)
+  await callReserved('mailer', receiveOperation, [
+    { key, operation: 'send', input: encodePayload('jo', 'an input'), at },
+  ])
+  expect(await callReserved('mailer', callsOperation, { withdraw: key })).toEqual({ isWithdrawn: false })
+  expect(await callReserved('mailer', callsOperation, { withdraw: other })).toEqual({ isWithdrawn: true })
+  await verdict.idle({ upTo: at })
+  expect(sent).toEqual([{ to: 'jo', key: `${key}.test` }])
+})
+
 test('hundreds of calls are forwarded, and each runs once', async () => {
   const all = Array.from({ length: 300 }, (_, n) => `order ${n}`)
   await verdict.client.transaction(async (tx) => {

@@ -120,4 +120,12 @@ export const unpreparedMutants: readonly ProtocolMutant[] = [
     replacement: 'const withdrawnTries = 2 ** 30',
     caughtBy: [test('postgres/starting', 'and a received call cannot be withdrawn')],
   },
+  {
+    rule: 'R34',
+    fault: 'a receiver confirms the withdrawal of a call that it holds',
+    package: 'participant',
+    code: 'if ((await store.find(received)) !== undefined)',
+    replacement: 'if (false)',
+    caughtBy: [test('testing/passed-calls', 'as by a sender that was restored from a backup')],
+  },
 ]
