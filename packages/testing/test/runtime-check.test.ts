@@ -63,7 +63,7 @@ test('Electron passes the check, because it contains Node.js', async () => {
 })
 
 test('the check finds a runtime that loses the context only in a query builder that is returned after await', async () => {
-  const { getStore } = AsyncLocalStorage.prototype
+  const getStore: () => unknown = Reflect.get(AsyncLocalStorage.prototype, 'getStore')
   vi.resetModules()
   const { faultInRuntime } = await import('@verdict/protocol/internal')
   vi.spyOn(AsyncLocalStorage.prototype, 'getStore').mockImplementation(function (this: AsyncLocalStorage<unknown>) {

@@ -62,7 +62,7 @@ function probes(timers: Timers): ReadonlyMap<string, Probe> {
     ['after a rejected await', observeAfterRejection],
     ['in an async generator', (observe) => observeInGenerator(observe).next()],
     // A query builder sends its query in `then`. The engine calls that method by a different path in each of these cases.
-    ['in the then method of an awaited object', async (observe) => void (await thenable(observe))],
+    ['in the then method of an awaited object', awaitThenable],
     ['in the then method of an object that an async function returns', async (observe) => thenable(observe)],
     ['in the then method of an object that is returned after await', returnThenableAfterAwait],
     [
@@ -97,6 +97,10 @@ async function observeAfterRejection(observe: () => void): Promise<void> {
 async function* observeInGenerator(observe: () => void): AsyncGenerator<void> {
   await Promise.resolve()
   yield observe()
+}
+
+async function awaitThenable(observe: () => void): Promise<void> {
+  await thenable(observe)
 }
 
 /** Bun 1.3 loses the context here, and in none of the other probes. */
