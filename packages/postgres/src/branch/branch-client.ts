@@ -1,7 +1,8 @@
 import { EventEmitter } from 'node:events'
-import { registerBranchClient } from '@verdict/sql'
+import { BranchMisuseError, registerBranchClient } from '@verdict/sql'
 import type pg from 'pg'
 import { readCall } from './client-call.ts'
+import { isCursor, serveCursor } from './cursor.ts'
 
 /** The session of a branch, as seen by its clients. */
 export interface ClientSession {
@@ -23,20 +24,48 @@ export function clientOf(session: ClientSession): BranchClient {
   const client: BranchClient = Object.create(session.connection.client)
   Reflect.apply(EventEmitter, client, [])
   registerBranchClient(client)
+  const run = (statement: unknown, values?: readonly unknown[]): Promise<unknown> => {
+    const answer = session.runForClient(client, statement, values)
+    return client.listenerCount('notice') > 0 ? withNotices(session.connection.client, client, answer) : answer
+  }
   return Object.assign(client, {
     query(...call: readonly unknown[]): unknown {
       const { statement, values, reply } = readCall<object>(call)
-      const answer = session.runForClient(client, statement, values)
+      if (isCursor(statement)) {
+        serveCursor(statement, session.connection.client, run)
+        return statement
+      }
+      const answer = run(statement, values)
       if (!('submit' in Object(statement))) return reply(answer)
-      answer.catch(() => undefined) // a cursor or a stream gets the refusal through its own interface
+      answer.catch(() => undefined) // any other custom query gets the refusal through its own interface
       return statement
     },
     /** It does not end a transaction: one that is still open refuses the branch. */
     release: (error?: unknown): void => session.release(client, error),
     end(...call: readonly unknown[]): unknown {
-      session.release(client)
+      session.release(client, true)
       return readCall([undefined, ...call]).reply(Promise.resolve())
     },
     getTransactionStatus: (): string => session.statusFor(client),
+    cancel(): never {
+      throw new BranchMisuseError(
+        'A single query of a Verdict transaction cannot be cancelled. Limit the whole transaction with budgetMs or signal instead.',
+      )
+    },
   })
+}
+
+/** The clients that get the notices of their session, each with the number of its statements without a result. */
+const listening = new WeakMap<BranchClient, { count: number; readonly forward: (notice: unknown) => void }>()
+
+/** Passes the server's notices to a client until its statement has a result. */
+async function withNotices<T>(source: pg.Client, client: BranchClient, answer: Promise<T>): Promise<T> {
+  const listener = listening.get(client) ?? { count: 0, forward: (notice) => void client.emit('notice', notice) }
+  listening.set(client, listener)
+  if (++listener.count === 1) source.on('notice', listener.forward)
+  try {
+    return await answer
+  } finally {
+    if (--listener.count === 0) source.off('notice', listener.forward)
+  }
 }

@@ -35,7 +35,6 @@ import {
   reason,
   type SessionActivity,
   SessionTag,
-  type SharingOptions,
   type TracedStatement,
   within,
 } from '@verdict/sql'
@@ -52,7 +51,7 @@ import { operations } from '../tracing.ts'
 import { poolOf } from './branch-pool.ts'
 import { makeGid } from './gid.ts'
 import { tagSession } from './lock-holders.ts'
-import { BranchSession, type Sql } from './session.ts'
+import { BranchSession, type SessionOptions, type Sql } from './session.ts'
 
 /** How long the row of a branch waits for another one of the same id: some flushes. If the other one takes longer, its branch is prepared. */
 export const rowTimeoutMs = 100
@@ -65,7 +64,7 @@ export interface BranchContext extends BranchStart {
   readonly participant: ParticipantName
   /** The transaction, if it is known. */
   readonly id: TransactionId | undefined
-  readonly sharing: SharingOptions
+  readonly sharing: SessionOptions
   /** Creates the `db` of the session. */
   readonly library: ((pool: pg.Pool) => unknown) | undefined
   /** Whether code finds the branch by itself, through the database object of the service. */
@@ -178,6 +177,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
 
   async takeCall(of: CallTry, withinMs: number): Promise<DeletedCall | undefined> {
     const { participant, locateCall } = this.#context
+    this.#sql.noteRead()
     return within(withinMs, this.#connection, () => deleteCall(this.#connection, participant, of, locateCall))
   }
 
@@ -436,7 +436,7 @@ const selectState = `
     current_setting('transaction_isolation') as isolation`
 
 const caughtError =
-  'The error was caught, but PostgreSQL cannot continue a transaction after a failed statement. To continue, run the statement in a savepoint or in a transaction of your library, and catch the error outside of that.'
+  'The error was caught, but PostgreSQL cannot continue a transaction after a failed statement. To continue, run the statement in a savepoint or in a transaction of your library, and catch the error outside of that. The option statementSavepoints of postgres() does this for every statement.'
 
 const callsUnwritten = reason(
   reasonCodes.resourceRefused,

@@ -24,19 +24,19 @@ import type { Connection, QueryResult, Statement } from '../connection/connectio
 import { sqlStates } from '../connection/error-reason.ts'
 import type { ExtendedQuery, ExtendedResult } from '../connection/extended-query.ts'
 import { causeOf, isServerError, severalStatements, sqlState } from '../connection/server-error.ts'
-import { quoted } from '../server/roles.ts'
 import { type ClientSession, clientOf } from './branch-client.ts'
+import { SessionState } from './session-state.ts'
 import { SharingChecks } from './sharing-checks.ts'
 import {
-  choosesIsolation,
+  beginsTransaction,
   copiesFromClient,
   functionsIn,
   hasSeveralStatements,
   labelOf,
+  readsNothing,
   readsTypes,
   savepointCommand,
-  setsLocalRole,
-  setsRole,
+  setsTransaction,
   transactionCommand,
 } from './statement.ts'
 import { Subtransactions } from './subtransactions.ts'
@@ -44,9 +44,9 @@ import { Subtransactions } from './subtransactions.ts'
 /**
  * Runs SQL inside the local transaction of the branch, with the same interface as `pg`.
  *
- * Session state (`SET`, `set_config`, session-level advisory locks, temporary tables, cursors, `LISTEN`) is reset when
- * the branch ends, whatever its outcome, so the next branch gets a clean session. Locks from `pg_advisory_xact_lock`
- * and `LOCK TABLE` are held until the transaction has its outcome, like all other locks. In operations that are
+ * Session state (`SET`, `set_config`, temporary tables, cursors, `LISTEN`) is reset when
+ * the branch ends, whatever its outcome, so the next branch gets a clean session. Advisory locks
+ * and those of `LOCK TABLE` are held until the transaction has its outcome, like all other locks. In operations that are
  * declared read-only, they are released at the vote.
  */
 export interface Sql {
@@ -54,7 +54,7 @@ export interface Sql {
    * Runs one statement, with the placeholders `$1`, `$2`, …. Statements run in the order of the calls. Await each
    * statement before the operation returns, or the branch is refused.
    * @throws the error of `pg`, with its SQLSTATE as `code`. The branch can then no longer commit, unless you roll back
-   * to a savepoint.
+   * to a savepoint, or the resource has the option `statementSavepoints`.
    * @throws BranchMisuseError if the statement would end the transaction, or if the branch has already ended
    */
   query<Row extends object = Record<string, unknown>>(
@@ -75,20 +75,11 @@ const isolation = /isolation/i
 
 const writingCommands: ReadonlySet<string | null> = new Set(['INSERT', 'UPDATE', 'DELETE', 'MERGE'])
 
-// After these commands alone the operation may still choose the isolation of its transaction. A query of Verdict's would fix it.
-const settingCommands: ReadonlySet<string | null> = new Set([
-  'SET',
-  'RESET',
-  'SHOW',
-  'SAVEPOINT',
-  'RELEASE',
-  'LOCK',
-  null,
-])
-
 // The effects of these leave no row, and last until the end of the transaction, or begin with it: notifications, locks, and anything in a
 // DO block.
 const effectiveCommands: ReadonlySet<string | null> = new Set(['NOTIFY', 'LOCK', 'DO'])
+
+const sessionLock = /^pg_(?:try_)?advisory_lock/
 
 const startTimeoutMs = 2_000 // Prisma's engine is loaded in a tenth of that, once in a process
 
@@ -99,6 +90,12 @@ const writeInSnapshot =
 
 /** Returns the result of a statement that was just sent, or throws if it must not be used. */
 type VerifyResult = <T>(answer: Promise<T>) => Promise<T>
+
+/** How a branch runs its statements. */
+export interface SessionOptions extends SharingOptions {
+  /** The option `statementSavepoints` of the resource. */
+  readonly hasStatementSavepoints: boolean
+}
 
 /** The session of one branch. It forwards statements, and records what `prepare` has to know about them. */
 export class BranchSession implements Sql, ClientSession {
@@ -112,7 +109,8 @@ export class BranchSession implements Sql, ClientSession {
   readonly #inner: Subtransactions
   readonly #called = new Set<string>()
   readonly #checks: SharingChecks
-  #hasClientRole = false
+  readonly #state: SessionState
+  readonly #containsFailures: boolean
   #isLent = false
   /** The operation that a library object was created for, until its first statement. */
   #borrower: Borrower | undefined
@@ -129,7 +127,7 @@ export class BranchSession implements Sql, ClientSession {
 
   constructor(
     connection: Connection,
-    sharing: SharingOptions,
+    sharing: SessionOptions,
     lockMonitor: LockMonitor,
     tag: SessionTag | undefined,
     id: TransactionId | undefined,
@@ -137,6 +135,8 @@ export class BranchSession implements Sql, ClientSession {
     this.#connection = connection
     this.#shared = new SharedSession(sharing, (client) => this.#savepoints.find(client))
     this.#checks = new SharingChecks(this.#shared)
+    this.#state = new SessionState(connection, this.#shared)
+    this.#containsFailures = sharing.hasStatementSavepoints
     this.#lockMonitor = lockMonitor
     this.#tag = tag
     this.#id = id
@@ -144,13 +144,17 @@ export class BranchSession implements Sql, ClientSession {
     this.#savepoints = new Savepoints(this.#shared)
     this.#inner = new Subtransactions(
       {
-        isFresh: () => !this.#hasSnapshot && this.#running === 0,
+        isFresh: () => !this.#hasSnapshot,
         isSnapshot: () => this.#verify !== undefined,
         isIntact: () => this.#failure === undefined && this.#running === 0,
-        send: (text) => unseen(() => this.#send({ text }, text)),
+        send: async (text) => {
+          this.#refuseIfEnded(text) // the connection may serve another branch by now
+          return await unseen(() => this.#send({ text }, text))
+        },
       },
       this.#shared,
       this.#savepoints,
+      this.#state,
     )
   }
 
@@ -167,6 +171,11 @@ export class BranchSession implements Sql, ClientSession {
   /** Whether a statement may have taken a snapshot, after which the isolation level cannot change. */
   get hasSnapshot(): boolean {
     return this.#hasSnapshot
+  }
+
+  /** Verdict itself has read in the transaction, which fixes the isolation level. */
+  noteRead(): void {
+    this.#hasSnapshot = true
   }
 
   /** The transaction has become a snapshot across participants. Each result now has to pass `verify`. */
@@ -261,15 +270,9 @@ export class BranchSession implements Sql, ClientSession {
     const refusal = await this.#checks.findRefusal(this.#connection)
     if (refusal !== undefined) return refusal
     this.#shared.beforeCommit()
-    if (this.#hasClientRole) await this.#resetClientRole()
+    const commands = this.#state.beforeVote()
+    if (commands.length > 0) await Promise.allSettled(commands.map((text) => unseen(() => this.#send({ text }, text)))) // a failure refuses the branch
     return undefined
-  }
-
-  /** Ends a role that a client has set, as a hook of each checkout may do. Deferred triggers run first, because they belong to that role's work. */
-  async #resetClientRole(): Promise<void> {
-    this.#hasClientRole = false
-    const commands = ['set constraints all immediate', `set role ${quoted(this.#connection.role)}`]
-    await Promise.allSettled(commands.map((text) => unseen(() => this.#send({ text }, text)))) // a failure refuses the branch
   }
 
   query<Row extends object>(statement: string | Statement, values?: readonly unknown[]): Promise<SqlResult<Row>> {
@@ -288,7 +291,8 @@ export class BranchSession implements Sql, ClientSession {
     const client = library?.client
     const copied = copyValues(values ?? config.values)
     const run = (sender: object | undefined): Promise<SqlResult<Row>> => {
-      const answer = this.#shared.run<unknown>(sender, (turnOf) => this.#query(config, copied, text, client, turnOf))
+      const send = (turnOf: object | undefined): Promise<unknown> => this.#query(config, copied, text, client, turnOf)
+      const answer = this.#shared.run(sender, send, beginsTransaction(text))
       return (library ? this.#noted(answer) : answer) as Promise<SqlResult<Row>>
     }
     if (this.#shared.isListener(client)) {
@@ -317,7 +321,7 @@ export class BranchSession implements Sql, ClientSession {
    * accepts only the rollback to a savepoint.
    */
   #isUnprepared(text: string): boolean {
-    return this.#failure !== undefined || choosesIsolation(text)
+    return this.#failure !== undefined || setsTransaction(text)
   }
 
   /** A client is about to be used. */
@@ -325,7 +329,9 @@ export class BranchSession implements Sql, ClientSession {
     if (!this.#ended) await this.#shared.acquire(client) // afterwards its statement is refused, with a more helpful error
   }
 
+  /** @param error if it is set, the pool would destroy the client */
   release(client: object, error?: unknown): void {
+    if (error) this.#shared.discard(client)
     void this.#shared.release(client, error)
   }
 
@@ -358,11 +364,17 @@ export class BranchSession implements Sql, ClientSession {
     this.#borrower = undefined
     const run = async (): Promise<ExtendedResult> => {
       this.#refuseIfEnded(text)
-      const send = (): Promise<QueryResult<object>> => this.#send(statement, text)
-      if (statement.values === undefined) return (await send()) as ExtendedResult // only to be described
-      return (await this.#run({ text, values: statement.values }, client, client, send)) as ExtendedResult // or without rows, as a BEGIN
+      if (statement.values === undefined) return (await this.#describe(statement, client)) as ExtendedResult
+      return (await this.#run(statement, text, client, client)) as ExtendedResult // or without rows, as a BEGIN
     }
-    return this.#work.ask(`«${labelOf(text)}»`, () => this.#shared.run(client, run))
+    return this.#work.ask(`«${labelOf(text)}»`, () => this.#shared.run(client, run, beginsTransaction(text)))
+  }
+
+  /** Parsing a statement takes a snapshot and can fail, as running it does. */
+  #describe(statement: ExtendedQuery, client: object): Promise<QueryResult<object>> {
+    const { text } = statement
+    if (!readsNothing(text) && transactionCommand(text) === undefined) this.#inner.applyModes(client)
+    return this.#sendContained(statement, text, client)
   }
 
   /**
@@ -415,8 +427,7 @@ export class BranchSession implements Sql, ClientSession {
         `A statement has the option ${unknown}, which is not supported in a transaction: expected text, values, name, rowMode or types.`,
       )
     }
-    const sent = sentOf(statement, values)
-    return this.#run({ text, values: sent.values }, client, turnOf, () => this.#send(sent, text))
+    return this.#run(sentOf(statement, values), text, client, turnOf)
   }
 
   /**
@@ -426,16 +437,16 @@ export class BranchSession implements Sql, ClientSession {
    * @param turnOf the client in whose turn the statement is sent
    */
   async #run(
-    { text, values }: { readonly text: string; readonly values: unknown },
+    statement: Statement | ExtendedQuery,
+    text: string,
     client: object | undefined,
     turnOf: object | undefined,
-    send: () => Promise<QueryResult<object>>,
   ): Promise<QueryResult<object>> {
     const control = transactionCommand(text)
-    const setsIsolation =
-      (this.#verify !== undefined || this.#savepoints.isInTransaction(client)) && choosesIsolation(text)
+    const transaction = client && this.#savepoints.find(client)
+    const setsModes = (this.#verify !== undefined || transaction !== undefined) && setsTransaction(text)
     // The branch handles these commands itself, and would lose the rest of the text.
-    if (client && (control !== undefined || setsIsolation) && hasSeveralStatements(text)) {
+    if (client && (control !== undefined || setsModes) && hasSeveralStatements(text)) {
       throw new BranchMisuseError(severalStatements)
     }
     if (control !== undefined) {
@@ -456,22 +467,38 @@ export class BranchSession implements Sql, ClientSession {
         'COPY FROM STDIN gets no rows here. Insert many at once by INSERT … SELECT * FROM unnest($1::text[], $2::int[]).',
       )
     }
-    if (setsIsolation) {
-      await this.#inner.isolate(text)
-      return { rows: [], rowCount: null, command: 'SET' }
-    }
     const savepoint = savepointCommand(text)
-    const answer = savepoint && (await this.#inner.runSavepoint(savepoint, client))
-    if (answer) return answer
-    if (readsTypes(text)) return send()
-    this.#checks.check(turnOf, text, values, this.#wrote)
-    if (client !== undefined && setsLocalRole(text)) this.#inner.noteRole(client)
-    if (client !== undefined && setsRole(text)) this.#hasClientRole = true
+    if (setsModes || savepoint) {
+      const answer = await (savepoint
+        ? this.#inner.runSavepoint(savepoint, client)
+        : this.#inner.setModes(text, client))
+      if (answer) return answer
+      this.#refuseIfEnded(text)
+    }
+    if (readsTypes(text)) return this.#send(statement, text)
+    const { values } = statement
+    this.#checks.check(turnOf, text, values)
+    if (!readsNothing(text)) this.#inner.applyModes(client)
     this.#savepoints.use(client)
-    return send()
+    return this.#state.watch({ text, values, client, transaction }, () => this.#sendContained(statement, text, client))
   }
 
-  async #send(statement: Statement | ExtendedQuery, text: string): Promise<QueryResult<object>> {
+  /** Gives a single statement its own savepoint, if it may fail alone or must not write. On a pool it would be a transaction by itself. */
+  #sendContained(
+    statement: Statement | ExtendedQuery,
+    text: string,
+    client: object | undefined,
+  ): Promise<QueryResult<object>> {
+    const { isReadOnly } = this.#state
+    if (!(this.#containsFailures || isReadOnly) || readsNothing(text) || this.#savepoints.isInTransaction(client))
+      return this.#send(statement, text)
+    const modes = isReadOnly ? ['set transaction read only'] : []
+    return this.#connection.contain(() => this.#send(statement, text, true), modes)
+  }
+
+  /** @param isContained whether a savepoint keeps its failure from failing the transaction */
+  async #send(statement: Statement | ExtendedQuery, text: string, isContained = false): Promise<QueryResult<object>> {
+    this.#hasSnapshot ||= !readsNothing(text)
     if (isolation.test(text)) this.#connection.noteIsolation()
     const sentAtMs = timers.nowMs()
     this.#running += 1
@@ -483,7 +510,7 @@ export class BranchSession implements Sql, ClientSession {
     } catch (error) {
       if (isStoreError(error)) {
         const afterMs = Math.round(timers.nowMs() - sentAtMs)
-        this.#failure ??= error
+        if (!isContained) this.#failure ??= error
         // After a failed statement PostgreSQL only reports that the next ones were not run. So the first error is attached.
         if (sqlState(error) === sqlStates.failedTransaction) error.cause = this.#cause
         else this.#cause = error
@@ -510,9 +537,10 @@ export class BranchSession implements Sql, ClientSession {
     const wrote = writingCommands.has(command) && rowCount !== null && rowCount > 0
     const called = wrote ? [] : functionsIn(text)
     if (wrote) this.#wrote = true
-    if (!settingCommands.has(command)) this.#hasSnapshot = true
     for (const name of called) this.#called.add(name)
     if (effectiveCommands.has(command)) this.#hasEffects = true
+    // The lock may protect a write of another service, so it has to last until the outcome.
+    if (this.#shared.isStrict && called.some((name) => sessionLock.test(name))) this.#hasEffects = true
     if (command === 'ROLLBACK') this.#failure = undefined // to a savepoint: nothing has failed any more
     if (command === 'PREPARE' || command === 'DEALLOCATE') this.#connection.markUnusable()
     return result
@@ -520,13 +548,17 @@ export class BranchSession implements Sql, ClientSession {
 }
 
 export const cursorsUnsupported =
-  'Cursors and streams are not supported in a Verdict transaction. Read all rows at once, or in batches with LIMIT.'
+  'Cursors and streams are not supported in a Verdict transaction, except pg-cursor and pg-query-stream on a client of pg. Read all rows at once, or in batches with LIMIT.'
 
 const options: ReadonlySet<string> = new Set(['text', 'values', 'name', 'rowMode', 'types', 'queryMode'])
 
+/** The other options that `pg` reads. */
+const unsupportedOptions = ['binary', 'callback', 'portal', 'query_timeout', 'rows']
+
 /** An option of a statement that would have no effect. Objects of template libraries have other fields, which `pg` ignores as well. */
 function unknownOption(statement: Statement): string | undefined {
-  if (Object.getPrototypeOf(statement) !== Object.prototype) return undefined
+  if (Object.getPrototypeOf(statement) !== Object.prototype)
+    return unsupportedOptions.find((name) => Reflect.get(statement, name))
   return Object.entries(statement).find(([name, value]) => value !== undefined && !options.has(name))?.[0]
 }
 

@@ -4,10 +4,10 @@ import { type Reason, reasonCodes } from '@verdict/protocol'
 import { attempt, differences, type PoolDifference, reason, type SharedSession } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { reasonOf } from '../connection/error-reason.ts'
+import { describeFunctions, type FunctionFacts } from './functions.ts'
 import {
   functionsIn,
   readsLastValue,
-  releasesAdvisoryLock,
   setConfig,
   setsSession,
   settersIn,
@@ -37,10 +37,9 @@ export class SharingChecks {
 
   /**
    * Checks a statement that is about to be sent.
-   * @param hasWritten whether the branch has changed rows
    * @throws BranchMisuseError in strict mode, if its result may differ
    */
-  check(client: object | undefined, text: string, values: unknown, hasWritten: boolean): void {
+  check(client: object | undefined, text: string, values: unknown): void {
     const writes = writesOrLocks(text)
     const lastWriter = this.#lastWriter
     const movesSequences = writes || takesNextValue(text)
@@ -63,7 +62,6 @@ export class SharingChecks {
     if (client === undefined) return
     this.#checkSetting(client, isSetting ? { text, values } : undefined)
     if (lastWriter !== client && this.#writers.has(client) && readsLastValue(text)) this.#shared.check(sharedLastValue)
-    if (hasWritten && releasesAdvisoryLock(text)) this.#shared.check(earlyUnlock)
     if (movesSequences) this.#writers.add(client)
   }
 
@@ -81,15 +79,13 @@ export class SharingChecks {
   /** Reads from the server what the functions do that were called while another client held the session. Usually there are none. */
   async findRefusal(connection: Connection): Promise<Reason | undefined> {
     if (this.#sharedSetters.size + this.#calledByGuests.size === 0) return undefined
-    const matches = async (text: string, names: ReadonlySet<string>): Promise<boolean | undefined> =>
-      names.size > 0 && (await connection.query<{ found: boolean }>({ text, values: [[...names]] })).rows[0]?.found
-    const found = await attempt(
-      Promise.all([matches(changesSettings, this.#sharedSetters), matches(mayWrite, this.#calledByGuests)]),
-    )
+    if (this.#sharedSetters.has(setConfig)) return settingsMixed
+    const describe = (names: ReadonlySet<string>): Promise<FunctionFacts> => describeFunctions(connection, names)
+    const found = await attempt(Promise.all([describe(this.#sharedSetters), describe(this.#calledByGuests)]))
     if (found instanceof Error) return reasonOf(found)
-    const [hasSharedSettings, mayHaveWritten] = found
-    if (hasSharedSettings) return settingsMixed
-    if (mayHaveWritten) this.#shared.report(differences.guestWrite, this.#guestOperation)
+    const [ofSetters, ofGuests] = found
+    if (ofSetters.settingSource !== null) return settingsMixed
+    if (ofGuests.mayWrite) this.#shared.report(differences.guestWrite, this.#guestOperation)
     return this.#shared.refusal
   }
 }
@@ -111,35 +107,3 @@ const sharedAdvisoryLock: PoolDifference = {
     'An advisory lock was used while another client was in use. In a Verdict transaction both use one connection, so the lock does not exclude that client.',
   remedy: 'Release one client before the next takes the lock, or lock a row in a transaction.',
 }
-
-const earlyUnlock: PoolDifference = {
-  problem:
-    'pg_advisory_unlock was called after a write. The write becomes visible only when the Verdict transaction commits, so the next holder of the lock may not see it.',
-  remedy: 'Take the lock with pg_advisory_xact_lock, which lasts until the outcome.',
-}
-
-/** SQL: the source of a function. One with a standard SQL body (BEGIN ATOMIC) has only a parsed form. */
-const source = (name: string): string =>
-  `case when ${name}.prosrc = '' then pg_get_functiondef(${name}.oid) else ${name}.prosrc end`
-
-/**
- * SQL: whether one of these functions changes settings, by `set_config`, or by a SET that begins a statement or a text that it executes.
- * Functions that it calls are included.
- */
-const changesSettings = String.raw`
-  with recursive called as (
-    select oid, proname, ${source('pg_proc')} as source from pg_proc where proname = any($1::text[])
-    union
-    select next.oid, next.proname, ${source('next')}
-    from called, regexp_matches(called.source, '([[:alnum:]_$]+)"?\s*\(', 'g') as name, pg_proc as next
-    where next.proname in (name[1], lower(name[1]))
-  )
-  select exists (
-    select from called where proname = '${setConfig}' or source ~* '([;''(]"?|\m(begin|then|else|loop))(\s|--[^\n]*\n)*(re)?set\M'
-  ) as found`
-
-/** SQL: whether one of these functions may write or lock rows. PostgreSQL's own volatile functions do neither, except those for advisory locks. */
-const mayWrite = `
-  select exists (
-    select from pg_proc where proname = any($1::text[]) and provolatile = 'v' and (oid >= 16384 and prolang > 13 or proname ~ 'advisory')
-  ) as found`

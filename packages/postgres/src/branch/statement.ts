@@ -115,10 +115,52 @@ export function savepointCommand(text: string): SavepointCommand | undefined {
   return { kind, name: name.startsWith('"') ? name.slice(1, -1).replaceAll('""', '"') : name }
 }
 
-/** Whether a statement sets a role until the end of its transaction. */
-export function setsLocalRole(text: string): boolean {
-  const isLocal = firstWords(text, 3).join(' ') === 'set local role'
-  return isLocal || /\bset_config\s*\(\s*'role'/i.test(text)
+/** The modes that BEGIN or SET TRANSACTION asks for. */
+export interface TransactionModes {
+  readonly level?: string | undefined
+  readonly isReadOnly?: boolean | undefined
+}
+
+const modeList =
+  /^(?:begin(?: work| transaction)?|(?:start|set(?: local| session)?) transaction)((?: isolation level (?:serializable|repeatable read|read (?:un)?committed)| read only| read write|(?: not)? deferrable)*)$/
+
+/** Reads the modes of BEGIN or SET TRANSACTION. Undefined if the text has anything else. DEFERRABLE only avoids an error that can be retried. */
+export function transactionModes(text: string): TransactionModes | undefined {
+  const words: string[] = []
+  for (let at = startOf(text, 0); at < text.length; at = startOf(text, at)) {
+    const length = text[at] === ',' ? 1 : lengthOf(word, text, at)
+    if (length === 0) return undefined
+    if (text[at] !== ',') words.push(text.slice(at, at + length).toLowerCase())
+    at += length
+  }
+  const modes = modeList.exec(words.join(' '))?.[1]
+  if (modes === undefined) return undefined
+  const access = /.* read (only|write)/.exec(modes)?.[1]
+  return {
+    level: /.* level (serializable|\w+ \w+)/.exec(modes)?.[1],
+    isReadOnly: access ? access === 'only' : undefined,
+  }
+}
+
+/** Whether a statement is SET TRANSACTION. */
+export function setsTransaction(text: string): boolean {
+  return /^set (?:local |session )?transaction\b/.test(firstWords(text, 3).join(' '))
+}
+
+/** Whether a statement may be the first of an inner transaction. */
+export function beginsTransaction(text: string): boolean {
+  const [first] = firstWords(text, 1)
+  return first === 'begin' || first === 'start'
+}
+
+const commandWords: ReadonlySet<string | undefined> = new Set(
+  'set reset show lock savepoint release rollback'.split(' '),
+)
+
+/** Whether a statement takes no snapshot, so that the isolation level can still be chosen after it. */
+export function readsNothing(text: string): boolean {
+  const { words, isAll } = beginningOf(text)
+  return words.length === 0 ? isAll : commandWords.has(words[0])
 }
 
 // The text of these does not show what they run.
@@ -138,7 +180,9 @@ const writingClause = /\b(?:insert|update|delete|merge|into)\b/i
 /** Whether a statement may write or lock rows by itself. The functions that it calls are not considered. */
 export function writesOrLocks(text: string): boolean {
   const [first = 'select'] = firstWords(text, 1) // only a query begins with a parenthesis
-  if (first === 'with' || first === 'explain') return writingClause.test(text) || rowLock.test(text)
+  if (first === 'fetch' || first === 'close') return false
+  if (first === 'with' || first === 'explain' || first === 'declare')
+    return writingClause.test(text) || rowLock.test(text)
   return readingWords.has(first) ? rowLock.test(text) : first !== 'set' && first !== 'reset'
 }
 
@@ -159,19 +203,9 @@ export function takesNextValue(text: string): boolean {
   return /\bnextval\s*\(/i.test(text)
 }
 
-/** Whether a statement sets the role of its session. */
-export function setsRole(text: string): boolean {
-  return /^set (session )?role\b/.test(firstWords(text, 3).join(' '))
-}
-
 /** Whether a statement reads the value that its session has last taken from a sequence. */
 export function readsLastValue(text: string): boolean {
   return /\b(?:lastval|currval)\s*\(/i.test(text)
-}
-
-/** Whether a statement releases an advisory lock of its session. */
-export function releasesAdvisoryLock(text: string): boolean {
-  return /\bpg_advisory_unlock\w*\s*\(/i.test(text)
 }
 
 /** The server's function that changes a setting. It also stands for SET. */
@@ -183,12 +217,6 @@ export function settersIn(text: string): readonly string[] {
   if (settingWords.has(first)) return [setConfig]
   if (writingWords.has(first)) return text.includes(setConfig) ? [setConfig] : []
   return functionsIn(text)
-}
-
-/** Whether a statement sets the isolation of its transaction. */
-export function choosesIsolation(text: string): boolean {
-  const [first, second] = firstWords(text, 2)
-  return first === 'set' && second === 'transaction' && /\bisolation\b/i.test(text)
 }
 
 /** Whether a statement waits for rows from its client, which a session cannot send. */

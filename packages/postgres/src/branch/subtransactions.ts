@@ -1,7 +1,9 @@
 import {
+  attempt,
   BranchMisuseError,
   begunTwice,
   isolationLevels,
+  type PoolDifference,
   rollBackToSavepoint,
   rollBackTransaction,
   type Savepoint,
@@ -11,11 +13,18 @@ import {
 import type { QueryResult } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
-import { quoted } from '../server/roles.ts'
-import type { SavepointCommand } from './statement.ts'
+import type { SessionState } from './session-state.ts'
+import { labelOf, type SavepointCommand, type TransactionModes, transactionModes } from './statement.ts'
 
-const levelIn = new RegExp(`isolation\\s+level\\s+(${isolationLevels.join('|').replaceAll(' ', '\\s+')})`, 'i')
-const readOnly = /\bread\s+only\b/i
+/** PostgreSQL treats READ UNCOMMITTED as READ COMMITTED. */
+const rankOf = (level: string): number => Math.max(1, isolationLevels.indexOf(level))
+
+function otherIsolation(requested: string, found: string): PoolDifference {
+  return {
+    problem: `A transaction inside the branch asks for the isolation ${requested}, but the branch has ${found}, and both are one transaction in the database.`,
+    remedy: `Use one level for all of them. Set it for the pool, or begin the operation with sql.query('set transaction isolation level ${requested}').`,
+  }
+}
 
 /** What subtransactions need from their branch. */
 export interface OuterTransaction {
@@ -39,12 +48,14 @@ export class Subtransactions {
   readonly #outer: OuterTransaction
   readonly #shared: SharedSession
   readonly #savepoints: Savepoints
+  readonly #state: SessionState
   /** Clients whose transaction has not begun. Their statements would not be part of it. */
   readonly #closed = new WeakSet<object>()
-  /** The role before a transaction set another one for itself. */
-  readonly #roles = new WeakMap<Savepoint, Promise<string>>()
+  /** The modes of transactions that have not worked yet. SET TRANSACTION may still change them. */
+  readonly #modes = new WeakMap<Savepoint, TransactionModes>()
 
-  constructor(outer: OuterTransaction, shared: SharedSession, savepoints: Savepoints) {
+  constructor(outer: OuterTransaction, shared: SharedSession, savepoints: Savepoints, state: SessionState) {
+    this.#state = state
     this.#outer = outer
     this.#shared = shared
     this.#savepoints = savepoints
@@ -86,6 +97,7 @@ export class Subtransactions {
     client: object | undefined,
   ): Promise<QueryResult<object> | undefined> {
     if (kind === 'set') {
+      if (this.#savepoints.isInTransaction(client)) this.applyModes(client)
       await this.#set(client, name)
       return done('SAVEPOINT')
     }
@@ -95,49 +107,91 @@ export class Subtransactions {
       await this.#check()
       return this.#send(this.#savepoints.release(savepoint), 'RELEASE')
     }
-    return this.#send(rollBackToSavepoint(this.#savepoints, this.#shared, savepoint), 'ROLLBACK')
+    const answer = await this.#send(rollBackToSavepoint(this.#savepoints, this.#shared, savepoint), 'ROLLBACK')
+    await this.#state.refresh()
+    return answer
   }
 
   /**
-   * Ensures that the branch has at least the isolation that `text` requests, if any.
-   * @throws BranchMisuseError if it has not, and it is too late to choose
+   * Handles SET TRANSACTION in an inner transaction or in a snapshot. Undefined if the server handles it, as it does SET TRANSACTION SNAPSHOT.
+   * @throws BranchMisuseError for an isolation that the branch does not have
    */
-  async isolate(text: string): Promise<void> {
-    const requested = levelIn.exec(text)?.[1]?.toLowerCase().replaceAll(/\s+/g, ' ')
-    if (requested === undefined || this.#outer.isSnapshot()) return
-    const { rows } = await this.#outer.send('show transaction_isolation')
-    const [found = ''] = rows.flatMap((row) => Object.values(row).map(String))
-    if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(requested)) return
-    if (!this.#outer.isFresh()) {
-      throw new BranchMisuseError(
-        `A transaction inside the branch asks for the isolation ${requested}, but the branch has ${found}, and both are one transaction in the database. Begin the operation with sql.query('set transaction isolation level ${requested}').`,
-      )
-    }
-    const { ids } = this.#savepoints // PostgreSQL does not accept it inside a savepoint
-    const commands = [`set transaction isolation level ${requested}`, ...ids.map((id) => `savepoint ${id}`)]
-    await this.#send(ids.length === 0 ? commands : [`release savepoint ${ids[0]}`, ...commands], 'SET')
+  async setModes(text: string, client: object | undefined): Promise<QueryResult<object> | undefined> {
+    const modes = transactionModes(text)
+    if (modes === undefined) return undefined
+    const transaction = client && this.#savepoints.find(client)
+    const pending = transaction && this.#modes.get(transaction)
+    if (transaction && pending)
+      this.#modes.set(transaction, {
+        level: modes.level ?? pending.level,
+        isReadOnly: modes.isReadOnly ?? pending.isReadOnly,
+      })
+    else if (modes.isReadOnly !== undefined)
+      await this.#outer.send(`set transaction read ${modes.isReadOnly ? 'only' : 'write'}`)
+    if (modes.level !== undefined) await this.#isolate(modes.level)
+    return done('SET')
   }
 
-  /** A transaction is about to set a role for itself. The role ends with that transaction, while other settings end with the branch. */
-  noteRole(client: object): void {
-    const transaction = this.#savepoints.find(client)
-    if (transaction === undefined || this.#roles.has(transaction)) return
-    const previousRole = this.#outer.send('show role').then(({ rows }) => String(Object.values(rows[0] ?? {})[0]))
-    previousRole.catch(() => undefined) // if it fails, the transaction is not committed either
-    this.#roles.set(transaction, previousRole)
+  /**
+   * A client is about to work. Its transaction gets the modes of the session, unless it has named its own. A single statement cannot lock and then read,
+   * so it may run at a higher level than it asks for.
+   * @throws BranchMisuseError in strict mode, if the branch has another isolation level
+   */
+  applyModes(client: object | undefined): void {
+    const { level, defaultLevel, isReadOnly } = this.#state
+    const transaction = client && this.#savepoints.find(client)
+    if (transaction === undefined && rankOf(defaultLevel) > rankOf(level)) this.#request(defaultLevel)
+    const modes = transaction && this.#modes.get(transaction)
+    if (transaction === undefined || modes === undefined) return
+    if (modes.level === undefined) this.#request(defaultLevel)
+    this.#modes.delete(transaction)
+    if (modes.isReadOnly ?? isReadOnly) this.#sendUnawaited(['set transaction read only']) // ends with the savepoint
+  }
+
+  /** Handles a level that a command names. Code that names a higher level than it can get is known to be wrong, so it is refused in both modes. */
+  async #isolate(requested: string): Promise<void> {
+    if (this.#outer.isSnapshot()) return
+    const { rows } = await this.#outer.send('show transaction_isolation')
+    const [found = ''] = rows.flatMap((row) => Object.values(row).map(String))
+    this.#state.level = found
+    if (rankOf(requested) > rankOf(found) && !this.#outer.isFresh()) {
+      const { problem, remedy } = otherIsolation(requested, found)
+      throw new BranchMisuseError(`${problem} ${remedy}`)
+    }
+    this.#request(requested)
+  }
+
+  #request(requested: string): void {
+    const { level } = this.#state
+    if (rankOf(requested) === rankOf(level) || this.#outer.isSnapshot()) return
+    // The default mode never lowers the level, because it would only warn when later work asks for the higher one.
+    const canChange = this.#outer.isFresh() && (this.#shared.isStrict || rankOf(requested) > rankOf(level))
+    if (canChange) this.#changeLevel(requested)
+    else this.#shared.check(otherIsolation(requested, level))
+  }
+
+  #changeLevel(requested: string): void {
+    this.#state.level = requested
+    const { ids } = this.#savepoints // PostgreSQL does not accept it inside a savepoint
+    const commands = [`set transaction isolation level ${requested}`, ...ids.map((id) => `savepoint ${id}`)]
+    this.#sendUnawaited(ids.length === 0 ? commands : [`release savepoint ${ids[0]}`, ...commands])
   }
 
   async #begin(text: string, client: object): Promise<QueryResult<object>> {
     if (this.#savepoints.isInTransaction(client)) throw new BranchMisuseError(begunTwice)
-    if (levelIn.test(text)) {
-      this.#closed.add(client)
-      await this.isolate(text)
-    }
+    const modes = transactionModes(text)
+    this.#closed.add(client)
+    if (modes === undefined)
+      throw new BranchMisuseError(
+        `A transaction was begun with a mode that Verdict does not know: ${labelOf(text)}. The known modes are ISOLATION LEVEL, READ ONLY, READ WRITE and DEFERRABLE.`,
+      )
+    if (modes.level !== undefined) await this.#isolate(modes.level)
     this.#closed.delete(client)
     this.#shared.noteBegin(client)
     // It does not wait for the result, since the next statement would fail, too.
     this.#set(client).catch(() => this.#closed.add(client))
-    if (readOnly.test(text)) this.#outer.send('set transaction read only').catch(() => undefined) // ends with the savepoint
+    const transaction = this.#savepoints.find(client)
+    if (transaction) this.#modes.set(transaction, modes)
     return done('BEGIN')
   }
 
@@ -149,15 +203,19 @@ export class Subtransactions {
       if (sqlState(error) === sqlStates.failedTransaction) await this.#rollBackTo(transaction)
       throw error
     }
+    await this.#state.localSettings.end(transaction, true)
     this.#shared.noteCommit(client)
-    const role = await this.#roles.get(transaction)
-    const reset = role === undefined ? [] : [`set local role ${role === 'none' ? role : quoted(role)}`]
-    return this.#send([...reset, ...this.#savepoints.release(transaction)], 'COMMIT')
+    await Promise.all([this.#send(this.#savepoints.release(transaction), 'COMMIT'), this.#state.refresh()])
+    return done('COMMIT')
   }
 
   /** Never fails, since libraries do not expect a ROLLBACK to fail. */
   async #rollBackTo(transaction: Savepoint): Promise<QueryResult<object>> {
-    return this.#send(rollBackTransaction(this.#savepoints, this.#shared, transaction), 'ROLLBACK')
+    const answer = await this.#send(rollBackTransaction(this.#savepoints, this.#shared, transaction), 'ROLLBACK')
+    // A change of the isolation level has moved earlier settings out of the savepoint.
+    await attempt(this.#state.localSettings.end(transaction, false))
+    await this.#state.refresh()
+    return answer
   }
 
   async #set(client: object | undefined, name?: string): Promise<void> {
@@ -173,6 +231,11 @@ export class Subtransactions {
   /** @throws the error that PostgreSQL returns for each statement after a failed one */
   async #check(): Promise<void> {
     if (!this.#outer.isIntact()) await this.#outer.send('show transaction_isolation')
+  }
+
+  /** After a failure the next statement fails too. */
+  #sendUnawaited(commands: readonly string[]): void {
+    this.#send(commands, 'SET').catch(() => undefined)
   }
 
   /** Sends commands at once, so that no other statement comes in between. */

@@ -80,7 +80,7 @@ function greeting(timeline: string): string {
       else current_setting('synchronous_commit') end, false) as "synchronousCommit",
     current_setting('fsync') as fsync, current_setting('full_page_writes') as "fullPageWrites", system_identifier::text as system,
     ${timeline} as timeline, current_setting('neon.timeline_id', true) as "neonTimeline", pg_backend_pid() as pid, current_user as role,
-    current_setting('default_transaction_isolation') as isolation
+    current_setting('role') as "roleSetting", current_setting('default_transaction_isolation') as isolation
   from pg_control_system() where pg_backend_pid() = $3`
 }
 
@@ -98,6 +98,7 @@ interface Greeting {
   readonly neonTimeline: string | null
   readonly pid: number
   readonly role: string
+  readonly roleSetting: string
   readonly synchronousCommit: string
   readonly fsync: string
   readonly fullPageWrites: string
@@ -139,6 +140,8 @@ export class Connection implements PooledConnection {
   /** Process id of the session at the server. */
   readonly pid: number
   readonly role: string
+  /** The setting `role`, which is `none` unless the service's hooks have changed it. */
+  readonly roleSetting: string
   /** The setting `synchronous_commit`: what commits of this session wait for. */
   readonly synchronousCommit: string
   /** Whether commits of this session require `fsync` and `full_page_writes`. */
@@ -188,6 +191,7 @@ export class Connection implements PooledConnection {
     this.history = serverTimeline(greeted.system, greeted.timeline, greeted.neonTimeline)
     this.pid = greeted.pid
     this.role = greeted.role
+    this.roleSetting = greeted.roleSetting
     this.synchronousCommit = greeted.synchronousCommit
     this.needsFlush = needsFlush
     this.proxied = proxied
@@ -434,6 +438,30 @@ export class Connection implements PooledConnection {
   async script(commands: readonly string[]): Promise<void> {
     this.#cork()
     await this.#counted(this.#sendInternal(undefined, () => this.#send({ text: commands.join(';\n') })))
+  }
+
+  /** Returns the values of settings. Unlike a query, this leaves the isolation level open. It fails for a setting that the session does not know. */
+  async show(names: readonly string[]): Promise<readonly string[]> {
+    this.#cork()
+    const text = names.map((name) => `show "${name.replaceAll('"', '""')}"`).join('; ')
+    const send = (): Promise<pg.QueryArrayResult> =>
+      this.#client.query({ text, rowMode: 'array', types: internalTypes })
+    const results = await this.#counted(this.#sendInternal(undefined, send))
+    return [results].flat().map(({ rows }) => String(rows[0]?.[0]))
+  }
+
+  /**
+   * Puts a savepoint around the statement that `send` sends at once, so that its failure does not fail the transaction. No reply is awaited in between.
+   * @param before commands whose effect ends with the savepoint
+   */
+  contain<T>(send: () => Promise<T>, before: readonly string[] = []): Promise<T> {
+    const run = (...commands: string[]): void => void this.script(commands).catch(() => undefined)
+    const savepoint = 'savepoint verdict_statement'
+    run(savepoint, ...before)
+    const answer = send()
+    run(`release ${savepoint}`, savepoint) // this fails after a failure, so the rollback then reaches the first savepoint
+    run(`rollback to ${savepoint}`, `release ${savepoint}`)
+    return answer
   }
 
   /** Waits until the server has replied to everything, with errors or without. Returns false if the session ended instead. */

@@ -35,6 +35,8 @@ export function beginBranch(
     `set local lock_timeout = ${lockTimeoutMs}`,
     ...(silenceMs === undefined ? [] : [`set local idle_in_transaction_session_timeout = ${silenceMs}`]),
     `set local verdict.branch = ${tag}`,
+    // Between branches it is on. Inside one, that value shows that the application has asked for a read-only session.
+    'set local default_transaction_read_only = off',
   ]
 }
 

@@ -1,0 +1,53 @@
+// The text of a statement does not show what a function does, so the server's catalogue is queried.
+import type { Connection } from '../connection/connection.ts'
+
+/** What some functions, and those that they call, may do. */
+export interface FunctionFacts {
+  /** Whether they may write or lock rows. */
+  readonly mayWrite: boolean
+  /** Whether they take or release advisory locks of the session. */
+  readonly usesSessionLocks: boolean
+  /** The source of those that change settings. Null if none does. */
+  readonly settingSource: string | null
+  /** The present values of the settings that this source names. */
+  readonly settings: Readonly<Record<string, string | null>> | null
+}
+
+/** SQL: the source of a function. One with a standard SQL body (BEGIN ATOMIC) has only a parsed form. */
+const source = (name: string): string =>
+  `case when ${name}.prosrc = '' then pg_get_functiondef(${name}.oid) else ${name}.prosrc end`
+
+// A function changes settings by `set_config`, or by a SET that begins a statement or a text that it executes. PostgreSQL's own volatile functions neither
+// write nor lock, except those for advisory locks. The subquery around $1 hides its value from the planner, which then keeps one plan.
+const selectFacts = String.raw`
+  with recursive called as (
+    select oid, proname, ${source('pg_proc')} as source,
+      provolatile = 'v' and (oid >= 16384 and prolang > 13 or proname ~ 'advisory') as writes
+    from pg_proc where proname = any((select $1::name[])::name[])
+    union
+    select next.oid, next.proname, ${source('next')}, false
+    from called, lateral (
+      select * from pg_proc where called.oid >= 16384 and proname = any(array(
+        select unnest(array[name[1], lower(name[1])])::name from regexp_matches(called.source, '([[:alnum:]_$]+)"?\s*\(', 'g') as name
+      )) offset 0
+    ) as next
+  ), setters as (
+    select source from called
+    where oid >= 16384 and source ~* '\mset_config\M|([;''(]"?|^|\m(begin|then|else|loop))(\s|--[^\n]*\n)*(re)?set\M'
+  )
+  select exists (select from called where writes) as "mayWrite",
+    exists (select from called where proname ~ '^pg_(try_)?advisory_(un)?lock') as "usesSessionLocks",
+    (select string_agg(source, E';\n') from setters) as "settingSource",
+    (select jsonb_object_agg(lower(name[1]), current_setting(name[1], true))
+      from setters, regexp_matches(source, '(?:set_config\s*\(\s*''|\mset\s+local\s+)([\w.]+)', 'gi') as name) as settings`
+
+/**
+ * Looks up functions by their names. Names that belong to no function do no harm.
+ * @throws what the database throws
+ */
+export async function describeFunctions(connection: Connection, names: Iterable<string>): Promise<FunctionFacts> {
+  const statement = { name: 'verdict_functions', text: selectFacts, values: [[...names]] }
+  const [facts] = (await connection.query<FunctionFacts>(statement)).rows
+  if (facts === undefined) throw new Error('broken invariant: the facts about functions are one row')
+  return facts
+}

@@ -1,0 +1,147 @@
+import { attempt, type PoolDifference, type Savepoint, type SharedSession } from '@verdict/sql'
+import type { Connection } from '../connection/connection.ts'
+
+/** The settings that a statement or a function changes. */
+export interface SettingChanges {
+  /** The names of those that end with the transaction, and of those that outlast it. */
+  readonly local: readonly string[]
+  readonly lasting: readonly string[]
+  /** False if it changes a setting whose name or scope is computed. */
+  readonly isComplete: boolean
+}
+
+/** The values of settings by their names. Null for one that the session does not know yet. */
+export type SettingValues = Readonly<Record<string, string | null | undefined>>
+
+const setCommand =
+  /\bset\s+(local\s+)(session\s+authorization|time\s+zone|[\w."]+)?|^\s*set\s+(?:session\s+)?([\w."]+)/gi
+const setConfigCall =
+  /\bset_config\s*\((?:\s*(?:'([\w.]+)'|\$(\d+))(?:::\w+)?\s*,(?:'[^']*'|(?!set_config)[^';])*?,\s*(true|false|\$\d+)(?:::\w+)?\s*\))?/gi
+
+/** The settings behind the special forms of SET. */
+const aliases: Readonly<Record<string, string>> = {
+  'session authorization': 'session_authorization',
+  'time zone': 'timezone',
+  schema: 'search_path',
+  names: 'client_encoding',
+}
+
+/** Finds the calls of `set_config` and the SET commands in a statement, or in the source of a function. The server cannot list custom settings. */
+export function settingChangesIn(text: string, values: readonly unknown[] = []): SettingChanges {
+  const changes = [
+    ...[...text.matchAll(setCommand)].map(([, local, name, lasting]) => ({
+      name: name ?? lasting,
+      scope: Boolean(local),
+    })),
+    ...[...text.matchAll(setConfigCall)].map(([, name, at, scope = '']) => ({
+      name: name ?? values[Number(at) - 1],
+      scope: scope.startsWith('$') ? values[Number(scope.slice(1)) - 1] : scope,
+    })),
+  ]
+  const local: string[] = []
+  const lasting: string[] = []
+  let isComplete = true
+  for (const { name, scope } of changes) {
+    const plain = typeof name === 'string' ? name.toLowerCase().replaceAll('"', '').replaceAll(/\s+/g, ' ') : ''
+    if (plain === '') isComplete = false
+    // The modes of a transaction end with its savepoint.
+    else if (!plain.startsWith('transaction'))
+      (/^t/i.test(String(scope)) ? local : lasting).push(aliases[plain] ?? plain)
+  }
+  return { local, lasting, isComplete }
+}
+
+const unknownSetting: PoolDifference = {
+  problem:
+    'A transaction of the database library changed a setting whose name or scope is computed in SQL, so Verdict cannot end that setting with the transaction. Later statements would still see it.',
+  remedy: 'Give set_config the name and is_local as literals or as parameters.',
+}
+
+// The rows are processed in order, and the columns from left to right.
+const restore = `
+  select name, current_setting(name, true) as ended, previous, set_config(name, previous, true)
+  from unnest($1::text[], $2::text[]) as saved(name, previous) where current_setting(name, true) is distinct from previous`
+
+const reapply = `
+  select set_config(name, ended, true) from jsonb_to_recordset($1) as saved(name text, ended text, previous text)
+  where coalesce(current_setting(name, true), '') = coalesce(previous, '')`
+
+interface EndedSetting {
+  readonly name: string
+  readonly ended: string | null
+  readonly previous: string | null
+}
+
+/** What a statement changes, and the values from before it. */
+type Saved = Promise<readonly [SettingChanges, SettingValues]>
+
+/**
+ * Ends the local settings of an inner transaction with that transaction. The server would keep them until the branch ends, because the inner transaction
+ * is only a savepoint. A tenant's rows could then be read with the rights of the previous tenant.
+ */
+export class LocalSettings {
+  readonly #connection: Connection
+  readonly #shared: SharedSession
+  readonly #saved = new Map<Savepoint, Saved[]>()
+  readonly #ended = new Map<string, EndedSetting>()
+
+  constructor(connection: Connection, shared: SharedSession) {
+    this.#connection = connection
+    this.#shared = shared
+  }
+
+  /**
+   * Reads the values that a statement is about to replace.
+   * @param isCommand whether the statement is a SET. A query in front of it would fix the isolation level, which a SET leaves open.
+   */
+  saveBefore(transaction: Savepoint, changes: SettingChanges, isCommand: boolean): void {
+    const reading = changes.local.map(async (name) => [name, await this.#read(name, isCommand)] as const)
+    const saved: Saved = Promise.all(reading).then((entries) => [changes, Object.fromEntries(entries)])
+    this.add(transaction, saved)
+  }
+
+  /** Adds values that another query has read. The promise must not reject. */
+  add(transaction: Savepoint, saved: Saved): void {
+    this.#saved.set(transaction, [...(this.#saved.get(transaction) ?? []), saved])
+  }
+
+  /**
+   * Restores the settings that a transaction has changed for itself.
+   * @throws what the database throws
+   */
+  async end(transaction: Savepoint, isCommit: boolean): Promise<void> {
+    const saved = this.#saved.get(transaction)
+    if (saved === undefined) return
+    this.#saved.delete(transaction)
+    const previous = new Map<string, string | null>()
+    for (const [{ local, lasting, isComplete }, values] of await Promise.all(saved)) {
+      for (const name of local) if (!previous.has(name) && name in values) previous.set(name, values[name] ?? null)
+      for (const name of lasting) if (!local.includes(name)) previous.delete(name)
+      if (isCommit && !(isComplete && local.every((name) => name in values))) this.#shared.reportLater(unknownSetting)
+    }
+    if (previous.size === 0 || this.#shared.hasEnded) return
+    // In reverse order, because a role may lack the right to restore what was set before it.
+    const values = [[...previous.keys()].reverse(), [...previous.values()].reverse()]
+    const { rows } = await this.#connection.query<EndedSetting>({ name: 'verdict_restore', text: restore, values })
+    for (const row of rows) if (row.name.includes('.') || row.name === 'search_path') this.#ended.set(row.name, row)
+  }
+
+  /** Applies the last ended values again, for deferred triggers. These run at the vote, and on a pool they would see the settings of their transaction. */
+  beforeVote(): void {
+    if (this.#ended.size === 0) return
+    void attempt(this.#connection.query({ text: reapply, values: [JSON.stringify([...this.#ended.values()])] }))
+    this.#ended.clear()
+  }
+
+  /** A failure of the query also fails the transaction, unless the setting is only unknown. */
+  async #read(name: string, isCommand: boolean): Promise<string | null> {
+    const connection = this.#connection
+    if (isCommand) {
+      const [value] = await connection.contain(() => connection.show([name])).catch(() => [])
+      return value ?? null
+    }
+    const statement = { text: 'select current_setting($1, true) as value', values: [name] }
+    const found = await attempt(connection.query<{ value: string | null }>(statement))
+    return found instanceof Error ? null : (found.rows[0]?.value ?? null)
+  }
+}

@@ -1,0 +1,156 @@
+import { attempt, type Savepoint, type SharedSession } from '@verdict/sql'
+import type { Connection } from '../connection/connection.ts'
+import { quoted } from '../server/roles.ts'
+import { describeFunctions, type FunctionFacts } from './functions.ts'
+import { LocalSettings, settingChangesIn } from './local-settings.ts'
+import { functionsIn, readsNothing, setConfig, settersIn, usesSessionLock } from './statement.ts'
+
+// The server grants these locks at once, because the session holds them already. It distinguishes one key of 64 bits from two of 32 by `objsubid`.
+const keepLocks = `
+  select case
+    when objsubid = 1 and mode = 'ExclusiveLock' then pg_advisory_xact_lock(classid::int8 << 32 | objid::int8)
+    when objsubid = 1 then pg_advisory_xact_lock_shared(classid::int8 << 32 | objid::int8)
+    when mode = 'ExclusiveLock' then pg_advisory_xact_lock(classid::int4, objid::int4)
+    else pg_advisory_xact_lock_shared(classid::int4, objid::int4) end
+  from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()`
+
+const watched = ['transaction_isolation', 'default_transaction_isolation', 'default_transaction_read_only', 'role']
+
+/** A statement of the application that is about to be sent. */
+export interface PendingStatement {
+  readonly text: string
+  readonly values: readonly unknown[] | undefined
+  readonly client: object | undefined
+  /** The open inner transaction of that client. */
+  readonly transaction: Savepoint | undefined
+}
+
+/**
+ * Follows what statements do to the session of a branch: its isolation level, its access mode, its role, its local settings and its advisory locks. The
+ * text of a statement only decides when the server is asked. A statement without a SET and without a function costs nothing.
+ */
+export class SessionState {
+  /** The isolation level of the branch. */
+  level: string
+  readonly localSettings: LocalSettings
+  readonly #connection: Connection
+  readonly #shared: SharedSession
+  /** The facts about the functions that were called in the present inner transaction, or outside of any. */
+  readonly #facts = new Map<string, Promise<FunctionFacts | Error>>()
+  #factsOf: Savepoint | undefined
+  #defaultLevel: string
+  #sessionLevel: string
+  #isReadOnly = false
+  #hasChangedModes = false
+  #hasClientRole = false
+  #mayHoldLocks = false
+
+  constructor(connection: Connection, shared: SharedSession) {
+    this.#connection = connection
+    this.#shared = shared
+    this.localSettings = new LocalSettings(connection, shared)
+    this.level = connection.isolation
+    this.#defaultLevel = connection.isolation
+    this.#sessionLevel = connection.isolation
+  }
+
+  /** The level of work that names none: that of the session, unless the operation has since chosen one for the branch. */
+  get defaultLevel(): string {
+    return this.#defaultLevel
+  }
+
+  /** Whether the code has made its session read-only. */
+  get isReadOnly(): boolean {
+    return this.#isReadOnly
+  }
+
+  /** Calls `send` at once. If the statement may change the session, the queries that find out are sent around it. */
+  watch<T>(statement: PendingStatement, send: () => Promise<T>): Promise<T> {
+    const setters = settersIn(statement.text)
+    const usesLock = usesSessionLock(statement.text)
+    if (setters.length === 0 && !usesLock) return send()
+    this.#keepLocks() // the statement may release them
+    this.#mayHoldLocks ||= usesLock
+    return this.#watch(statement, setters.includes(setConfig), send)
+  }
+
+  async #watch<T>(statement: PendingStatement, setsVisibly: boolean, send: () => Promise<T>): Promise<T> {
+    const { text, values, client, transaction } = statement
+    const isCommand = readsNothing(text)
+    const changes = setsVisibly ? settingChangesIn(text, values) : undefined
+    if (changes && transaction) this.localSettings.saveBefore(transaction, changes, isCommand)
+    const describing = isCommand ? undefined : this.#describe(text, transaction)
+    const answer = send()
+    const reading = setsVisibly ? this.#read(client) : undefined
+    answer.catch(() => undefined) // it is returned below
+    const facts = await describing
+    if (facts !== undefined && !(facts instanceof Error)) this.#mayHoldLocks ||= facts.usesSessionLocks
+    const source = facts instanceof Error ? undefined : facts?.settingSource
+    const found = [...(changes ? [changes] : []), ...(source ? [settingChangesIn(source)] : [])]
+    const isLocal = found.every(({ local, lasting, isComplete }) => isComplete && local.length > 0 && !lasting.length)
+    if (found.length > 0 && !(transaction && isLocal)) this.#shared.noteSessionChange(client)
+    await (reading ?? (source ? this.#read(client) : undefined))
+    return await answer
+  }
+
+  /** Looks up the functions of a statement, once in each inner transaction, because the query also reads the settings that they will replace. */
+  #describe(text: string, transaction: Savepoint | undefined): Promise<FunctionFacts | Error> | undefined {
+    const names = functionsIn(text).filter((name) => name !== setConfig)
+    if (names.length === 0) return undefined
+    if (transaction !== this.#factsOf) this.#facts.clear()
+    this.#factsOf = transaction
+    const known = this.#facts.get(names.join())
+    if (known) return known
+    const describing = attempt(describeFunctions(this.#connection, names))
+    this.#facts.set(names.join(), describing)
+    const saved = describing.then((facts) => {
+      if (facts instanceof Error) this.#facts.delete(names.join()) // the statement fails too
+      const { settingSource, settings } = facts instanceof Error ? { settingSource: null, settings: null } : facts
+      return [settingChangesIn(settingSource ?? ''), settings ?? {}] as const
+    })
+    if (transaction) this.localSettings.add(transaction, saved)
+    return describing
+  }
+
+  /** Reads the modes again after the end of an inner transaction or a savepoint, which may have undone a change. */
+  async refresh(): Promise<void> {
+    if (this.#hasChangedModes) await this.#read(undefined)
+  }
+
+  /** Never rejects. The query fails only in a failed transaction, in which the statement before it has changed nothing. */
+  async #read(client: object | undefined): Promise<void> {
+    if (this.#shared.hasEnded) return
+    const expected = this.level
+    const found = await attempt(this.#connection.show(watched))
+    if (found instanceof Error) return
+    const [level = '', sessionLevel = '', readOnly, role] = found
+    if (sessionLevel !== this.#sessionLevel) this.#defaultLevel = sessionLevel
+    if (level !== expected) [this.level, this.#defaultLevel] = [level, level]
+    this.#sessionLevel = sessionLevel
+    this.#isReadOnly = readOnly === 'on'
+    this.#hasChangedModes ||= this.#isReadOnly || sessionLevel !== this.#connection.isolation
+    this.#hasClientRole ||= client !== undefined && role !== this.#connection.roleSetting
+  }
+
+  /** Makes the advisory locks of the session last until the outcome. What they protect becomes visible only then. */
+  #keepLocks(): void {
+    if (this.#mayHoldLocks) void attempt(this.#connection.query({ name: 'verdict_keep_locks', text: keepLocks }))
+  }
+
+  /**
+   * Prepares the session for the vote. A failure fails the transaction, which refuses the branch.
+   * @returns commands that the session has to send as if they were the application's, because they run its deferred triggers
+   */
+  beforeVote(): readonly string[] {
+    this.localSettings.beforeVote()
+    this.#keepLocks()
+    // PostgreSQL cannot prepare a transaction whose session holds the same lock.
+    if (this.#mayHoldLocks) void attempt(this.#connection.command('select pg_advisory_unlock_all()'))
+    const { role } = this.#connection
+    // A hook of each checkout may have set a role. Deferred triggers run before it ends, because they belong to that role's work.
+    const commands = this.#hasClientRole ? ['set constraints all immediate', `set role ${quoted(role)}`] : []
+    this.#mayHoldLocks = false
+    this.#hasClientRole = false
+    return commands
+  }
+}

@@ -1,0 +1,342 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { EventEmitter } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
+import pg from 'pg'
+import Cursor from 'pg-cursor'
+import QueryStream from 'pg-query-stream'
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { postgres } from '../src/resource.ts'
+import { makeNote, payments, TestDatabase } from './test-database.ts'
+
+// A branch is one database transaction. These tests cover code that asks for something else: another isolation level, a read-only part, a setting or a lock
+// that ends early, a new session.
+
+let testDb: TestDatabase
+let warned: string[]
+const make = (options: object) => postgres({ connectionString: testDb.server.url, db: (pool) => pool, ...options })
+let resources: Record<'strict' | 'default' | 'savepoints', ReturnType<typeof make>>
+
+beforeAll(async () => {
+  testDb = await TestDatabase.make()
+  await testDb.sql(`create role clerk; grant all on account to clerk; create table audit (tenant text);
+    create function enter(name text) returns void language sql as $$ select set_config('app.tenant', name, true) $$;
+    create function pass(name text) returns void language plpgsql as $$ begin perform enter(name); end $$;
+    create function stay(name text) returns void language sql as $$ select set_config('app.tenant', name, false) $$;
+    create function enter_any(name text) returns void language sql as $$ select set_config('app.' || name, 'on', true) $$;
+    create function choose(name text, value text) returns void language sql as $$ select set_config(name, value, false) $$;
+    create function take(key int) returns void language sql as $$ select pg_advisory_lock(key) $$;
+    create function give(key int) returns boolean language sql as $$ select pg_advisory_unlock(key) $$;
+    create table invoice (id int);
+    create function audit() returns trigger language plpgsql as $$ begin insert into audit values (current_setting('app.tenant')); return null; end $$;
+    create constraint trigger audit after insert on invoice initially deferred for each row execute function audit()`)
+  resources = { strict: make({ strict: true }), default: make({}), savepoints: make({ statementSavepoints: true }) }
+  for (const resource of Object.values(resources)) await resource.start({ participant: payments })
+  const note = (difference: unknown) => void warned.push((difference as { problem: string }).problem)
+  subscribe('verdict:pool-difference', note)
+  return async () => {
+    unsubscribe('verdict:pool-difference', note)
+    for (const resource of Object.values(resources)) await resource.stop()
+    await testDb[Symbol.asyncDispose]()
+  }
+})
+beforeEach(() => {
+  warned = []
+})
+
+const debit = "update account set cents = cents - 1 where id = 'a1'"
+type Step = string | readonly [text: string, values: unknown[]]
+
+async function open(mode: keyof typeof resources = 'strict', lockTimeoutMs = 5_000) {
+  const branch = await resources[mode].open({ lockTimeoutMs })
+  onTestFinished(() => branch.rollback())
+  const pool = branch.session.db
+  const client = await pool.connect()
+  /** Sends statements on one client, and returns the first value of the last result. */
+  const run = async (...steps: Step[]) => {
+    let rows: object[] = []
+    for (const step of steps) ({ rows } = await (typeof step === 'string' ? client.query(step) : client.query(...step)))
+    return Object.values(rows[0] ?? {})[0]
+  }
+  const commit = async () => {
+    const result = await branch.commit({ ...makeNote(), rowAlways: true })
+    return result.kind === 'refused' ? result.reason.message : result.kind
+  }
+  return { branch, pool, client, run, commit }
+}
+
+describe('the isolation level', () => {
+  const report = ['begin isolation level repeatable read', 'select from account', 'commit']
+  const secondLevels: [string, string[]][] = [
+    ['a lower level', [...report, 'begin isolation level read committed']],
+    ['a lower level by SET TRANSACTION', [...report, 'begin', 'set transaction isolation level read committed']],
+    ["the pool's level, which is lower", [...report, 'begin', debit]],
+    ['a higher level for the session', [debit, "set default_transaction_isolation = 'serializable'", debit]],
+    ['the same in a function', [debit, "select choose('default_transaction_isolation', 'serializable')", debit]],
+  ]
+
+  test.each(secondLevels)('strict refuses a request for %s', async (_, steps) => {
+    const { run, commit } = await open()
+    await expect(run(...steps)).rejects.toThrow(/asks for the isolation/)
+    expect(await commit()).toMatch(/asks for the isolation/)
+  })
+
+  test.each(secondLevels)('the default mode warns about a request for %s', async (_, steps) => {
+    await (await open('default')).run(...steps)
+    expect(warned).toEqual([expect.stringContaining('asks for the isolation')])
+  })
+
+  test.each<[string, string[]]>([
+    ['the same level again', [...report, 'begin', 'set transaction isolation level repeatable read', debit, 'commit']],
+    ['a single statement at a higher level than it needs', [...report, debit]],
+    ['READ UNCOMMITTED, which is READ COMMITTED', [debit, 'begin isolation level read uncommitted', debit, 'commit']],
+    [
+      "a transaction without a level after the operation's choice",
+      ['set transaction isolation level serializable', debit, 'begin', debit, 'commit'],
+    ],
+    [
+      'a choice after a local setting',
+      ['begin', "set local app.new = 'a'", 'set transaction isolation level serializable', debit, 'commit'],
+    ],
+    [
+      'a level of the session that was rolled back',
+      [debit, 'begin', "set default_transaction_isolation = 'serializable'", 'rollback', debit],
+    ],
+  ])('strict accepts %s', async (_, steps) => {
+    const { run, commit } = await open()
+    await run(...steps)
+    expect(await commit()).toBe('committed')
+  })
+
+  test('is the one that the session asks for before the first query', async () => {
+    const { run } = await open()
+    const level = "select current_setting('transaction_isolation')"
+    expect(await run('set session characteristics as transaction isolation level serializable', 'begin', level)).toBe(
+      'serializable',
+    )
+  })
+})
+
+describe('the access mode', () => {
+  test.each([
+    [['begin', 'set transaction isolation level serializable, read only']],
+    [['begin read only', 'set transaction isolation level serializable']],
+    [['begin read only', 'savepoint part', 'select 1', 'release part']],
+    [['begin', 'select 1', 'set transaction read only']],
+    [['set session characteristics as transaction read only']],
+    [['set default_transaction_read_only = on', 'begin']],
+    [["select choose('default_transaction_read_only', 'on')"]],
+  ])('forbids writes after %j', async (steps) => {
+    const { run } = await open()
+    await run(...steps)
+    await expect(run(debit)).rejects.toMatchObject({ code: '25006' })
+  })
+
+  test('allows writes again when the session is no longer read-only', async () => {
+    const { run, commit } = await open()
+    await run('set default_transaction_read_only = on', 'select from account', 'begin read write', debit, 'commit')
+    await run('reset default_transaction_read_only', debit)
+    expect(await commit()).toBe('committed')
+  })
+
+  test('a mode that Verdict does not know is refused', async () => {
+    const { run, commit } = await open('default')
+    await expect(run('begin priority high')).rejects.toThrow(/a mode that Verdict does not know/)
+    expect(await commit()).toMatch(/a mode that Verdict does not know/)
+  })
+})
+
+describe('a local setting', () => {
+  const tenant = "select current_setting('app.tenant', true)"
+
+  test.each<[Step]>([
+    ["set local app.tenant = 'ann'"],
+    ['SET LOCAL "app.tenant" TO ann'],
+    ["SELECT SET_CONFIG('app.tenant', concat('a', 'nn'), TRUE)"],
+    [['select set_config($1::text, $2, $3)', ['app.tenant', 'ann', true]]],
+    ["select pass('ann')"],
+    ["do $$ begin perform pass('ann'); end $$"],
+  ])('ends with its transaction: %j', async (step) => {
+    const { run } = await open()
+    expect(await run('begin', step, step, tenant)).toBe('ann')
+    expect(await run('commit', tenant)).toBe('')
+    expect(await run("set app.tenant = 'all'", 'begin', step, 'commit', tenant)).toBe('all')
+  })
+
+  test.each(["set app.tenant = 'ann'", "select set_config('app.tenant', 'ann', false)", "select stay('ann')"])(
+    'does not end a setting of the session: %s',
+    async (step) => {
+      const { run } = await open()
+      expect(await run('begin', "set local app.tenant = 'bob'", step, 'commit', tenant)).toBe('ann')
+    },
+  )
+
+  test('can be a role whose name is a parameter', async () => {
+    const { run, commit } = await open()
+    expect(
+      await run('begin', ['select set_config($1, $2, true)', ['role', 'clerk']], debit, 'select current_user'),
+    ).toBe('clerk')
+    expect(await run('commit', 'select current_user')).toBe('postgres')
+    expect(await commit()).toBe('committed')
+  })
+
+  test('is undone by a rollback although the isolation level was chosen after it', async () => {
+    const { run } = await open()
+    const steps = ["set local app.tenant = 'ann'", 'set transaction isolation level serializable']
+    expect(await run('begin', ...steps, 'rollback', tenant)).toBe('')
+  })
+
+  test.each([
+    "select enter_any('is_admin')",
+    "select set_config(name, 'on', true) from (values ('app.is_admin')) as one(name)",
+  ])('whose name is computed is refused by strict once another statement follows: %s', async (step) => {
+    const alone = await open()
+    await alone.run('begin', step, debit, 'commit')
+    expect(await alone.commit()).toBe('committed')
+    await expect((await open()).run('begin', step, 'commit', debit)).rejects.toThrow(/whose name or scope is computed/)
+  })
+
+  test('still applies to the deferred triggers of its transaction', async () => {
+    const { run, commit } = await open()
+    await run('begin', "select enter('ann')", 'insert into invoice values (1)', 'commit', debit)
+    expect(await commit()).toBe('committed')
+    expect(await testDb.sql('select tenant from audit')).toEqual([{ tenant: 'ann' }])
+  })
+})
+
+describe('an advisory lock of the session', () => {
+  test.each([
+    ['7', ['select pg_advisory_lock(7)', debit, 'select pg_advisory_unlock(7)']],
+    ['-7', ['select pg_advisory_lock_shared(-7)', debit, 'select pg_advisory_unlock_all()']],
+    ['-1, 2', ['select pg_try_advisory_lock(-1, 2)', debit]],
+    ['8', ['select take(8)', debit, 'select give(8)']],
+    ['9', ['select pg_advisory_lock(9)', 'select pg_advisory_unlock(9)']],
+  ])('on the key %s lasts until the outcome', async (key, steps) => {
+    const { branch, run } = await open()
+    const tryLock = () => testDb.sql(`select pg_try_advisory_xact_lock(${key}) as "isFree"`)
+    await run(...steps)
+    const note = makeNote()
+    expect(await branch.prepare(note)).toMatchObject({ kind: 'prepared' })
+    const whilePrepared = await tryLock()
+    await testDb.sql(`commit prepared '${(await testDb.gids())[0]}'`)
+    expect([whilePrepared, await tryLock()]).toEqual([[{ isFree: false }], [{ isFree: true }]])
+  })
+})
+
+describe('a client that is destroyed', () => {
+  test.each(['set search_path to nowhere, public', "select stay('ann')"])(
+    'after %s makes strict refuse the next statement',
+    async (step) => {
+      const { run, client, pool } = await open()
+      await run(step)
+      client.release(true)
+      await expect(pool.query(debit)).rejects.toThrow(/was then destroyed/)
+    },
+  )
+
+  test('does no harm if its settings have ended', async () => {
+    const { run, client, pool, commit } = await open()
+    await run("select md5('a')", 'begin', "set local app.tenant = 'ann'", 'commit')
+    await client.end()
+    await pool.query(debit)
+    expect(await commit()).toBe('committed')
+  })
+})
+
+test('with strict, a parallel transaction waits for its turn beyond the lock timeout', async () => {
+  const { run, pool, commit } = await open('strict', 1)
+  const other = await pool.connect()
+  await run('begin', 'select from account')
+  await pause(1) // so that the next statement is not taken for work of the open transaction
+  const waiting = other.query('begin')
+  await pause(20)
+  await run('commit')
+  await waiting
+  await other.query('commit')
+  expect(await commit()).toBe('committed')
+})
+
+test('with statementSavepoints, code continues after a failed statement, and parallel statements keep their effects', async () => {
+  const { pool, commit } = await open('savepoints')
+  const texts = [
+    "insert into account values ('new', 1)",
+    "insert into account values ('a1', 1)",
+    "update account set cents = 2 where id = 'new'",
+  ]
+  const results = await Promise.allSettled(texts.map((text) => pool.query(text)))
+  expect(results).toMatchObject([{ status: 'fulfilled' }, { reason: { code: '23505' } }, { status: 'fulfilled' }])
+  expect([await commit(), await testDb.cents('new')]).toEqual(['committed', 2])
+})
+
+describe('a cursor', () => {
+  test('reads page by page, while other statements run in between', async () => {
+    const { client, pool, commit } = await open()
+    const cursor = client.query(new Cursor('select n, n > 1 as "isLater" from generate_series(1, $1::int) n;', [3]))
+    expect(await cursor.read(2)).toEqual([
+      { n: 1, isLater: false },
+      { n: 2, isLater: true },
+    ])
+    await pool.query(debit)
+    expect([await cursor.read(2), await cursor.read(2)]).toEqual([[{ n: 3, isLater: true }], []])
+    await cursor.close()
+    expect(await commit()).toBe('committed')
+  })
+
+  test('fetches only what is read, and can be closed early', async () => {
+    const { client, run } = await open()
+    const cursor = client.query(new Cursor('select 1 / (3 - n) from generate_series(1, 3) n'))
+    expect(await cursor.read(1)).toHaveLength(1)
+    await cursor.close()
+    expect(await run("select count(*)::int from pg_cursors where name <> ''")).toBe(0)
+  })
+
+  test('serves a stream, and passes errors to its reader', async () => {
+    const { client } = await open()
+    const stream = (text: string) => client.query(new QueryStream(text, [], { batchSize: 10 })).toArray()
+    expect(await stream('select from generate_series(1, 30)')).toHaveLength(30)
+    await expect(stream('select 1 / (15 - n) from generate_series(1, 30) n')).rejects.toMatchObject({ code: '22012' })
+  })
+})
+
+describe('the interface of a client', () => {
+  test('each public method of the driver is replaced, or is known not to use the connection', async () => {
+    const { client } = await open()
+    const harmless = [
+      'constructor',
+      'escapeIdentifier',
+      'escapeLiteral',
+      'getStartupConf',
+      'getTypeParser',
+      'setTypeParser',
+      'ref',
+      'unref',
+    ]
+    const methods: PropertyKey[] = []
+    for (let at = pg.Client.prototype; at !== EventEmitter.prototype; at = Object.getPrototypeOf(at))
+      for (const name of Reflect.ownKeys(at))
+        if (typeof Object.getOwnPropertyDescriptor(at, name)?.value === 'function' && !String(name).startsWith('_'))
+          methods.push(name)
+    expect(methods.filter((name) => !Object.hasOwn(client, name) && !harmless.includes(String(name)))).toEqual([
+      'connect',
+    ])
+    await expect(client.connect()).rejects.toThrow(/already been connected/) // as for any client of a pool
+    expect(() => Reflect.get(client, 'cancel')()).toThrow(/cannot be cancelled/)
+  })
+
+  test('an option that would be ignored is refused, also in an object of a class', async () => {
+    const { client } = await open()
+    const statement = new (class {
+      text = 'select 1'
+      query_timeout = 1
+    })()
+    await expect(client.query(statement)).rejects.toThrow(/has the option query_timeout/)
+  })
+
+  test('a client gets the notices of its statements', async () => {
+    const { client, run, pool } = await open()
+    const notices: unknown[] = []
+    client.on('notice', ({ message }) => notices.push(message))
+    await Promise.all([run("do $$ begin raise notice 'own'; end $$"), run('select 1')])
+    await pool.query("do $$ begin raise notice 'other'; end $$")
+    expect(notices).toEqual(['own'])
+  })
+})
