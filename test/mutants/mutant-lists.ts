@@ -14,6 +14,7 @@ import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
+import { postgresSessionMutants } from './postgres-session-mutants.ts'
 import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
@@ -32,7 +33,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   formats: formatMutants,
   values: valueMutants,
   services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants],
-  sessions: sessionMutants,
+  sessions: [...sessionMutants, ...postgresSessionMutants],
   functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],
   chains: chainMutants,
   http: httpMutants,

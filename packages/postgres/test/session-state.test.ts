@@ -204,6 +204,14 @@ describe('a local setting', () => {
 })
 
 describe('an advisory lock of the session', () => {
+  test.each(['select pg_advisory_lock(1)', 'select take(1)'])(
+    'is refused by strict at REPEATABLE READ: %s',
+    async (lock) => {
+      const { run } = await open()
+      await expect(run('set transaction isolation level repeatable read', lock)).rejects.toThrow(/older than the lock/)
+    },
+  )
+
   test.each([
     ['7', ['select pg_advisory_lock(7)', debit, 'select pg_advisory_unlock(7)']],
     ['-7', ['select pg_advisory_lock_shared(-7)', debit, 'select pg_advisory_unlock_all()']],

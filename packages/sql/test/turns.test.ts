@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Turns } from '../src/clients/turns.ts'
 
 /** Turns for clients that hold the session from `begin` to `commit`. */
-function session(limits: { longestWaitMs: number; totalWaitMs: number }) {
+function session(limits: { longestWaitMs: number; totalWaitMs: number; patientUntilMs?: number }) {
   const open = new Set<object>()
   const sent: string[] = []
   const stalls: number[] = []
@@ -83,6 +83,12 @@ test('a patient statement waits for its turn beyond both limits', async () => {
   await Promise.all([transaction(() => pause(30)), turns.run({}, async () => void sent.push('patient'), true)])
   expect(sent).toEqual(['begin', 'commit', 'patient'])
   expect(stalls).toEqual([])
+})
+
+test('a patient statement that its holder awaits stalls when its own time is over', async () => {
+  const { turns, transaction, stalls } = session({ ...patient, patientUntilMs: 0 })
+  await transaction(() => pause(1).then(() => turns.run({}, async () => undefined, true)))
+  expect(stalls).toHaveLength(1)
 })
 
 test('the end of the branch passes waiting statements on, so that their session can refuse them', async () => {

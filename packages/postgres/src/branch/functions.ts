@@ -5,8 +5,8 @@ import type { Connection } from '../connection/connection.ts'
 export interface FunctionFacts {
   /** Whether they may write or lock rows. */
   readonly mayWrite: boolean
-  /** Whether they take or release advisory locks of the session. */
-  readonly usesSessionLocks: boolean
+  /** Whether they take an advisory lock of the session. */
+  readonly takesSessionLock: boolean
   /** The source of those that change settings. Null if none does. */
   readonly settingSource: string | null
   /** The present values of the settings that this source names. */
@@ -36,7 +36,7 @@ const selectFacts = String.raw`
     where oid >= 16384 and source ~* '\mset_config\M|([;''(]"?|^|\m(begin|then|else|loop))(\s|--[^\n]*\n)*(re)?set\M'
   )
   select exists (select from called where writes) as "mayWrite",
-    exists (select from called where proname ~ '^pg_(try_)?advisory_(un)?lock') as "usesSessionLocks",
+    exists (select from called where proname ~ '^pg_(try_)?advisory_lock') as "takesSessionLock",
     (select string_agg(source, E';\n') from setters) as "settingSource",
     (select jsonb_object_agg(lower(name[1]), current_setting(name[1], true))
       from setters, regexp_matches(source, '(?:set_config\s*\(\s*''|\mset\s+local\s+)([\w.]+)', 'gi') as name) as settings`

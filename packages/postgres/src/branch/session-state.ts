@@ -1,9 +1,9 @@
-import { attempt, type Savepoint, type SharedSession } from '@verdict/sql'
+import { attempt, type PoolDifference, type Savepoint, type SharedSession } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { quoted } from '../server/roles.ts'
 import { describeFunctions, type FunctionFacts } from './functions.ts'
 import { LocalSettings, settingChangesIn } from './local-settings.ts'
-import { functionsIn, readsNothing, setConfig, settersIn, usesSessionLock } from './statement.ts'
+import { functionsIn, readsNothing, setConfig, settersIn, takesSessionLock, usesSessionLock } from './statement.ts'
 
 // The server grants these locks at once, because the session holds them already. It distinguishes one key of 64 bits from two of 32 by `objsubid`.
 const keepLocks = `
@@ -15,6 +15,12 @@ const keepLocks = `
   from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()`
 
 const watched = ['transaction_isolation', 'default_transaction_isolation', 'default_transaction_read_only', 'role']
+
+const staleAfterLock: PoolDifference = {
+  problem:
+    'An advisory lock of the session was taken in a branch above READ COMMITTED. Later reads use a snapshot that is older than the lock, so they may miss what its previous holder has written.',
+  remedy: 'Use READ COMMITTED for the whole branch.',
+}
 
 /** A statement of the application that is about to be sent. */
 export interface PendingStatement {
@@ -32,6 +38,8 @@ export interface PendingStatement {
 export class SessionState {
   /** The isolation level of the branch. */
   level: string
+  /** Whether the branch is a snapshot across participants, whose level and moment are fixed on purpose. */
+  isSnapshot = false
   readonly localSettings: LocalSettings
   readonly #connection: Connection
   readonly #shared: SharedSession
@@ -44,6 +52,7 @@ export class SessionState {
   #hasChangedModes = false
   #hasClientRole = false
   #mayHoldLocks = false
+  #hasTakenLock = false
 
   constructor(connection: Connection, shared: SharedSession) {
     this.#connection = connection
@@ -64,13 +73,17 @@ export class SessionState {
     return this.#isReadOnly
   }
 
+  /** Whether the code has taken an advisory lock of the session. */
+  get hasTakenLock(): boolean {
+    return this.#hasTakenLock
+  }
+
   /** Calls `send` at once. If the statement may change the session, the queries that find out are sent around it. */
   watch<T>(statement: PendingStatement, send: () => Promise<T>): Promise<T> {
     const setters = settersIn(statement.text)
-    const usesLock = usesSessionLock(statement.text)
-    if (setters.length === 0 && !usesLock) return send()
+    if (setters.length === 0 && !usesSessionLock(statement.text)) return send()
     this.#keepLocks() // the statement may release them
-    this.#mayHoldLocks ||= usesLock
+    if (takesSessionLock(statement.text)) this.#noteLock()
     return this.#watch(statement, setters.includes(setConfig), send)
   }
 
@@ -84,7 +97,7 @@ export class SessionState {
     const reading = setsVisibly ? this.#read(client) : undefined
     answer.catch(() => undefined) // it is returned below
     const facts = await describing
-    if (facts !== undefined && !(facts instanceof Error)) this.#mayHoldLocks ||= facts.usesSessionLocks
+    if (!(facts instanceof Error) && facts?.takesSessionLock) this.#noteLock()
     const source = facts instanceof Error ? undefined : facts?.settingSource
     const found = [...(changes ? [changes] : []), ...(source ? [settingChangesIn(source)] : [])]
     const isLocal = found.every(({ local, lasting, isComplete }) => isComplete && local.length > 0 && !lasting.length)
@@ -130,6 +143,14 @@ export class SessionState {
     this.#isReadOnly = readOnly === 'on'
     this.#hasChangedModes ||= this.#isReadOnly || sessionLevel !== this.#connection.isolation
     this.#hasClientRole ||= client !== undefined && role !== this.#connection.roleSetting
+  }
+
+  /** @throws BranchMisuseError in strict mode, unless later reads are fresh. If all transactions are serializable, the server finds a stale read itself. */
+  #noteLock(): void {
+    this.#mayHoldLocks = true
+    this.#hasTakenLock = true
+    const isChecked = this.level === 'serializable' && this.#connection.isolation === 'serializable'
+    if (!this.level.startsWith('read ') && !isChecked && !this.isSnapshot) this.#shared.check(staleAfterLock)
   }
 
   /** Makes the advisory locks of the session last until the outcome. What they protect becomes visible only then. */

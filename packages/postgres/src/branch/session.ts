@@ -79,8 +79,6 @@ const writingCommands: ReadonlySet<string | null> = new Set(['INSERT', 'UPDATE',
 // DO block.
 const effectiveCommands: ReadonlySet<string | null> = new Set(['NOTIFY', 'LOCK', 'DO'])
 
-const sessionLock = /^pg_(?:try_)?advisory_lock/
-
 const startTimeoutMs = 2_000 // Prisma's engine is loaded in a tenth of that, once in a process
 
 const internalNames = /^verdict_/ // of Verdict's statements on the same connection
@@ -145,7 +143,6 @@ export class BranchSession implements Sql, ClientSession {
     this.#inner = new Subtransactions(
       {
         isFresh: () => !this.#hasSnapshot,
-        isSnapshot: () => this.#verify !== undefined,
         isIntact: () => this.#failure === undefined && this.#running === 0,
         send: async (text) => {
           this.#refuseIfEnded(text) // the connection may serve another branch by now
@@ -181,6 +178,7 @@ export class BranchSession implements Sql, ClientSession {
   /** The transaction has become a snapshot across participants. Each result now has to pass `verify`. */
   enterSnapshot(verify: VerifyResult): void {
     this.#hasSnapshot = true
+    this.#state.isSnapshot = true
     this.#verify = verify
   }
 
@@ -190,7 +188,7 @@ export class BranchSession implements Sql, ClientSession {
 
   /** Whether a statement may have had effects without a row that must last until the outcome. */
   get hasEffects(): boolean {
-    return this.#hasEffects
+    return this.#hasEffects || (this.#shared.isStrict && this.#state.hasTakenLock) // the lock may protect a write of another service
   }
 
   /** Functions that queries may have called. The server knows which of them may have effects. */
@@ -539,8 +537,6 @@ export class BranchSession implements Sql, ClientSession {
     if (wrote) this.#wrote = true
     for (const name of called) this.#called.add(name)
     if (effectiveCommands.has(command)) this.#hasEffects = true
-    // The lock may protect a write of another service, so it has to last until the outcome.
-    if (this.#shared.isStrict && called.some((name) => sessionLock.test(name))) this.#hasEffects = true
     if (command === 'ROLLBACK') this.#failure = undefined // to a savepoint: nothing has failed any more
     if (command === 'PREPARE' || command === 'DEALLOCATE') this.#connection.markUnusable()
     return result

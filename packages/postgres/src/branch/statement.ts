@@ -198,6 +198,11 @@ export function usesSessionLock(text: string): boolean {
   return /\bpg_(?:try_)?advisory_(?:un)?lock/i.test(text)
 }
 
+/** Whether a statement takes such a lock. */
+export function takesSessionLock(text: string): boolean {
+  return /\bpg_(?:try_)?advisory_lock\w*"?\s*\(/i.test(text)
+}
+
 /** Whether a statement takes a value from a sequence by itself. */
 export function takesNextValue(text: string): boolean {
   return /\bnextval\s*\(/i.test(text)

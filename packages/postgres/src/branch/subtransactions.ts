@@ -30,8 +30,6 @@ function otherIsolation(requested: string, found: string): PoolDifference {
 export interface OuterTransaction {
   /** Whether the isolation can still be chosen, since no statement has read anything. */
   isFresh(): boolean
-  /** Whether the branch is a snapshot, whose isolation is fixed. */
-  isSnapshot(): boolean
   /** Whether all statements so far have succeeded. */
   isIntact(): boolean
   send(text: string): Promise<QueryResult<object>>
@@ -150,7 +148,7 @@ export class Subtransactions {
 
   /** Handles a level that a command names. Code that names a higher level than it can get is known to be wrong, so it is refused in both modes. */
   async #isolate(requested: string): Promise<void> {
-    if (this.#outer.isSnapshot()) return
+    if (this.#state.isSnapshot) return
     const { rows } = await this.#outer.send('show transaction_isolation')
     const [found = ''] = rows.flatMap((row) => Object.values(row).map(String))
     this.#state.level = found
@@ -163,7 +161,7 @@ export class Subtransactions {
 
   #request(requested: string): void {
     const { level } = this.#state
-    if (rankOf(requested) === rankOf(level) || this.#outer.isSnapshot()) return
+    if (rankOf(requested) === rankOf(level) || this.#state.isSnapshot) return
     // The default mode never lowers the level, because it would only warn when later work asks for the higher one.
     const canChange = this.#outer.isFresh() && (this.#shared.isStrict || rankOf(requested) > rankOf(level))
     if (canChange) this.#changeLevel(requested)

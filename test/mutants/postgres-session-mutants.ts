@@ -1,0 +1,81 @@
+import { type Mutant, test } from './mutant.ts'
+
+function rule(fault: string, code: string, replacement: string, title: string): Mutant {
+  return { fault, package: 'postgres', code, replacement, caughtBy: [test('postgres/session-state', title)] }
+}
+
+/** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
+export const postgresSessionMutants: readonly Mutant[] = [
+  rule(
+    'an inner transaction runs at a higher isolation level than it asks for',
+    'else this.#shared.check(otherIsolation(requested, level))',
+    '',
+    'the isolation level > strict refuses a request for a lower level',
+  ),
+  rule(
+    'an inner transaction without a level runs at that of an earlier one',
+    'if (modes.level === undefined) this.#request(defaultLevel)',
+    '',
+    "the isolation level > strict refuses a request for the pool's level, which is lower",
+  ),
+  rule(
+    'a single statement ignores the isolation level of its session',
+    'transaction === undefined && rankOf(defaultLevel) > rankOf(level)',
+    'false',
+    'the isolation level > strict refuses a request for a higher level for the session',
+  ),
+  rule(
+    'a function changes the modes of the session unnoticed',
+    '(source ? this.#read(client) : undefined)',
+    'undefined',
+    'the isolation level > strict refuses a request for the same in a function',
+  ),
+  rule(
+    'a read-only session writes',
+    "this.#isReadOnly = readOnly === 'on'",
+    '',
+    'the access mode > forbids writes after ["set session characteristics as transaction read only"]',
+  ),
+  rule(
+    'a local setting outlasts its inner transaction',
+    'await this.#state.localSettings.end(transaction, true)',
+    '',
+    'a local setting > can be a role whose name is a parameter',
+  ),
+  rule(
+    'a local setting of unknown name outlasts its inner transaction unnoticed',
+    "if (plain === '') isComplete = false",
+    "if (plain === '') continue",
+    "a local setting > whose name is computed is refused by strict once another statement follows: select enter_any('is_admin')",
+  ),
+  rule(
+    'a deferred trigger does not see the settings of its inner transaction',
+    'this.localSettings.beforeVote()',
+    '',
+    'a local setting > still applies to the deferred triggers of its transaction',
+  ),
+  rule(
+    'an advisory lock ends before the outcome',
+    'this.#keepLocks() // the statement may release them',
+    '',
+    'an advisory lock of the session > on the key 7 lasts until the outcome',
+  ),
+  rule(
+    'an advisory lock of a function ends before the outcome',
+    'facts?.takesSessionLock',
+    'false',
+    'an advisory lock of the session > on the key 8 lasts until the outcome',
+  ),
+  rule(
+    'a read under an advisory lock uses an older snapshot',
+    'this.#shared.check(staleAfterLock)',
+    'void staleAfterLock',
+    'an advisory lock of the session > is refused by strict at REPEATABLE READ: select take(1)',
+  ),
+  rule(
+    'the settings of a destroyed client reach later statements',
+    'if (error) this.#shared.discard(client)',
+    '',
+    'a client that is destroyed > after set search_path to nowhere, public makes strict refuse the next statement',
+  ),
+]
