@@ -85,7 +85,7 @@ test('R34: a call that is still on its way when it is undone does not run', asyn
       resource.start = async (context) => {
         const { calls, ...facts } = await start(context)
         if (calls?.receive === undefined) throw new Error('beta must receive calls separately')
-        const { receive } = calls
+        const receive = calls.receive.bind(calls)
         const slowly: typeof receive = async (...given) => {
           isReceiving = true
           await gate.promise

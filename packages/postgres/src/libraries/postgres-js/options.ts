@@ -48,12 +48,12 @@ export function missingParameters(
   reported: ReadonlyMap<string, string>,
   options: string | undefined,
 ): readonly string[] {
-  const settings = [...reported].map(([name, value]) => `${name}=${value}`.toLowerCase())
+  const settings = [...reported].map(([name, value]) => `${name}=${String(value)}`.toLowerCase())
   const flags = options?.split(/\s+/).map((flag) => flag.replace(/^(-c|--)/, '')) ?? []
   const isPresent = (name: string, value: unknown): boolean =>
     name === 'options'
       ? value === options
-      : flags.includes(`${name}=${value}`) || settings.includes(`${name}=${value}`.toLowerCase())
+      : flags.includes(`${name}=${String(value)}`) || settings.includes(`${name}=${String(value)}`.toLowerCase())
   return Object.entries(connection)
     .filter(([name, value]) => value !== undefined && !harmlessParameter.test(name) && !isPresent(name, value))
     .map(([name]) => name)
