@@ -1,4 +1,5 @@
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { dirname, join, normalize, posix } from 'node:path'
 import { dts } from 'rolldown-plugin-dts'
 
@@ -21,19 +22,20 @@ const declared = Object.keys({
 /** Returns the package of an import: `mysql2` for `mysql2/promise`. */
 const packageOf = (id) => id.split('/', id.startsWith('@') ? 2 : 1).join('/')
 
-/** Leaves the packages that package.json declares out of the bundle. docs/guides/transactions.md says which others are in it, and why. */
+/** Leaves the packages that package.json declares out of the bundle. docs/start/installation.md says which others are in it, and why. */
 const declaredPackages = (...except) => ({
   name: 'declared-packages',
   resolveId: (id) => (declared.includes(packageOf(id)) && !except.includes(id) ? false : undefined),
 })
 
 /**
- * The main entry of msgpackr has one registry of extensions for the process, so a service's `addExtension` would change what Verdict stores and sends.
- * This entry is a separate instance of the same code, and does not load the native add-on. lmdb gets it too: Verdict never uses its encoder.
+ * Bundles the entry of msgpackr that does not load the native add-on. As a dependency, msgpackr would install that add-on, whose build script makes
+ * `pnpm add` fail. lmdb gets the same copy in place of its own, because Verdict never uses its encoder.
  */
-const separateMsgpackr = {
-  name: 'separate-msgpackr',
-  resolveId: (id) => (id === 'msgpackr' ? { id: 'msgpackr/index-no-eval', external: true } : undefined),
+const msgpackrFile = createRequire(join(folder, '../protocol/package.json')).resolve('msgpackr/index-no-eval')
+const bundledMsgpackr = {
+  name: 'bundled-msgpackr',
+  resolveId: (id) => (id === 'msgpackr' ? msgpackrFile : undefined),
 }
 
 /** Lets all code find an SDK that a service has registered through an older copy of the OpenTelemetry API. */
@@ -143,7 +145,7 @@ export default [
       [peerChecks]: join(folder, 'optional-peers.ts'),
     },
     transform: { target: 'node22' },
-    plugins: [separateMsgpackr, registeredApi, declaredPackages(), lmdbLoader, licences, consoleFiles],
+    plugins: [bundledMsgpackr, registeredApi, declaredPackages(), lmdbLoader, licences, consoleFiles],
     output: {
       dir: dist,
       cleanDir: true,

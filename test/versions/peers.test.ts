@@ -1,4 +1,5 @@
 /** Installs the packed file beside old and new versions of every optional peer, without flags. */
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { optionalPeers } from '../../packages/entries/optional-peers.ts'
@@ -135,6 +136,7 @@ test('an older SDK can be installed after Verdict', async () => {
 
 test("with pnpm, an SDK that has its own, older copy of the API exports Verdict's spans and metrics", async () => {
   using user = newProject()
+  writeFileSync(user.path('pnpm-workspace.yaml'), 'allowBuilds: { protobufjs: false }') // a dependency of the SDK
   await addByPnpm(user, '@opentelemetry/sdk-node@0.203.0', '@opentelemetry/api@1.8.0', 'mysql2@2.3.3', tarball())
   await expectTelemetry(user)
   await expect(user.run('node', '-e', "require('verdict/mysql')")).rejects.toThrow('but version 2.3.3 is installed')

@@ -15,7 +15,7 @@ import fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import { message, schemaFor } from '../src/messages/message.ts'
-import { checkFormat, MsgpackError } from '../src/model/msgpack.ts'
+import { MsgpackError, pack, unpack } from '../src/model/msgpack.ts'
 import { calledBranches, ids, operations, sealed, tokens } from './arbitrary.ts'
 import { messages } from './messages.ts'
 import { SchemaCoverage } from './schema-coverage.ts'
@@ -324,10 +324,9 @@ describe('a hostile body', () => {
   })
 })
 
-test('a msgpackr that writes or reads another format is refused', () => {
-  expect(() => checkFormat(packr)).not.toThrow()
-  expect(() => checkFormat(new Packr({ useRecords: true }))).toThrow('The installed msgpackr encodes data differently')
-  expect(() => checkFormat({ pack: (value) => packr.pack(value), unpack: () => [] })).toThrow(
-    'encodes data differently',
-  )
+test('each kind of data is packed into the same bytes as in all releases', () => {
+  const sample = [{ a: 'é' }, [null, undefined, true], -1, 300, 2 ** 40, 0.5, Uint8Array.of(7), new Date(1_000)]
+  const bytes = '98de0001a161a2c3a993c0d40000c3ffcd012ccb4270000000000000cb3fe0000000000000c40107d6ff00000001'
+  const hexOf = (value: unknown): string => Buffer.from(pack(value)).toString('hex')
+  expect([hexOf(sample), hexOf(unpack(Buffer.from(bytes, 'hex')))]).toEqual([bytes, bytes])
 })

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process'
-import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
 import { ended, lineOf } from '../../../infra/servers/process.ts'
-import { newProject, packAll } from './new-project.ts'
+import { addByPnpm, newProject, packAll } from './new-project.ts'
 import { statusOfNewReplica } from './start-replica.ts'
 
 // Other installers, the oldest Node and TypeScript 5 are in test/versions.
@@ -22,6 +22,20 @@ beforeAll(async () => {
 afterAll(() => {
   packed[Symbol.dispose]()
   user[Symbol.dispose]()
+})
+
+test('no package that npm installs with Verdict has an install script', () => {
+  const { packages } = JSON.parse(readFileSync(user.path('package-lock.json'), 'utf8')) as {
+    readonly packages: Readonly<Record<string, { readonly hasInstallScript?: boolean }>>
+  }
+  expect(packages).toHaveProperty(['node_modules/pino'])
+  expect(Object.keys(packages).filter((path) => packages[path]?.hasInstallScript)).toEqual([])
+})
+
+test('`pnpm add` succeeds without any setting or approval, and the first program runs', async () => {
+  using other = newProject()
+  await addByPnpm(other, `${packed.tarballs.get('verdict')}`, 'zod')
+  expect(await other.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
 })
 
 test('without `pg` and `mysql2` only what needs them is refused, with the command that installs it', async () => {
@@ -57,10 +71,13 @@ test('the bundle contains only the libraries for which the installation page giv
     return sources.flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? [])
   })
   const ofLmdb = ['lmdb', '@harperfast/extended-iterable', 'ordered-binary', 'weak-lru-cache']
-  expect(new Set(bundled)).toEqual(new Set(['commander', ...ofLmdb]))
+  expect(new Set(bundled)).toEqual(new Set(['commander', 'msgpackr', ...ofLmdb]))
 })
 
 test('extensions that a service registers in msgpackr do not change what Verdict stores and sends', async () => {
+  symlinkSync(join(import.meta.dirname, '../../node_modules/msgpackr'), user.path('node_modules/msgpackr'), 'dir')
+  using end = new DisposableStack()
+  end.defer(() => rmSync(user.path('node_modules/msgpackr')))
   expect(await user.run('node', 'own-extension.cjs')).toContain('[ 105, 3 ]')
 })
 

@@ -57,8 +57,7 @@ export function newProject() {
   }
 }
 
-/** Adds packages to a project by pnpm, with the setting that the installation page gives for install scripts. */
+/** Adds packages to a project with the workspace's pnpm, which fails if one of them has an install script that the project has not allowed or denied. */
 export function addByPnpm(user: ReturnType<typeof newProject>, ...packages: string[]): Promise<string> {
-  writeFileSync(user.path('pnpm-workspace.yaml'), 'allowBuilds:\n  msgpackr-extract: false\n  protobufjs: false\n')
-  return user.run('npx', '--yes', 'pnpm@12.21.0', 'add', ...packages)
+  return user.run('pnpm', 'add', ...packages)
 }

@@ -7,25 +7,6 @@ const maxDepth = 64
 // other implementations write them.
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: 'number' })
 
-/** A value with each kind of data that Verdict stores and sends, and its bytes in all releases. */
-const sample = [{ a: 'é' }, [null, undefined, true], -1, 300, 2 ** 40, 0.5, Uint8Array.of(7), new Date(1_000)]
-const sampleBytes = '98de0001a161a2c3a993c0d40000c3ffcd012ccb4270000000000000cb3fe0000000000000c40107d6ff00000001'
-
-/**
- * Checks that the installed msgpackr writes and reads the format of all releases. A lock file or an override chooses its version.
- * @throws Error if it does not
- */
-export function checkFormat(codec: Pick<Packr, 'pack' | 'unpack'>): void {
-  const hexOf = (value: unknown): string => Buffer.from(codec.pack(value)).toString('hex')
-  if (hexOf(sample) === sampleBytes && hexOf(codec.unpack(Buffer.from(sampleBytes, 'hex'))) === sampleBytes) return
-  throw new Error(
-    'The installed msgpackr encodes data differently, so other processes of Verdict could not read what this one stores and sends. Remove any ' +
-      "override of msgpackr, or override it with version 2.1.4. Do not register extensions in 'msgpackr/index-no-eval'.",
-  )
-}
-
-checkFormat(packr)
-
 /** Bytes that are not plain MessagePack. */
 export class MsgpackError extends Error {
   override readonly name = 'MsgpackError'
