@@ -1,6 +1,8 @@
 import * as nest from '@nestjs/common'
+import type { ApplicationConfig } from '@nestjs/core'
 import { isInDoubt, isTransactionAborted, type TransactionAborted } from '@verdict/client'
 import { catchError, type Observable, throwError } from 'rxjs'
+import { caughtClasses } from './caught-classes.ts'
 
 const logger = new nest.Logger('Verdict')
 
@@ -36,9 +38,32 @@ const exceptions = new Map(
  * late, because Nest runs the application's own catch-all filter first.
  */
 export class TransactionErrors implements nest.NestInterceptor {
-  intercept(_: nest.ExecutionContext, next: nest.CallHandler): Observable<unknown> {
-    return next.handle().pipe(catchError((error: unknown) => throwError(() => exceptionOf(error))))
+  readonly #config: ApplicationConfig
+
+  constructor(config: ApplicationConfig) {
+    this.#config = config
   }
+
+  intercept(context: nest.ExecutionContext, next: nest.CallHandler): Observable<unknown> {
+    return next.handle().pipe(catchError((error: unknown) => throwError(() => this.#translate(error, context))))
+  }
+
+  /** Outside routes, filters may expect the error of the transaction (release 0.3) or the exception (since 0.4), and both must work. */
+  #translate(error: unknown, context: nest.ExecutionContext): unknown {
+    if (error instanceof nest.HttpException) return error
+    if (context.getType() === 'http' || !(isTransactionAborted(error) || isInDoubt(error))) return exceptionOf(error)
+    if (caughtClasses(context, this.#config).some((type) => type !== Error && error instanceof type)) return error
+    const exception = exceptionOf(error)
+    return exception instanceof nest.HttpException && exception !== error.cause ? alsoAs(exception, error) : exception
+  }
+}
+
+/** Lets a catch-all filter treat an exception as the error of the transaction: `instanceof` accepts it, and it has the fields, which are not serialized. */
+function alsoAs(exception: nest.HttpException, error: Error): nest.HttpException {
+  const brands = Object.getOwnPropertySymbols(Object.getPrototypeOf(error))
+  for (const key of [...Object.keys(error), ...brands])
+    if (!(key in exception)) Object.defineProperty(exception, key, { value: Reflect.get(error, key), writable: true })
+  return exception
 }
 
 /**

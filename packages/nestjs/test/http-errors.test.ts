@@ -11,13 +11,14 @@ import {
   Module,
   NotFoundException,
   Post,
+  UseFilters,
 } from '@nestjs/common'
-import { BaseExceptionFilter, ExternalContextCreator, HttpAdapterHost } from '@nestjs/core'
+import { ApplicationConfig, BaseExceptionFilter, ExternalContextCreator, HttpAdapterHost } from '@nestjs/core'
 import { Test } from '@nestjs/testing'
-import { ClientError, InDoubt, type Verdict } from '@verdict/client'
+import { ClientError, InDoubt, isTransactionAborted, TransactionAborted, type Verdict } from '@verdict/client'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { InjectVerdict, VerdictModule } from '../src/index.ts'
 
 const stock = defineParticipant({
@@ -185,4 +186,71 @@ test.each(['graphql', 'rpc', 'ws'])('a handler of the type %s gets the same exce
     .create(controller, () => controller.place(), 'place', undefined, undefined, undefined, undefined, undefined, type)
   work = (verdict) => verdict.transaction((tx) => tx.on('stock').reserve('mug'))
   await expect(resolve()).rejects.toMatchObject({ name: 'GoneException', cause: { reason: { code: 'sold-out' } } })
+})
+
+describe.each(['graphql', 'rpc', 'ws'])('in a handler of the type %s', (type) => {
+  @Catch(TransactionAborted, InDoubt)
+  class TransactionFilter {
+    catch(error: unknown): object {
+      return { filtered: error }
+    }
+  }
+
+  const soldOut: typeof work = (verdict) => verdict.transaction((tx) => tx.on('stock').reserve('mug'))
+
+  class Plain {
+    place(): unknown {
+      return work(app.get(OrdersController).verdict)
+    }
+  }
+
+  @UseFilters(new TransactionFilter())
+  class FilteredClass extends Plain {}
+
+  class FilteredMethod extends Plain {
+    @UseFilters(new TransactionFilter())
+    override place(): unknown {
+      return super.place()
+    }
+  }
+
+  /** Returns what the filters of the handler return or throw. */
+  function handle(handler: Plain, run: typeof work): Promise<unknown> {
+    work = run
+    const unused = [undefined, undefined, undefined, undefined, undefined] as const
+    const place = app
+      .get(ExternalContextCreator)
+      .create(handler as never, Reflect.get(handler, 'place'), 'place', ...unused, type)
+    return place().catch((error: unknown) => error)
+  }
+
+  test.each([FilteredClass, FilteredMethod])(
+    'a filter that names the error of a transaction gets it unchanged (%#)',
+    async (Handler) => {
+      expect(await handle(new Handler(), soldOut)).toMatchObject({
+        filtered: { name: 'TransactionAborted', reason: { code: 'sold-out' } },
+      })
+      const cause = new NotFoundException()
+      const own = await handle(new Handler(), (verdict) => verdict.transaction(() => Promise.reject(cause)))
+      expect(own).toMatchObject({ filtered: { name: 'TransactionAborted', cause } })
+      const inDoubt = await handle(new Handler(), (verdict) => Promise.reject(new InDoubt(verdict.newId(), 'no reply')))
+      expect(inDoubt).toMatchObject({ filtered: { name: 'InDoubt' } })
+    },
+  )
+
+  test('a global filter counts, unless the handler is a gateway', async () => {
+    const filters = app.get(ApplicationConfig).getGlobalFilters()
+    filters.push(new TransactionFilter())
+    onTestFinished(() => void filters.pop())
+    const name = type === 'ws' ? 'GoneException' : 'TransactionAborted'
+    expect(await handle(new Plain(), soldOut)).toMatchObject({ filtered: { name } })
+  })
+
+  test('a catch-all filter can treat the exception as the error of the transaction, whose details are not serialized', async () => {
+    const exception = await handle(new Plain(), soldOut)
+    expect(exception).toBeInstanceOf(common.GoneException)
+    expect(exception).toBeInstanceOf(TransactionAborted)
+    expect(isTransactionAborted(exception) && exception.reason.code).toBe('sold-out')
+    expect(Object.keys(Object(exception))).not.toContain('reason')
+  })
 })

@@ -1,0 +1,21 @@
+import type { ExecutionContext, Type } from '@nestjs/common'
+import { type ApplicationConfig, Reflector } from '@nestjs/core'
+
+/** The keys under which `@UseFilters` and `@Catch` store their arguments. */
+const [filtersKey, classesKey] = ['__exceptionFilters__', '__filterCatchExceptions__']
+
+const reflector = new Reflector()
+
+/** Returns the classes that the exception filters of a handler name in `@Catch`. */
+export function caughtClasses(context: ExecutionContext, config: ApplicationConfig): readonly Type[] {
+  const bound = [context.getHandler(), context.getClass()].flatMap(
+    (target) => reflector.get<readonly object[] | undefined>(filtersKey, target) ?? [],
+  )
+  const scoped = config.getGlobalRequestFilters().flatMap(({ metatype }) => metatype ?? [])
+  // Nest applies no global filters to gateways.
+  const global = context.getType() === 'ws' ? [] : [...config.getGlobalFilters(), ...scoped]
+  return [...bound, ...global].flatMap((filter) => {
+    const type = typeof filter === 'function' ? filter : filter.constructor
+    return reflector.get<readonly Type[] | undefined>(classesKey, type) ?? []
+  })
+}
