@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import { describeError, LogThrottle, reasonCodes, type TransactionId } from '@verdict/protocol'
+import { loggableError } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { BoundedMap } from '@verdict/runtime/internal'
 import type { Observer, ParticipantEvent } from './core/observer-event.ts'
@@ -110,7 +111,7 @@ class EventLog {
       case 'retrying':
         if (!isPowerOfTwo(event.attempt)) return
         this.#log.warn(
-          { transaction: event.id, attempt: event.attempt, err: event.error },
+          { transaction: event.id, attempt: event.attempt, err: loggableError(event.error) },
           'an outcome could not be applied yet; trying again',
         )
         return
@@ -184,7 +185,7 @@ class EventLog {
     }
     const count = this.#count(`failed ${what}`)
     if (isPowerOfTwo(count) || attempt === 1 || (attempt !== undefined && retryInMs === undefined))
-      this.#log.error({ ...of, err: error, count }, `failed: ${what}${again}`)
+      this.#log.error({ ...of, err: loggableError(error), count }, `failed: ${what}${again}`)
   }
 
   #inDoubt({ group, ids }: Extract<ParticipantEvent, { kind: 'in-doubt' }>): void {

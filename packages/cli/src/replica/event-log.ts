@@ -1,5 +1,6 @@
 import type { CoordinatorEvent } from '@verdict/coordinator'
 import { LogThrottle } from '@verdict/protocol'
+import { loggableError } from '@verdict/protocol/internal'
 import type { RaftEvent } from '@verdict/raft'
 import { type NatsStatus, timers } from '@verdict/runtime'
 import type { Log } from '@verdict/telemetry'
@@ -63,7 +64,7 @@ const coordinatorLines: Lines<LoggedEvent> = {
   trouble: ({ trouble }) => ['error', { transaction: trouble.id, ...trouble }, 'trouble: a transaction is stuck'],
   poisoned: ({ id, error }) => [
     'error',
-    { transaction: id, err: error },
+    { transaction: id, err: loggableError(error) },
     'processing a transaction failed; it will be retried later',
   ],
   overdue: ({ id, ageMs }) => [
@@ -96,7 +97,7 @@ const raftLines: Lines<Exclude<RaftEvent, Dropped>> = {
   snapshotSent: ({ to, index }) => ['info', { peer: to, index }, 'sent a snapshot to a lagging replica'],
   snapshotFailed: ({ error }) => [
     'error',
-    { err: error },
+    { err: loggableError(error) },
     'could not write a snapshot, so a lagging replica cannot catch up yet',
   ],
   snapshotInstalled: ({ index }) => ['info', { index }, 'installed a snapshot'],
@@ -106,7 +107,11 @@ const raftLines: Lines<Exclude<RaftEvent, Dropped>> = {
     'ignoring a replica that runs on an outdated copy of its store',
   ],
   flooded: ({ count }) => ['warn', { lost: count }, 'dropped messages because too many arrived at once'],
-  failed: ({ error }) => ['fatal', { err: error }, 'the replica failed and will not respond until it is restarted'],
+  failed: ({ error }) => [
+    'fatal',
+    { err: loggableError(error) },
+    'the replica failed and will not respond until it is restarted',
+  ],
   becameLeader: undefined,
   restBegan: undefined,
   restEnded: undefined,
@@ -169,7 +174,7 @@ export function logStatus(log: Log, status: NatsStatus): void {
       log.info({ server: status.server }, 'reconnected to NATS')
       break
     case 'error':
-      log.error({ err: status.error }, 'NATS reported an error')
+      log.error({ err: loggableError(status.error) }, 'NATS reported an error')
       break
     case 'restored':
       log.info({ subject: status.subject }, 'NATS permits a previously denied subject again')

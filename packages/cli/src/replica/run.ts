@@ -3,6 +3,7 @@ import type { Server } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { groupIdOf, type Manifest, ManifestError, parseManifest, startCoordinator } from '@verdict/coordinator'
 import { cutText, namespace, permissionsOf, type StatusReport } from '@verdict/protocol'
+import { loggableError } from '@verdict/protocol/internal'
 import { identifyLmdbStore, openLmdbStore, type ReplicaId, type StoreIdentity } from '@verdict/raft'
 import {
   connectNats,
@@ -130,7 +131,7 @@ function stopOnSignal(context: ReplicaContext, stop: () => Promise<void>): void 
       await stop()
       log.info('stopped')
     } catch (err) {
-      log.error({ err }, 'could not stop gracefully')
+      log.error({ err: loggableError(err) }, 'could not stop gracefully')
       code = 1
     }
     clearTimeout(timer) // telemetry has its own time limit, and does not change the exit code

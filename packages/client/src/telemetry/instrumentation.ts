@@ -1,6 +1,6 @@
 import { context, type Span, SpanKind, SpanStatusCode, TraceFlags, trace } from '@opentelemetry/api'
 import type { Request, TraceContext, TransactionId } from '@verdict/protocol'
-import { snapshotOperation } from '@verdict/protocol/internal'
+import { loggableError, snapshotOperation } from '@verdict/protocol/internal'
 import {
   contextOf,
   conventions,
@@ -222,7 +222,7 @@ function describe(span: Span, { outcome, path, reason, failure, exception, found
   if (cause !== undefined) {
     span.setAttributes({ [spanAttributes.reasonCode]: cause.code, [spanAttributes.reasonMessage]: cause.message })
   }
-  if (exception !== undefined) span.recordException(exception)
+  if (exception !== undefined) span.recordException(loggableError(exception))
   if (failure === undefined) return
   span.setAttribute(conventions.errorType, failure.code)
   span.setStatus({ code: SpanStatusCode.ERROR, message: failure.message })

@@ -7,7 +7,7 @@ import { Refusal } from '../contract/refusal.ts'
 
 /** A response with an error status. It refuses the branch, and still reaches the caller, whose error handling runs as usual (rule H2). */
 export class ErrorResponse extends Refusal {
-  readonly response: Payload
+  readonly #response: Payload
 
   constructor(what: string, status: number, response: Uint8Array) {
     const message = `${what} responded with status ${status}.`
@@ -18,7 +18,12 @@ export class ErrorResponse extends Refusal {
       status === 503,
       isFailure ? undefined : status,
     )
-    this.response = response as Payload
+    this.#response = response as Payload
+  }
+
+  /** A getter, so that a logger that is given this error does not find the cookies and the body. */
+  get response(): Payload {
+    return this.#response
   }
 }
 

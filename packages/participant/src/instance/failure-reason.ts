@@ -9,7 +9,7 @@ import {
   refusingStatus,
   type TransactionId,
 } from '@verdict/protocol'
-import { appendMessage } from '@verdict/protocol/internal'
+import { appendMessage, explainInLogs } from '@verdict/protocol/internal'
 import { ChainError } from '../chain/nested-calls.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { type Resource, ResourceRefusal } from '../contract/resource.ts'
@@ -98,11 +98,13 @@ function whyFailed(error: unknown, failing: Failing): Reason {
   }
 }
 
-/** Asks the resource to explain an error, or one of its causes. */
+/** Asks the resource to explain an error, or one of its causes. The explanation contains no values, so logs and spans show it too. */
 function explain(error: unknown, failing: Pick<Failing, 'explain'>): Reason | undefined {
   for (const one of errorsWithin(error)) {
     const reason = one instanceof ResourceRefusal ? one.reason : failing.explain(one)
-    if (reason !== undefined) return reason
+    if (reason === undefined) continue
+    if (!(one instanceof ResourceRefusal)) explainInLogs(error, reason.message)
+    return reason
   }
   return undefined
 }

@@ -19,6 +19,7 @@ import type {
   TraceContext,
   TransactionId,
 } from '@verdict/protocol'
+import { loggableError } from '@verdict/protocol/internal'
 import {
   contextOf,
   conventions,
@@ -244,5 +245,5 @@ export function markFailed(span: Span, errorType: string): void {
 
 /** Records an unexpected error of user code or of the resource. */
 export function recordThrown(error: unknown, span: Span | undefined = trace.getActiveSpan()): void {
-  if (span?.isRecording()) span.recordException(error instanceof Error ? error : String(error))
+  if (span?.isRecording()) span.recordException(loggableError(error))
 }

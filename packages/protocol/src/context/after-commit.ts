@@ -4,6 +4,7 @@ import { kindOf } from '../model/describe-value.ts'
 import { warnOnce } from '../warning.ts'
 import { type CommitCallbacks, runReported } from './commit-callbacks.ts'
 import { currentContext, currentTransaction, currentUnit } from './current.ts'
+import { loggableError } from './loggable-error.ts'
 import { refuseInOtherVersion } from './other-versions.ts'
 import { outside } from './transaction-scope.ts'
 
@@ -66,7 +67,11 @@ function warnIfDetached(): void {
 
 /** Warns of work that failed where no participant reports it. */
 export function warnOfFailure(error: unknown): void {
-  const detail = error instanceof Error && error.stack
+  const logged = loggableError(error)
+  const detail = error instanceof Error && logged.stack
   const warning = { code: 'VERDICT_AFTER_COMMIT', ...(detail && { detail }) }
-  process.emitWarning(`An afterCommit callback failed: ${describeError(error)}`, warning)
+  process.emitWarning(
+    `An afterCommit callback failed: ${describeError(error instanceof Error ? logged : error)}`,
+    warning,
+  )
 }
