@@ -19,6 +19,7 @@ import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
+import { reportMutants } from './report-mutants.ts'
 import { runtimeMutants } from './runtime-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
@@ -32,7 +33,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   model: modelMutants,
   formats: formatMutants,
   values: valueMutants,
-  services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants],
+  services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants, ...reportMutants],
   sessions: [...sessionMutants, ...postgresSessionMutants],
   functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],
   chains: chainMutants,

@@ -78,6 +78,11 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
     ...(['degraded', 'wait stopped payments'] as const),
   ],
   'a service that only clients know': [{ ...noServices, ...unreachable }, 'unhealthy', 'act stopped payments'],
+  'a service that has stopped as planned': [service([], { hasStopped: true, heardMs: 60_000 }), 'stopped'],
+  'a service that has stopped as planned, but is called': [
+    { ...service([], { hasStopped: true }), ...unreachable },
+    ...(['unhealthy', 'act stopped payments'] as const),
+  ],
   'a retired service': [service([], { isRetired: true }), 'retired'],
   'a retired service that is called': [
     { ...service([], { isRetired: true }), ...unreachable },

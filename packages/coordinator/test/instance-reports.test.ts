@@ -10,7 +10,7 @@ import { type KnownService, retiredKey, type ServiceSurvey } from '@verdict/prot
 import { describe, expect, test } from 'vitest'
 import { changeSettings } from '../src/core/machine/coordination/settings.ts'
 import { rememberStore } from '../src/core/machine/participant-stores.ts'
-import { LeaderHarness, on } from './leader-harness.ts'
+import { LeaderHarness, on, settled } from './leader-harness.ts'
 import { group, instance, p, q, token } from './samples.ts'
 
 const report = { type: 'instanceReport', instance: instance(p), version: '0.3.0', prepared: 2 } as const
@@ -72,10 +72,14 @@ test('a list that is cut has an instance of every service', () => {
 
 /** A leader that has recorded the store of one service. The test starts, stops and freezes the instances. */
 class Service {
-  readonly harness = LeaderHarness.leading({}, ({ replica }) =>
-    rememberStore(replica.space, p, { mark: token(p), text: 'a database' }),
-  )
+  readonly harness: LeaderHarness
   readonly #connected = new Map<InstanceId, 'running' | 'frozen'>()
+
+  /** @param earlier the replica of the previous leader */
+  constructor(earlier?: LeaderHarness['replica']) {
+    const store = { mark: token(p), text: 'a database' }
+    this.harness = LeaderHarness.leading({}, ({ replica }) => rememberStore(replica.space, p, store), earlier)
+  }
 
   start(number: number): void {
     this.#connected.set(instance(p, number), 'running')
@@ -88,6 +92,13 @@ class Service {
 
   stop(number: number): void {
     this.#connected.delete(instance(p, number))
+  }
+
+  async stopAsPlanned(number: number): Promise<void> {
+    this.stop(number)
+    this.harness.sendAs(p, { ...report, instance: instance(p, number), prepared: 0, hasStopped: true })
+    this.#answer()
+    await this.harness.clock.pass(1)
   }
 
   /** Looks until the survey is answered, as the command line does. */
@@ -135,6 +146,44 @@ describe('the survey of services', () => {
     service.stop(1)
     expect(await service.check(5_000)).toMatchObject({ ...stopped, heardMs: 5_000, waitedMs: 0 })
     expect(await service.check(4_999)).toMatchObject(stopped)
+  })
+
+  test('shows a planned stop at once, but not after the next instance has crashed', async () => {
+    const service = new Service()
+    service.start(1)
+    await service.check()
+    await service.stopAsPlanned(1)
+    expect(await service.check()).toMatchObject({ ...stopped, hasStopped: true, waitedMs: 0 })
+    service.start(2)
+    service.stop(2)
+    expect(await service.check(5_000)).not.toHaveProperty('hasStopped')
+  })
+
+  test.each([
+    ['an earlier instance that has crashed', 2, 'before', true],
+    ['an earlier instance that crashes later', 2, 'after', undefined],
+    ['a later instance that has crashed', 1, 'before', undefined],
+  ])('counts a planned stop only for the last instance: beside %s', async (_, planned, crash, hasStopped) => {
+    const service = new Service()
+    service.start(1)
+    await service.harness.clock.pass(1_000)
+    service.start(2)
+    if (crash === 'before') service.stop(3 - planned)
+    await service.stopAsPlanned(planned)
+    service.stop(3 - planned)
+    expect((await service.check()).hasStopped).toBe(hasStopped)
+  })
+
+  test('shows a planned stop after a change of leader, until an instance has started', async () => {
+    const first = new Service()
+    first.start(1)
+    await first.stopAsPlanned(1)
+    await settled()
+    const second = new Service(first.harness.replica)
+    expect(await second.check()).toMatchObject({ ...stopped, hasStopped: true })
+    second.start(2)
+    await settled()
+    expect(await new Service(first.harness.replica).check()).not.toHaveProperty('hasStopped')
   })
 
   test('does not count the previous instance of a restarted service', async () => {

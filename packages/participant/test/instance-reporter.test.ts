@@ -135,7 +135,7 @@ test('the requests of `verdict call` and the console are not counted', async () 
   expect(await reportOf(env)).toMatchObject({ open: 0, branches: { total: 0 } })
 })
 
-test('an instance reports that it is stopping, and publishes no report once it has stopped', async () => {
+test('an instance reports that it is stopping, then that it has stopped, and no report after that', async () => {
   const env = await TestEnvironment.set({ drainMs: 200 })
   await env.opened()
   env.store.hold('examine')
@@ -145,7 +145,17 @@ test('an instance reports that it is stopping, and publishes no report once it h
   await env.advance(2_000)
   await stopped
   await reportOf(env)
-  expect(env.sent('instanceReport')).toHaveLength(1)
+  expect(env.sent('instanceReport').map(({ hasStopped }) => hasStopped)).toEqual([undefined, true])
+})
+
+test('an instance that leaves a prepared branch behind does not report a planned stop', async () => {
+  const env = await TestEnvironment.set({ drainMs: 200 })
+  env.prepare(calledList(env.instance(), await env.opened(), 1), { to: env.instance() })
+  await env.advance()
+  const stopped = env.servings[0]?.stop()
+  await env.advance(2_000)
+  await stopped
+  expect(env.sent('instanceReport')).toEqual([])
 })
 
 test('a slow store is reported with the result of its previous examination, until that is old', async () => {

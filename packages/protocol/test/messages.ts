@@ -121,8 +121,9 @@ const activitySummaries = fc.record({
 const knownServices = some(
   {
     ...{ participant: participants, reporting: counts, silent: counts, heardMs: counts },
-    ...{ isConnected: fc.boolean(), isRetired: fc.boolean() },
+    ...{ isConnected: fc.boolean(), isRetired: fc.boolean(), hasStopped: isTrue },
   },
+  'hasStopped',
   'heardMs',
 )
 const optionalFacts = [
@@ -136,6 +137,7 @@ const optionalFacts = [
   'isUnexamined',
   'lacking',
   'isStopping',
+  'hasStopped',
 ] as const
 const instanceFacts = {
   calls: some(
@@ -157,6 +159,7 @@ const instanceFacts = {
   isUnexamined: isTrue,
   lacking: fc.string(),
   isStopping: isTrue,
+  hasStopped: isTrue,
   instance: instances,
   version: of('0.3.0'),
   prepared: counts,

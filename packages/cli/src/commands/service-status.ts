@@ -8,8 +8,8 @@ import type { Paint } from '../terminal/terminal.ts'
 export interface ServiceStatus {
   /** The name of the participant. */
   readonly name: string
-  /** `healthy`, `degraded` if a finding can wait, `unhealthy` if it needs an operator, `unknown` if something could not be checked, or `retired`. */
-  readonly health: 'healthy' | 'degraded' | 'unhealthy' | 'unknown' | 'retired'
+  /** `healthy`, `degraded` if a finding can wait, `unhealthy` if it needs an operator, `unknown` if something could not be checked, `stopped` if it has stopped as planned, or `retired`. */
+  readonly health: 'healthy' | 'degraded' | 'unhealthy' | 'unknown' | 'stopped' | 'retired'
   /** The number of instances that answered. */
   readonly instances: number
   /** The releases of Verdict that these instances run. */
@@ -55,7 +55,8 @@ function healthOf(service: ObservedService, diagnosis: readonly Finding[]): Serv
   ]
   if (findings.some(({ level }) => level === 'act')) return 'unhealthy'
   if (findings.length > 0) return findings.every(({ isUnknown }) => isUnknown) ? 'unknown' : 'degraded'
-  return service.isRetired ? 'retired' : 'healthy'
+  if (service.isRetired) return 'retired'
+  return service.hasStopped ? 'stopped' : 'healthy'
 }
 
 function databaseOf({ instances }: ObservedService): ServiceStatus['database'] {
@@ -83,7 +84,7 @@ const columns = [
 export function describeServices(services: readonly ServiceStatus[], paint: Paint): string {
   const rows = services.map(({ name, health, instances, database, open, prepared, branches, versions }): Cell[] => [
     name,
-    health === 'retired' ? health : { text: health, style: styles[health] },
+    health === 'retired' || health === 'stopped' ? health : { text: health, style: styles[health] },
     String(instances),
     database,
     String(open ?? '-'),

@@ -15,6 +15,7 @@ const healths = {
   degraded: 'Degraded',
   unknown: 'Unknown',
   healthy: 'Healthy',
+  stopped: 'Stopped',
   retired: 'Retired',
 } as const
 

@@ -72,13 +72,14 @@ export function serviceFindings(observed: Observation): readonly Finding[] {
   return unlisted > 0 ? [...found, unknown('services', summary, { action: 'Monitor them with the metrics.' })] : found
 }
 
-/** The findings about one service. There is none if it is healthy, or retired and stopped. */
+/** The findings about one service. There is none if it is healthy, or if it is retired or has stopped as planned and nothing needs it. */
 export function findingsOfService(service: ObservedService): readonly Finding[] {
   const working = service.instances.filter(({ isStopping }) => !isStopping)
   const isListed = service.instances.length >= service.reporting
   if (working.length === 0 && isListed) {
     if ((service.isConnected && service.reporting === 0) || service.silent > 0) return [silent(service)]
-    return service.isRetired && service.awaited === 0 && !isFailing(service.transactions) ? [] : [stopped(service)]
+    const isExpected = service.isRetired || service.hasStopped === true
+    return isExpected && service.awaited === 0 && !isFailing(service.transactions) ? [] : [stopped(service)]
   }
   const causes = [
     ...lacking(service),

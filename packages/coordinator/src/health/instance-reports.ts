@@ -8,8 +8,8 @@ import {
 } from '@verdict/protocol'
 import { type KnownService, retiredKey, type ServiceSurvey } from '@verdict/protocol/internal'
 import { settingAt } from '../core/machine/coordination/settings.ts'
-import { participantsWithStores } from '../core/machine/participant-stores.ts'
-import type { LeaderContext } from '../leader/leader-context.ts'
+import { isMarkedStopped, participantsWithStores, storeOf } from '../core/machine/participant-stores.ts'
+import { type LeaderContext, unanswered } from '../leader/leader-context.ts'
 
 /** Shortest pause between two requests to all instances, however many tools look. Each instance examines its store for a report. */
 const pauseMs = 5_000
@@ -30,6 +30,8 @@ const forgottenMs = 10 * 60_000
 const [maxServices, maxInstances] = [1_000, 256]
 
 interface Instance {
+  /** When this leader first heard it. */
+  readonly sinceMs: number
   report?: { readonly facts: InstanceFacts; readonly atMs: number }
   /** When the first request was sent that it has not answered. */
   askedAtMs?: number | undefined
@@ -40,9 +42,11 @@ interface Service {
   heardAtMs?: number
   /** When NATS last reported that no instance is connected. */
   absentAtMs?: number | undefined
+  /** Whether its last instance has stopped as planned. The log has the same mark, for the next leader. */
+  hasStopped: boolean
 }
 
-type Context = Pick<LeaderContext, 'clock' | 'announce' | 'announcement' | 'space'> & {
+type Context = Pick<LeaderContext, 'clock' | 'announce' | 'announcement' | 'space' | 'propose'> & {
   readonly publisher: Pick<LeaderContext['publisher'], 'probe'>
 }
 
@@ -63,17 +67,47 @@ export class InstanceReports {
   noteContact(participant: ParticipantName, instance: InstanceId | undefined): void {
     const service = this.#serviceOf(participant)
     service.heardAtMs = this.#context.clock.nowMs()
+    this.#markStopped(participant, service, false)
     if (instance === undefined || service.instances.has(instance)) return
     service.absentAtMs = undefined
-    setBounded(service.instances, instance, {}, maxInstances)
+    setBounded(service.instances, instance, { sinceMs: service.heardAtMs }, maxInstances)
   }
 
   /** Keeps a report, if one was requested recently. */
   reported(participant: ParticipantName, report: InstanceReport): void {
     const { type: _, ...facts } = report
     const atMs = this.#context.clock.nowMs()
-    if (atMs - this.#requestedMs >= shownMs) return
-    setBounded(this.#serviceOf(participant).instances, facts.instance, { report: { facts, atMs } }, maxInstances)
+    const service = this.#serviceOf(participant)
+    const { sinceMs = atMs } = service.instances.get(facts.instance) ?? {}
+    if (facts.hasStopped) this.#stopped(participant, service, facts.instance, sinceMs)
+    else if (atMs - this.#requestedMs < shownMs)
+      setBounded(service.instances, facts.instance, { sinceMs, report: { facts, atMs } }, maxInstances)
+  }
+
+  /**
+   * An instance has stopped as planned, and so has its service if no other instance is left. An earlier instance that has vanished does not count, because
+   * this one has replaced it. A later one does: it is the new release of a deployment, and has crashed.
+   */
+  #stopped(participant: ParticipantName, service: Service, stopped: InstanceId, sinceMs: number): void {
+    const { clock, publisher, announcement } = this.#context
+    const remove = (id: InstanceId): void => {
+      if (!service.instances.delete(id) || service.instances.size > 0) return
+      service.absentAtMs = clock.nowMs()
+      this.#markStopped(participant, service, true)
+    }
+    remove(stopped)
+    for (const [id, other] of service.instances)
+      if (other.sinceMs < sinceMs) publisher.probe(participant, id, announcement(), () => remove(id))
+  }
+
+  #markStopped(participant: ParticipantName, service: Service, hasStopped: boolean): void {
+    if (service.hasStopped === hasStopped) return
+    service.hasStopped = hasStopped
+    // Without a recorded store, the next leader does not know the service.
+    const store = storeOf(this.#context.space, participant)
+    if (store === undefined) return
+    const { mark, text } = store
+    this.#context.propose({ kind: 'stand', participant, store: { mark, text }, hasStopped }).catch(unanswered)
   }
 
   /** Returns what is known now, and requests new reports if the last request is old. */
@@ -136,6 +170,7 @@ export class InstanceReports {
       silent: [...instances.values()].filter((instance) => isSilent(instance, nowMs)).length,
       isConnected: nowMs - absentAtMs >= pauseMs + replyMs,
       isRetired: retired !== undefined,
+      ...(service.hasStopped && { hasStopped: true }),
       ...(heardAtMs !== undefined && { heardMs: Math.round(nowMs - heardAtMs) }),
     }
   }
@@ -143,7 +178,7 @@ export class InstanceReports {
   #serviceOf(participant: ParticipantName): Service {
     const known = this.#services.get(participant)
     if (known !== undefined) return known
-    const service = { instances: new Map() }
+    const service = { instances: new Map(), hasStopped: isMarkedStopped(this.#context.space, participant) }
     setBounded(this.#services, participant, service, maxServices)
     return service
   }

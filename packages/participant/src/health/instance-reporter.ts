@@ -20,6 +20,9 @@ const metricsPauseMs = 30_000
 /** If an examination is late, the result of the previous one is reported for this long. The leader asks every 5 s. */
 const lateResultMs = 7_000
 
+/** Groups that learn of a planned stop. Any further group reports the service as not running. */
+const maxGroups = 256
+
 /** The state of an instance that its report includes. */
 export interface InstanceState {
   /** How many branches are prepared here. */
@@ -33,6 +36,8 @@ export class InstanceReporter {
   readonly #context: InstanceContext
   readonly #readState: () => InstanceState
   readonly #failingJobs = new FailingJobs()
+  /** The groups that know of this instance. */
+  readonly #groups = new Set<GroupId>()
   #isStopped = false
   /** Several groups may request a report at the same time. */
   #examining: Promise<Examined> | undefined
@@ -53,6 +58,17 @@ export class InstanceReporter {
     const message = `A deferred call has failed. Run \`verdict call show ${participant} ${key}\` to see the reason.`
     recentBranches.noteError(world.clock.nowMs(), { code, operation: operation.slice(0, maxLabelLength), message })
     this.#failingJobs.note(key, attempt)
+  }
+
+  onGroupSeen(group: GroupId): void {
+    if (this.#groups.size < maxGroups) this.#groups.add(group)
+  }
+
+  /** Reports that the instance has stopped as planned, unless it leaves a prepared branch behind, for which an instance must run again. */
+  reportPlannedStop(): void {
+    if (this.#readState().prepared > 0) return
+    for (const group of this.#groups)
+      this.#context.publisher.describe(group, { version, prepared: 0, isStopping: true, hasStopped: true })
   }
 
   /** Drops the reports that are still waiting for the store. */

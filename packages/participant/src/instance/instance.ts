@@ -233,6 +233,7 @@ export class Instance {
     this.#waits = facts.lockWaits && new WaitReporter(this.#context, facts.lockWaits, table)
     storeCheck?.onGroup(({ group, detectsDeadlocks = false }) => {
       outbox.onGroupSeen(group)
+      this.#reporter.onGroupSeen(group)
       this.#waits?.leaderSeen(group, detectsDeadlocks)
     })
     this.#branches = new Branches(this.#context, table, this.#inDoubt, this.#cleanup, admission)
@@ -309,6 +310,12 @@ export class Instance {
     return this.#stopped
   }
 
+  /** Stops the instance at the request of the program, so that operators are not alarmed. Does no more than `stop` if a failure has begun the stop. */
+  stopAsPlanned(): Promise<void> {
+    this.#stopped ??= this.#drainAndStop().then(() => this.#reporter.reportPlannedStop())
+    return this.#stopped
+  }
+
   async #drainAndStop(): Promise<void> {
     this.#isDraining = true
     for (const subscription of this.#queueSubscriptions) subscription.unsubscribe()
@@ -364,6 +371,7 @@ export class Instance {
     if ('group' in inbound) {
       this.#cleanup.horizonSeen(inbound.group, inbound.message.horizon)
       this.#outbox.onGroupSeen(inbound.group)
+      this.#reporter.onGroupSeen(inbound.group)
     }
     switch (inbound.kind) {
       case 'call':

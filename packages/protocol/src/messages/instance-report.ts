@@ -85,6 +85,11 @@ export interface InstanceFacts {
    * @since 0.4
    */
   readonly isStopping?: true
+  /**
+   * The program has stopped the instance, which has finished all its branches. This report is its last message, and was not requested.
+   * @since 0.5
+   */
+  readonly hasStopped?: true
 }
 
 /** Recent errors in the report of one instance. */
@@ -187,6 +192,7 @@ const facts = {
   isUnexamined: z.exactOptional(z.literal(true)),
   lacking: z.exactOptional(note),
   isStopping: z.exactOptional(z.literal(true)),
+  hasStopped: z.exactOptional(z.literal(true)),
 }
 
 export const instanceReport: MessageSchema<InstanceReport> = objectOf<InstanceReport>()({

@@ -15,6 +15,11 @@ export interface KnownService {
   readonly isConnected: boolean
   /** Whether an operator has marked the service as retired. */
   readonly isRetired: boolean
+  /**
+   * The last instance has stopped as planned, and none has started since.
+   * @since 0.5
+   */
+  readonly hasStopped?: true
   /** How long ago the leader received the last message of any instance. Absent if it has received none. */
   readonly heardMs?: number
 }
@@ -41,6 +46,7 @@ export const serviceSurvey: z.ZodType<ServiceSurvey> = objectOf<ServiceSurvey>()
       silent: index,
       isConnected: z.boolean(),
       isRetired: z.boolean(),
+      hasStopped: z.exactOptional(z.literal(true)),
       heardMs: z.exactOptional(index),
     }),
     0,

@@ -64,7 +64,13 @@ export type Command =
       readonly resolution: Resolution
     }
   /** A participant uses this store, unless the group remembers another one (rule R9). */
-  | { readonly kind: 'stand'; readonly participant: ParticipantName; readonly store: KnownStore }
+  | {
+      readonly kind: 'stand'
+      readonly participant: ParticipantName
+      readonly store: KnownStore
+      /** Whether its last instance has stopped as planned. Only the diagnosis reads this, and replicas before release 0.5 do not store it. */
+      readonly hasStopped?: boolean
+    }
   /** An operator has declared that a participant has left the store with this fingerprint (rule R16). */
   | {
       readonly kind: 'leave'

@@ -6,6 +6,8 @@ const prefix = 'store/'
 
 const stores = new StoredValue<RememberedStore, [ParticipantName]>((participant) => `${prefix}${participant}`)
 
+const stopMarks = new StoredValue<true, [ParticipantName]>((participant) => `stopped/${participant}`)
+
 /** The participants for which a group remembers a store. */
 export function participantsWithStores(space: ReadableSpace, limit: number): readonly ParticipantName[] {
   return space.list(prefix, limit).map(([key]) => key.slice(prefix.length) as ParticipantName)
@@ -37,4 +39,14 @@ export function leaveStore(space: StateSpace, participant: ParticipantName, from
   const remembered = storeOf(space, participant)
   if (remembered === undefined || remembered.mark !== from || remembered.left !== undefined) return
   stores.put(space, { ...remembered, left }, participant)
+}
+
+/** Whether the last instance of a participant has stopped as planned. No decision may depend on this, because replicas of earlier releases lack the mark. */
+export function isMarkedStopped(space: ReadableSpace, participant: ParticipantName): boolean {
+  return stopMarks.get(space, participant) !== undefined
+}
+
+export function markStopped(space: StateSpace, participant: ParticipantName, hasStopped: boolean): void {
+  if (hasStopped) stopMarks.put(space, true, participant)
+  else stopMarks.delete(space, participant)
 }
