@@ -156,7 +156,7 @@ test.each<[string, () => unknown, string]>([
   ['an error with a request in its fields', () => call('stock', 'throwError'), 'ERR_NETWORK'],
   ['a thrown object', () => call('stock', 'throwObject'), 'an object with the fields token'],
   ['a timeout', () => call('stock', 'hang', secret, 200), 'budget-spent'],
-  ['an unreachable service', () => call('nobody', 'echo', secret, 200), 'nobody'],
+  ['an unreachable service', () => call('billing', 'echo', secret, 200), 'billing'],
   ['an unknown operation', () => call('stock', 'missing'), 'unknown-operation'],
   ['invalid input', () => call('stock', 'validated', { pin: secret, kind: secret }), 'invalid-input'],
   ['oversized input', () => call('stock', 'echo', secret.repeat(1_000_000)), 'payload-too-large'],
@@ -187,7 +187,7 @@ test.each<[string, () => unknown, string]>([
 describe('an HTTP request', async () => {
   const absent = `127.0.0.1:${await freePort()}`
   const undeclared = `127.0.0.1:${await freePort()}`
-  beforeAll(() => void joinHttp({ stock: `http://${closed}`, nobody: `http://${absent}` }, { strict: true }))
+  beforeAll(() => void joinHttp({ stock: `http://${closed}`, billing: `http://${absent}` }, { strict: true }))
 
   const request = (url: string, { method = 'POST', body = secret, budgetMs = 10_000 } = {}) =>
     verdict.transaction(
@@ -212,7 +212,7 @@ describe('an HTTP request', async () => {
     ['with an oversized body', () => request(`${closed}/200`, { body: secret.repeat(1_000_000) }), 'bytes'],
     ['with an oversized response', () => request(`${closed}/large`), 'payload-too-large'],
     ['to a route that is not allowed', () => request(`${closed}/200`, { method: 'PUT' }), 'call-not-allowed'],
-    ['to an unreachable service', () => request(`${absent}/200`, { budgetMs: 200 }), 'nobody'],
+    ['to an unreachable service', () => request(`${absent}/200`, { budgetMs: 200 }), 'billing'],
     ['to an origin that is not declared', () => request(`${undeclared}/200`), 'joinHttp'],
   ])('%s does not reveal headers, bodies or the query', (_, provoke, sign) => expectNoLeak(provoke, sign))
 })
