@@ -117,7 +117,7 @@ const stock = defineParticipant({
   http: { server, routes: ['POST /*'] },
   operations: {
     echo: (input: unknown) => input,
-    refuse: (_: string) => Promise.reject(refuse('sold-out')),
+    refuse: () => Promise.reject(refuse('sold-out')),
     throwError: (token: string) => fail(libraryError(token)),
     throwObject: (token: string) => fail({ token }),
     hang: (_: string, { signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve)),
@@ -187,7 +187,7 @@ test.each<[string, () => unknown, string]>([
 describe('an HTTP request', async () => {
   const absent = `127.0.0.1:${await freePort()}`
   const undeclared = `127.0.0.1:${await freePort()}`
-  beforeAll(() => void joinHttp({ stock: `http://${closed}`, billing: `http://${absent}` }, { strict: true }))
+  beforeAll(() => joinHttp({ stock: `http://${closed}`, billing: `http://${absent}` }, { strict: true }))
 
   const request = (url: string, { method = 'POST', body = secret, budgetMs = 10_000 } = {}) =>
     verdict.transaction(
@@ -232,7 +232,7 @@ const onPostgres = {
   name: 'postgres',
   value: '$1',
   jobs: 'verdict.call',
-  async start(): Promise<Database> {
+  start: async (): Promise<Database> => {
     const database = cleanup.use(await startPostgres())
     return { resource: postgres({ connectionString: database.url }), run: (statement) => query(database, statement) }
   },
@@ -241,7 +241,7 @@ const onMariaDb = mariaDb && {
   name: 'mariadb',
   value: '?',
   jobs: 'verdict_call',
-  async start(): Promise<Database> {
+  start: async (): Promise<Database> => {
     const database = await startMysqlDatabase(mariaDb, 'shop')
     cleanup.defer(() => database.stop())
     const connection = await createConnection({ uri: database.url })
