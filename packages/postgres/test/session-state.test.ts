@@ -138,6 +138,12 @@ describe('the access mode', () => {
     expect(await commit()).toBe('committed')
   })
 
+  test('the result of a command that the branch handles itself has the fields that libraries read', async () => {
+    const { run, client } = await open()
+    await run('begin')
+    expect(await client.query('set transaction read only')).toMatchObject({ command: 'SET', rows: [], fields: [] })
+  })
+
   test('a mode that Verdict does not know is refused', async () => {
     const { run, commit } = await open('default')
     await expect(run('begin priority high')).rejects.toThrow(/a mode that Verdict does not know/)
@@ -204,7 +210,7 @@ describe('a local setting', () => {
 })
 
 describe('an advisory lock of the session', () => {
-  test.each(['select pg_advisory_lock(1)', 'select take(1)'])(
+  test.each(['select pg_advisory_lock(1)', 'select take(1)', 'select pg_advisory_xact_lock(1)'])(
     'is refused by strict at REPEATABLE READ: %s',
     async (lock) => {
       const { run } = await open()
@@ -261,6 +267,13 @@ test('with strict, a parallel transaction waits for its turn beyond the lock tim
   await waiting
   await other.query('commit')
   expect(await commit()).toBe('committed')
+})
+
+test('a statement after a caught error is explained by that error and its remedy', async () => {
+  const { run } = await open()
+  await run("insert into account values ('a1', 1)").catch(() => undefined)
+  const reason = resources.strict.explain?.(await run(debit).catch((error) => error))
+  expect(reason?.message).toMatch(/constraint.*statementSavepoints/)
 })
 
 test('with statementSavepoints, code continues after a failed statement, and parallel statements keep their effects', async () => {

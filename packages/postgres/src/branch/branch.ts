@@ -40,7 +40,7 @@ import {
 } from '@verdict/sql'
 import type pg from 'pg'
 import type { Connection } from '../connection/connection.ts'
-import { reasonOf, sqlStates } from '../connection/error-reason.ts'
+import { reasonOf, reasonOfCaught, sqlStates } from '../connection/error-reason.ts'
 import { isServerError, lossBehind, sqlState } from '../connection/server-error.ts'
 import { type BranchStart, beginBranch, type RowKind, rowOf } from '../journal/journal.ts'
 import { deleteCall, insertCalls } from '../outbox/jobs.ts'
@@ -374,9 +374,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   /** The reason for an error at the end of the transaction. If a statement had failed before, the operation has caught that error, and it is the cause. */
   #reasonOfFailure(error: Error): Reason {
     const { failure } = this.#sql
-    const why = reasonOf(failure ?? error)
-    if (!isServerError(failure) || why.retryable) return why
-    return { ...why, ...reason(why.code, `${why.message} ${caughtError}`, false) }
+    return failure === undefined ? reasonOf(error) : reasonOfCaught(failure)
   }
 
   /** Ends the transaction by a command, and resets the session in the same write. */
@@ -434,9 +432,6 @@ const selectState = `
     ) else false end as effects,
     current_setting('verdict.branch', true) is not distinct from current_user::text as intact,
     current_setting('transaction_isolation') as isolation`
-
-const caughtError =
-  'The error was caught, but PostgreSQL cannot continue a transaction after a failed statement. To continue, run the statement in a savepoint or in a transaction of your library, and catch the error outside of that. The option statementSavepoints of postgres() does this for every statement.'
 
 const callsUnwritten = reason(
   reasonCodes.resourceRefused,

@@ -18,7 +18,7 @@ const watched = ['transaction_isolation', 'default_transaction_isolation', 'defa
 
 const staleAfterLock: PoolDifference = {
   problem:
-    'An advisory lock of the session was taken in a branch above READ COMMITTED. Later reads use a snapshot that is older than the lock, so they may miss what its previous holder has written.',
+    'An advisory lock was taken in a branch above READ COMMITTED. Later reads use a snapshot that is older than the lock, so they may miss what its previous holder has written.',
   remedy: 'Use READ COMMITTED for the whole branch.',
 }
 
@@ -84,6 +84,8 @@ export class SessionState {
     if (setters.length === 0 && !usesSessionLock(statement.text)) return send()
     this.#keepLocks() // the statement may release them
     if (takesSessionLock(statement.text)) this.#noteLock()
+    else if (this.#isAbovePool && setters.some((name) => name.includes('advisory_xact')))
+      this.#shared.check(staleAfterLock)
     return this.#watch(statement, setters.includes(setConfig), send)
   }
 
@@ -151,6 +153,11 @@ export class SessionState {
     this.#hasTakenLock = true
     const isChecked = this.level === 'serializable' && this.#connection.isolation === 'serializable'
     if (!this.level.startsWith('read ') && !isChecked && !this.isSnapshot) this.#shared.check(staleAfterLock)
+  }
+
+  /** Whether code that was written for a READ COMMITTED pool now runs at REPEATABLE READ. */
+  get #isAbovePool(): boolean {
+    return this.level === 'repeatable read' && this.#connection.isolation !== this.level && !this.isSnapshot
   }
 
   /** Makes the advisory locks of the session last until the outcome. What they protect becomes visible only then. */

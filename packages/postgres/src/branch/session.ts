@@ -457,7 +457,8 @@ export class BranchSession implements Sql, ClientSession {
     }
     if (this.#inner.isClosedTo(client)) {
       throw new BranchMisuseError(
-        `This statement was not run, because the transaction that it was sent through has not begun, or was rolled back: ${labelOf(text)}. Await every query inside that transaction.`,
+        this.#shared.refusal?.message ??
+          `This statement was not run, because the transaction that it was sent through has not begun, or was rolled back: ${labelOf(text)}. Await every query inside that transaction.`,
       )
     }
     if (copiesFromClient(text)) {

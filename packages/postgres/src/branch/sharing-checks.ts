@@ -92,7 +92,7 @@ export class SharingChecks {
 
 const settingsMixed = reason(
   reasonCodes.operationFailed,
-  'Code used the pool while another client had changed settings (by SET, set_config or a function), such as the tenant of row-level security. In a Verdict transaction both use one connection, and would share these settings. Pass the open transaction or client to the query, run the query after that client is released, or make the setting once for the whole operation with sql.query.',
+  'Code used the pool while another client had changed settings (by SET, set_config or a function), such as the tenant of row-level security. In a Verdict transaction both use one connection, and would share these settings. Pass the open transaction or client to the query, or run the query after that client is released. If one client holds an advisory lock, do the work on that same client.',
   false,
 )
 

@@ -22,7 +22,8 @@ const rankOf = (level: string): number => Math.max(1, isolationLevels.indexOf(le
 function otherIsolation(requested: string, found: string): PoolDifference {
   return {
     problem: `A transaction inside the branch asks for the isolation ${requested}, but the branch has ${found}, and both are one transaction in the database.`,
-    remedy: `Use one level for all of them. Set it for the pool, or begin the operation with sql.query('set transaction isolation level ${requested}').`,
+    remedy:
+      'Run a report that needs its own level in outside(() => …), or use one level for all code and set it for the pool.',
   }
 }
 
@@ -36,7 +37,8 @@ export interface OuterTransaction {
 }
 
 /** PostgreSQL's result of a command without rows. */
-const done = (command: string): QueryResult<object> => ({ rows: [], rowCount: null, command })
+const done = (command: string): QueryResult<object> =>
+  Object.assign({ rows: [], rowCount: null, command }, { fields: [] })
 
 /**
  * The transactions and savepoints of libraries on clients of the branch's pool. In the branch all of them are savepoints (see

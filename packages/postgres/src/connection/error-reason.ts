@@ -68,9 +68,20 @@ export function explain(error: unknown): Reason | undefined {
   return findReason(error, (found) => {
     if (Reflect.get(found, 'code') === sqlStates.misused)
       return reason(reasonCodes.operationFailed, found.message, false)
-    const isEcho = sqlState(found) === sqlStates.failedTransaction && found.cause
-    return isStoreError(found) && !isEcho ? reasonOf(found) : undefined
+    if (!isStoreError(found)) return undefined
+    const isEcho = sqlState(found) === sqlStates.failedTransaction && isStoreError(found.cause)
+    return isEcho ? reasonOfCaught(found.cause as Error) : reasonOf(found)
   })
+}
+
+const caughtError =
+  'The error was caught, but PostgreSQL cannot continue a transaction after a failed statement. Run the statement in a savepoint or in a transaction of your library, and catch the error outside of that, or set the option statementSavepoints of postgres().'
+
+/** The reason for an error after which the operation has tried to continue. */
+export function reasonOfCaught(error: Error): Reason {
+  const why = reasonOf(error)
+  if (!isServerError(error) || why.retryable) return why
+  return { ...why, ...reason(why.code, `${why.message} ${caughtError}`, false) }
 }
 
 /** Why a branch does not end, if an operator can remove the cause. */
