@@ -10,6 +10,7 @@ import { httpMutants } from './http-mutants.ts'
 import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
+import { mysqlClientMutants } from './mysql-client-mutants.ts'
 import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
@@ -34,7 +35,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   formats: formatMutants,
   values: valueMutants,
   services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants, ...reportMutants],
-  sessions: [...sessionMutants, ...postgresSessionMutants],
+  sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],
   functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],
   chains: chainMutants,
   http: httpMutants,

@@ -157,8 +157,8 @@ export const serviceMutants: readonly Mutant[] = [
     fault:
       'the gap of a call that another branch has taken along is locked until the outcome: no branch can defer calls',
     package: 'mysql',
-    code: 'isolation, `xa start',
-    replacement: '`xa start',
+    code: "this.#restartCommands('read committed')",
+    replacement: "this.#restartCommands('repeatable read')",
     caughtBy: [test('mysql/branches', 'a call that is gone when a branch wants to take it along leaves no locked gap')],
   },
   {

@@ -129,7 +129,7 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'renewing the snapshot undoes a write that is sent meanwhile',
     package: 'mysql',
-    code: 'while (this.#renewing) await this.#renewing',
+    code: 'while (this.#preparing) await this.#preparing.promise',
     replacement: '',
     caughtBy: shared('MariaDB', 'with mysql2 > a write that is sent together with the lock is not lost'),
   },

@@ -72,6 +72,12 @@ const broken = (left: number): StoreCondition => ({
   findings: [{ severity: 'error', what: `fsync is off, ${left} left`, cure: 'ALTER' }],
 })
 
+test('the advice of a store is listed once for its service, and is no finding', () => {
+  const advised = instance('stock', undefined, { condition: { findings: [], advice: 'Use READ COMMITTED.' } })
+  const { findings, advice } = examine(group({}, {}, { instances: [advised, advised] }))
+  expect([findings, advice]).toEqual([[], ['stock: Use READ COMMITTED.']])
+})
+
 test('a healthy group passes all checks', () => {
   const instances = [instance('orders', '0.3.0', { condition: { findings: [] } })]
   expect(examine(group({}, {}, { instances }))).toEqual({

@@ -11,6 +11,7 @@ import { hasTriedToWrite } from '../src/branch/hidden-writes.ts'
 import type { BranchSession } from '../src/branch/session.ts'
 import { type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
+import { describeClients } from './client-rules.ts'
 import { describeQueues } from './queue-rules.ts'
 
 // What one branch may do, on a server and with a pool as services have them.
@@ -492,6 +493,7 @@ describe.each([
     expect([await own.value('x'), await own.value('y')]).toEqual([`${2 - victim}`, `${2 - victim}`])
   })
 
+  describeClients(kind, () => server.url)
   describeCalls(kind, () => Started.on())
   describeQueues(
     kind,

@@ -72,6 +72,20 @@ export function describeCalls(kind: 'MySQL' | 'MariaDB', start: () => Promise<Te
       expect(await made?.commit()).toEqual({ kind: 'committed' })
     })
 
+    test('an attempt is not restarted at another isolation level, which would bring its call back', async () => {
+      await using own = await start()
+      const note = makeNote()
+      await keep(own, note, [1])
+      const key = callKey(note.id, 1)
+      const made = await callsOf(own).open(firstTry(key), options)
+      const { sql } = Object(made).session as MysqlSession
+      await expect(sql.query('set transaction isolation level serializable')).rejects.toThrow(
+        'the branch has repeatable read',
+      )
+      expect(await made?.commit()).toEqual({ kind: 'committed' })
+      expect(await callsOf(own).find(key)).toBeUndefined()
+    })
+
     test('a call that is gone when a branch wants to take it along leaves no locked gap', async () => {
       await using own = await start()
       const note = makeNote()

@@ -172,6 +172,7 @@ const instanceFacts = {
       ),
       connectionsLeft: counts,
       preparedLeft: counts,
+      advice: fc.string(),
       old: fc.array(fc.record({ group: groupIds, count: counts, oldestMs: counts, name: fc.string() }), {
         minLength: 1,
         maxLength: 2,
@@ -179,6 +180,7 @@ const instanceFacts = {
     },
     'connectionsLeft',
     'preparedLeft',
+    'advice',
     'old',
   ),
 }

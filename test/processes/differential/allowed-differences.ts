@@ -84,20 +84,22 @@ const constructs: Readonly<Record<string, Construct>> = {
 
   "a procedure's ROLLBACK": ({ step }) => step.kind === 'declined',
 
+  // Every write may be a lock, and so may the SELECT INTO of `variable`. A procedure may also read.
   'on MySQL, a read after a lock, if the branch already has a snapshot and has written': (
     { step, strand },
     { strands },
     { isPostgres },
   ) => {
     if (isPostgres || !isTransaction(step)) return false
+    const locks: readonly Kind[] = [...writes, 'variable']
+    const reads: readonly Kind[] = [...plainReads, 'procedure']
     const inner = everyStep(step.steps)
-    const firstLock = inner.findIndex(({ kind }) => kind === 'lock' || kind === 'add')
-    if (firstLock === -1 || !contains(inner.slice(firstLock), plainReads)) return false
+    const firstLock = inner.findIndex(({ kind }) => locks.includes(kind))
+    if (firstLock === -1 || !contains(inner.slice(firstLock), reads)) return false
     const earlier = strands.flatMap((units, at) => (at === strand ? units.slice(0, units.indexOf(step)) : units))
-    const lastLock = inner.findLastIndex(({ kind }) => kind === 'lock' || kind === 'add')
+    const lastLock = inner.findLastIndex(({ kind }) => locks.includes(kind))
     const before = [...earlier, ...inner.slice(0, lastLock)]
-    // By its text, the SELECT INTO of `variable` may read and may write.
-    return contains(before, [...plainReads, 'variable']) && contains(before, [...writes, 'variable'])
+    return contains(before, reads) && contains(before, locks)
   },
 }
 

@@ -195,6 +195,32 @@ describe.skipIf(programs === undefined)('on a server', () => {
     })
   })
 
+  test('strict mode lets TypeORM read saved rows back after an earlier read and write', async () => {
+    await other.query(
+      'create table visit (id int auto_increment primary key, count int not null, changed timestamp(6) default now(6))',
+    )
+    const Visit = new EntitySchema<{ id: number; count: number; changed: Date }>({
+      name: 'visit',
+      columns: {
+        id: { type: Number, primary: true, generated: true },
+        count: { type: Number },
+        changed: { type: 'timestamp', updateDate: true },
+      },
+    })
+    const source = await new DataSource({ type: 'mysql', url, entities: [Visit] }).initialize()
+    const participant = defineParticipant({ name: 'visits', resource: mysql(source, { strict: true }) })
+    const serving = await participant.serve({ world: verdict.world, onEvent() {} })
+    const visits = source.getRepository(Visit)
+    const { value: saved } = await client.transaction(async () => {
+      await visits.find()
+      const first = await visits.save({ count: 1 })
+      await visits.find()
+      return [await visits.save({ ...first, count: 2 }), ...(await visits.save([{ count: 3 }, { count: 4 }]))]
+    })
+    expect(saved).toMatchObject([2, 3, 4].map((count) => ({ count, changed: expect.any(Date) })))
+    await Promise.all([serving.stop(), source.destroy()])
+  })
+
   test.each(['Knex', 'Sequelize'])('a session for a branch has the login that %s computes by then', async (name) => {
     let user = `${name}-old`
     await other.query(`create user '${name}-old', '${name}-new'`)

@@ -30,6 +30,8 @@ export interface DoctorReport {
   readonly passed: readonly string[]
   /** Checks that were skipped because no data was available. */
   readonly skipped: readonly string[]
+  /** Recommendations, which never change the exit code. Absent if there are none. */
+  readonly advice?: readonly string[]
 }
 
 /** Adds `verdict doctor`. */
@@ -101,7 +103,7 @@ function variableNames(text: string, others: readonly string[] = []): readonly s
 
 const marks = { act: { style: 'red', mark: '✗' }, wait: { style: 'yellow', mark: '!' } } as const
 
-function describe({ findings, passed, skipped }: DoctorReport, paint: Paint): string {
+function describe({ findings, passed, skipped, advice = [] }: DoctorReport, paint: Paint): string {
   const lines = findings.map(({ level, finding, cure }) => {
     const { style, mark } = marks[level]
     return `${paint(style, mark)} ${finding}\n  ${cure}\n`
@@ -111,7 +113,7 @@ function describe({ findings, passed, skipped }: DoctorReport, paint: Paint): st
     skipped.length === 0 || passed.length === 0
       ? ''
       : `- skipped, because no data is available: ${skipped.join(', ')}\n`
-  return `${lines.join('')}${good}${open}`
+  return `${lines.join('')}${advice.map((one) => `- advice for ${one}\n`).join('')}${good}${open}`
 }
 
 /**
@@ -129,9 +131,13 @@ export function examine(examination: Examination, diagnosed: readonly Finding[] 
     })
   const others = diagnosed.filter(({ checkKey }) => checked.every(({ key }) => key !== checkKey))
   const findings = [...others.flatMap(toCheckFindings), ...checked]
+  const advice = (examination.instances ?? []).flatMap(({ participant, condition }) =>
+    condition?.advice === undefined ? [] : [`${participant}: ${condition.advice}`],
+  )
   return {
     findings: [...findings.filter(({ level }) => level === 'act'), ...findings.filter(({ level }) => level === 'wait')],
     passed: results.filter(({ found }) => found?.length === 0).map(({ name }) => name),
     skipped: results.filter(({ found }) => found === undefined).map(({ name }) => name),
+    ...(advice.length > 0 && { advice: [...new Set(advice)] }),
   }
 }

@@ -20,7 +20,6 @@ import {
   BranchEnd,
   type CallBranch,
   type CallOrigin,
-  checkDifference,
   type DeletedCall,
   type Ended,
   type LockInspector,
@@ -133,7 +132,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
       id,
       lockMonitor: new LockMonitor(locks, lockTimeoutS * 1_000, context.activity),
       sharing: { isStrict, lockTimeoutMs, budgetMs, listenersOf: connection.listenersOf },
-      restart: [`xa end '${this.#xa}'`, `xa rollback '${this.#xa}'`, ...this.#startCommands],
+      restart: (level) => this.#restartCommands(level),
     })
     this.session = context.library === undefined ? { sql: this.#sql } : withLibrary(this.#sql, context.library)
     this.#end = new BranchEnd({
@@ -161,12 +160,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
 
   async prepare(note: BranchNote): Promise<PrepareResult> {
     const needsRow = note.serializable === true || note.calls !== undefined
-    if (
-      note.othersMayLock &&
-      this.#sql.sharesLocks &&
-      this.#connection.kind === 'MariaDB' &&
-      !this.#connection.locksReads
-    )
+    if (note.othersMayLock && this.#sql.sharesLocks && this.#connection.kind === 'MariaDB' && !this.#sql.locksReads)
       return this.#end.by(async () => (await this.#findRefusal()) ?? this.#refuseWith(sharedLocks))
     const prepared = await this.#endBy(note, { mode: 'logged', needsRow, last: 'prepare' }, 'prepared')
     if (prepared.kind !== 'prepared') return prepared
@@ -201,9 +195,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
    */
   async takeCalls(keys: readonly CallKey[]): Promise<readonly PassedCall[]> {
     if (this.#sql.hasRead) throw new Error('broken invariant: a branch takes calls along before it does anything else')
-    const name = `'${this.#xa}'`
-    const isolation = 'set transaction isolation level read committed'
-    await this.#connection.begin([`xa end ${name}`, `xa rollback ${name}`, isolation, `xa start ${name}`])
+    await this.#connection.begin(this.#restartCommands('read committed'))
     const taken = await takeCalls(this.#connection, this.#context.participant, keys)
     if (taken.length > 0) this.#sql.noteWritten()
     return taken
@@ -230,12 +222,17 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     const mark = `@verdict_lock = get_lock('${this.#xa}', 0)` // other sessions find this one by the lock, see `ownerOf`
     return this.#connection.begin([
       `set autocommit = 0, ${waits}${silence}, ${trackTransaction}, ${mark}`,
-      ...this.#startCommands,
+      ...(this.#context.readOnly ? ['set transaction read only'] : []),
+      `xa start '${this.#xa}'`,
     ])
   }
 
-  get #startCommands(): readonly string[] {
-    return [...(this.#context.readOnly ? ['set transaction read only'] : []), `xa start '${this.#xa}'`]
+  /** Names both modes, because a statement may have changed the defaults of the session. */
+  #restartCommands(level: string): readonly string[] {
+    const name = `'${this.#xa}'`
+    const access = this.#context.readOnly || this.#connection.defaults.isReadOnly ? 'read only' : 'read write'
+    const modes = `set transaction isolation level ${level}, ${access}`
+    return [`xa end ${name}`, `xa rollback ${name}`, modes, `xa start ${name}`]
   }
 
   #endBy<K extends string>(
@@ -297,7 +294,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     const begun = await attempt(this.#begun) // outside of a transaction the row would be committed by itself
     if (this.#context.library !== undefined) await this.#sql.waitForUnsentQueries()
     const failed = begun instanceof Error ? reasonOf(begun) : this.#connection.lost ? connectionLost : undefined
-    const why = this.#sql.refusal ?? failed ?? (await this.#findHiddenCommand())
+    const why = this.#sql.refusal ?? failed ?? (await this.#findHiddenWork())
     if (why === undefined) {
       this.#sql.shared.beforeCommit()
       return undefined
@@ -306,14 +303,16 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     return { kind: 'refused', reason: why }
   }
 
-  /** Why the branch is refused, if a procedure has hidden that its own transaction commands failed. */
-  async #findHiddenCommand(): Promise<Reason | undefined> {
-    const { isStrict, participant } = this.#context
+  /** Why the branch is refused, if a stored routine has hidden that its own transaction commands failed, or may have taken a named lock. */
+  async #findHiddenWork(): Promise<Reason | undefined> {
     const found = await attempt(findHiddenCommand(this.#connection))
-    if (found === undefined) return undefined
     if (found instanceof Error) return reasonOf(found)
-    const message = found === 'rollback' ? hiddenRollback : checkDifference(hiddenCommit, isStrict, participant)
-    return message === undefined ? undefined : reason(reasonCodes.operationFailed, message, false)
+    if (found === 'rollback') return reason(reasonCodes.operationFailed, hiddenRollback, false)
+    const lock = await attempt(this.#sql.namedLocks.find(this.#connection))
+    if (lock instanceof Error) return reasonOf(lock)
+    for (const difference of [found && hiddenCommit, lock])
+      if (difference) this.#sql.shared.report(difference, this.#context.participant)
+    return this.#sql.shared.refusal
   }
 
   /** Ends a transaction in which nothing has to become final. */
@@ -342,7 +341,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     }
     const refusal = await this.#writeCalls(note.calls, { group: groupOf(note.id), trace: note.trace })
     if (refusal !== undefined) return refusal
-    const isPresent = connection.isolation === 'READ-COMMITTED' || connection.isolation === 'READ-UNCOMMITTED'
+    const isPresent = ['read committed', 'read uncommitted'].includes(this.#sql.level)
     const expired = await attempt(
       isPresent ? isExpired(connection, participant, note.id) : this.#context.isExpired(note.id),
     )

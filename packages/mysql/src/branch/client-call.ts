@@ -53,9 +53,8 @@ export function sendCall(
       onError?.()
       return reject(error)
     }
-    // With this option the driver would abandon a statement that may still succeed.
     const send = (): void => {
-      const command = Reflect.apply(client[method], client, [{ ...options, timeout: undefined }, values, callback])
+      const command = Reflect.apply(client[method], client, [{ ...options }, values, callback])
       if (onPacket) watchPackets(command, onPacket)
     }
     if (isFormatted) unseen(() => withoutQueryFormat(client.config, send))

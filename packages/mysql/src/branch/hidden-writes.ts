@@ -37,6 +37,14 @@ export async function hasTriedToWrite(connection: Connection): Promise<boolean> 
 }
 
 /**
+ * Counts the statements by which the session has tried to write, also in functions and procedures. The query is sent at once.
+ * @throws what the database throws
+ */
+export async function countWrites(connection: Connection): Promise<number> {
+  return [...(await connection.countCommands(writingCommands)).values()].reduce((sum, count) => sum + count, 0)
+}
+
+/**
  * Finds out whether a procedure has tried to control its own transaction. These statements fail inside an XA transaction, but a handler of the
  * procedure can hide the error. Transaction commands of the application never reach the server, so they are not counted.
  * @throws what the database throws

@@ -19,26 +19,30 @@ import {
 import type { FieldPacket, QueryOptions, QueryResult } from 'mysql2'
 import type { Connection } from '../connection/connection.ts'
 import { reasonOf } from '../connection/error-reason.ts'
-import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import { errorNumber, errorNumbers, isQueryTimeout } from '../connection/server-error.ts'
 import { type ClientSession, clientOf } from './branch-client.ts'
 import type { Answer, ClientCall } from './client-call.ts'
-import { hasTriedToWrite } from './hidden-writes.ts'
-import { oldSnapshot, Snapshot } from './snapshot.ts'
+import { countWrites, hasTriedToWrite } from './hidden-writes.ts'
+import { type CheckedCall, Isolation, type IsolationHost } from './isolation.ts'
+import { NamedLocks } from './named-locks.ts'
 import {
   changesOnlyRows,
+  classify,
   enablesAutocommit,
   filledText,
   firstWord,
-  isPlainRead,
   isSetting,
   labelOf,
   leavesValue,
+  mayChangeSession,
+  type Statement,
+  type TransactionCommand,
   takesNamedLock,
   takesRowLock,
   takesSharedLock,
   transactionCommand,
 } from './statement.ts'
-import { Subtransactions } from './subtransactions.ts'
+import { Subtransactions, unknownMode } from './subtransactions.ts'
 
 /**
  * Runs SQL inside the local transaction of the branch, with the same interface as `mysql2/promise`:
@@ -92,6 +96,12 @@ const sharedSettings: PoolDifference = {
     'Pass the open transaction or connection to the query, or run the query after that connection has been released.',
 }
 
+const writeInReadOnly: PoolDifference = {
+  problem:
+    'Code wrote or locked rows in a read-only transaction or session. On a pool the server refuses that, but a part of a Verdict transaction cannot be read-only.',
+  remedy: 'Remove the write, or do not ask for READ ONLY.',
+}
+
 const unsupportedCommand =
   'prepare, changeUser and reset are not supported in a Verdict transaction, whose connection all clients share. Use execute for a prepared statement.'
 
@@ -106,8 +116,8 @@ export interface SessionOptions {
   readonly id: TransactionId | undefined
   readonly lockMonitor: LockMonitor
   readonly sharing: SharingOptions
-  /** The commands that roll the transaction of the branch back, and begin it again. */
-  readonly restart: readonly string[]
+  /** The commands that roll the transaction of the branch back, and begin it again at an isolation level. */
+  readonly restart: (level: string) => readonly string[]
 }
 
 /** The checks of a branch that is a snapshot across participants. */
@@ -119,7 +129,8 @@ interface SnapshotChecks {
 }
 
 /** The session of one branch. It forwards statements, and records what `prepare` has to know about them. */
-export class BranchSession implements Sql, ClientSession {
+export class BranchSession implements Sql, ClientSession, IsolationHost {
+  readonly namedLocks: NamedLocks = new NamedLocks()
   readonly #connection: Connection
   readonly #work: SessionWork
   readonly #lockMonitor: LockMonitor
@@ -127,19 +138,17 @@ export class BranchSession implements Sql, ClientSession {
   readonly #inner: Subtransactions
   readonly #shared: SharedSession
   readonly #lastInsertIds: LastInsertIds
-  /** Undefined at other isolations than REPEATABLE READ, and in a snapshot across participants, which is never renewed. */
-  #snapshot: Snapshot | undefined
+  /** It has no part in a snapshot across participants, whose modes and view never change. */
+  readonly #isolation: Isolation
   #checks: SnapshotChecks | undefined
-  readonly #restart: readonly string[]
-  /** No statement is sent while the snapshot is renewed, because the restart would undo it. */
-  #renewing: Promise<void> | undefined
+  readonly #restartCommands: SessionOptions['restart']
+  /** No other statement is sent while one waits for the server before it is sent itself, because it would overtake that one, or be undone by a restart. */
+  #preparing: PromiseWithResolvers<void> | undefined
   #ended = false
   #running = 0
   #wrote = false
   #keepsLocks = false
   #hasRead = false
-  /** Whether all statements were plain reads or settings, as far as their text shows. */
-  #hasOnlyRead = true
   #sharesLocks = false
   #failure: Error | undefined
   #lastError: Error | undefined
@@ -147,13 +156,13 @@ export class BranchSession implements Sql, ClientSession {
   constructor(connection: Connection, { id, lockMonitor, sharing, restart }: SessionOptions) {
     this.#connection = connection
     this.#lockMonitor = lockMonitor
-    this.#restart = restart
+    this.#restartCommands = restart
     this.#work = new SessionWork(id)
     this.#shared = new SharedSession(sharing, (client) => this.#savepoints.find(client))
     this.#savepoints = new Savepoints(this.#shared)
-    this.#inner = new Subtransactions(connection.isolation, this.#shared, this.#savepoints)
+    this.#inner = new Subtransactions(this.#shared, this.#savepoints)
     this.#lastInsertIds = new LastInsertIds((client) => this.#shared.isReleased(client))
-    this.#snapshot = connection.isolation === 'REPEATABLE-READ' ? new Snapshot() : undefined
+    this.#isolation = new Isolation(this)
   }
 
   get shared(): SharedSession {
@@ -162,12 +171,21 @@ export class BranchSession implements Sql, ClientSession {
 
   /** The transaction has become a snapshot across participants. Each statement now has to pass these checks. */
   enterSnapshot(checks: SnapshotChecks): void {
-    this.#snapshot = undefined
     this.#checks = checks
   }
 
   get hasEnded(): boolean {
     return this.#ended
+  }
+
+  /** The isolation level of the branch, such as `repeatable read`. */
+  get level(): string {
+    return this.#isolation.level
+  }
+
+  /** Whether the server locks each row that is read. */
+  get locksReads(): boolean {
+    return this.level === 'serializable'
   }
 
   /** Whether a statement certainly changed rows. */
@@ -259,8 +277,13 @@ export class BranchSession implements Sql, ClientSession {
   /** @param client a client of the branch's pool, on which a library may begin a transaction */
   runStatement(original: ClientCall, client?: object): Promise<Answer> {
     const call = withCopiedValues(original)
+    const kind = client && transactionCommand(call.options.sql)?.kind
     const run = (sender: object | undefined): Promise<Answer> =>
-      this.#shared.run(sender, (turnOf) => this.#run(call, client, turnOf))
+      this.#shared.run(
+        sender,
+        (turnOf) => this.#run(call, client, turnOf),
+        kind === 'begin' || kind === 'set next modes',
+      )
     if (this.#shared.isListener(client)) return run(client)
     const isDirect = client !== undefined || !this.#shared.hasListeners
     return this.#work.ask(`«${labelOf(call.options.sql)}»`, () =>
@@ -286,6 +309,11 @@ export class BranchSession implements Sql, ClientSession {
     void this.#shared.release(client)
   }
 
+  discard(client: object): void {
+    this.#shared.discard(client)
+    this.release(client)
+  }
+
   skipCommand(client: object): void {
     if (!this.#shared.isListener(client)) throw new BranchMisuseError(unsupportedCommand)
     this.#shared.report(skippedCommand)
@@ -305,55 +333,100 @@ export class BranchSession implements Sql, ClientSession {
    * @param turnOf the client in whose turn the statement is sent
    */
   async #run(call: ClientCall, client: object | undefined, turnOf: object | undefined): Promise<Answer> {
-    while (this.#renewing) await this.#renewing
-    const text = filledText(this.#connection.client, call)
-    const isRead = isPlainRead(text)
+    while (this.#preparing) await this.#preparing.promise
+    const statement = classify(filledText(this.#connection.client, call))
+    const { text } = statement
+    let checked: CheckedCall
     try {
       this.#refuseIfUnfit(text)
       const command = transactionCommand(text)
-      if (this.#checks && command?.kind === 'isolate') return done // the isolation of a snapshot is fixed
-      const commands = command && this.#inner.translate(command, client)
-      if (command && client) this.#snapshot?.noteCommand(client, command)
-      if (commands !== undefined) return await this.#sendAll(commands, command?.kind === 'roll back')
-      if (client && this.#shared.isAfterRollback(client)) {
+      if (this.#checks && command?.kind.endsWith('modes')) return done
+      let commands = command && this.#inner.translate(command, client)
+      if (commands === undefined && client && this.#shared.isAfterRollback(client)) {
         throw new BranchMisuseError(
           `This statement was not run, because the transaction that it was sent through was rolled back: ${labelOf(text)}. Await every query inside that transaction.`,
         )
       }
+      const applying = command && this.#applyModes(command, client)
+      if (applying) {
+        const first = await this.#prepare(applying)
+        this.#refuseIfUnfit(text)
+        commands &&= [...first, ...commands]
+      }
+      if (commands !== undefined) return this.#sendAll(commands, command?.kind === 'roll back')
       // A connection of a pool has `autocommit` on already, and the server would refuse the change.
       if (client && enablesAutocommit(text) && !this.#savepoints.isInTransaction(client)) return done
       const fault = this.#checks?.faultIn(text)
       if (fault !== undefined) throw new BranchMisuseError(`${fault} The statement was not run: ${labelOf(text)}.`)
-      this.#checkSharing(turnOf, text, call, isRead)
-      const snapshot = this.#snapshot?.noteStatement(client, text)
-      if (snapshot === 'stale') this.#shared.check(oldSnapshot)
-      if (snapshot === 'renew' && client && this.#hasOnlyRead) {
-        this.#renewing = this.#renewSnapshot(client)
-        await this.#renewing
-        this.#renewing = undefined
-        this.#refuseIfUnfit(text)
-      }
+      this.#checkSharing(turnOf, statement, call)
+      const checking = this.#checks ? { call, isReadOnly: false } : this.#isolation.check(client, call, statement)
+      checked = checking instanceof Promise ? await this.#prepare(checking) : checking
+      if (this.#ended) throw statementAfterEnd(labelOf(text))
+      if (checked.isReadOnly && takesRowLock(text) && !takesSharedLock(text)) this.#shared.check(writeInReadOnly)
     } catch (error) {
       // Whether the operation sees what a library does with the error is unknown.
       if (client && error instanceof BranchMisuseError) this.#shared.refuse(error)
       throw error
+    } finally {
+      this.#endPreparing()
     }
     this.#savepoints.use(client)
     this.#hasRead = true
+    this.namedLocks.note(statement, call.options.sql)
+    if (mayChangeSession(statement) || leavesValue(text)) this.#shared.noteSessionChange(client)
     if (takesSharedLock(text)) this.#sharesLocks = true
-    if (this.#connection.locksReads || !isRead) this.#keepsLocks = true
-    const mayWrite = !isRead && !isSetting(text)
-    if (mayWrite || takesRowLock(text)) this.#hasOnlyRead = false
-    const switching = this.#lastInsertIds.switchTo(turnOf, mayWrite)
+    if (this.locksReads || !statement.isRead) this.#keepsLocks = true
+    const switching = this.#lastInsertIds.switchTo(turnOf, !statement.isRead && !isSetting(text))
     if (switching.length > 0) this.#connection.begin(switching).catch(() => undefined) // a failure closes the session
-    return await this.#send(call)
+    return await (checked.isReadOnly && statement.mayLock ? this.#sendReadOnly(call) : this.#send(checked.call))
+  }
+
+  /** Tells `Isolation` about a command. If that may need the server, returns the statements that must precede the command. */
+  #applyModes(command: TransactionCommand, client: object | undefined): Promise<readonly string[]> | undefined {
+    const { kind, modes } = command
+    if (this.#checks) return undefined
+    if (client && (kind === 'commit' || kind === 'roll back')) this.#isolation.end(client)
+    if (client && kind === 'begin') {
+      return this.#isolation.begin(client, modes).catch((error: unknown) => {
+        // Otherwise the client would keep its turn, because some libraries do not release it after a failed BEGIN.
+        const transaction = this.#savepoints.find(client)
+        if (transaction) this.#savepoints.drop(transaction)
+        throw error
+      })
+    }
+    return kind.endsWith('modes') ? this.#isolation.setModes(client, command).then(() => []) : undefined
+  }
+
+  /** Waits for work that must precede a statement. Other statements wait until `#run` has sent that statement. */
+  async #prepare<T>(work: Promise<T>): Promise<T> {
+    this.#preparing ??= Promise.withResolvers()
+    this.#running += 1
+    try {
+      return await work
+    } finally {
+      this.#running -= 1
+    }
+  }
+
+  #endPreparing(): void {
+    this.#preparing?.resolve()
+    this.#preparing = undefined
+  }
+
+  /** Sends a statement that the server would not let write on a pool, and asks the server whether it has tried. */
+  async #sendReadOnly(call: ClientCall): Promise<Answer> {
+    const count = (): Promise<number> => countWrites(this.#connection).catch(() => Number.NaN)
+    const [before, answer, after] = [count(), this.#send(call), count()]
+    await answer.catch(() => undefined)
+    if ((await before) !== (await after)) this.#shared.check(writeInReadOnly)
+    return await answer
   }
 
   /**
    * Looks for the ways in which a statement may behave differently because all clients use one session.
    * @throws BranchMisuseError in strict mode, if there is one
    */
-  #checkSharing(client: object | undefined, text: string, { options, values }: ClientCall, isRead: boolean): void {
+  #checkSharing(client: object | undefined, { text, isRead }: Statement, { options, values }: ClientCall): void {
     if (client === undefined && !this.#shared.isHeld) return
     const isLasting = isSetting(text) || leavesValue(text)
     // Outside of transactions, a procedure may be a hook that chooses the tenant.
@@ -364,17 +437,14 @@ export class BranchSession implements Sql, ClientSession {
     if (overlap.sharedSetters.length > 0) this.#shared.check(sharedSettings)
   }
 
-  /** Begins the transaction of the branch again, so that its next read gets a new snapshot. The server must confirm that nothing was written. Never rejects. */
-  async #renewSnapshot(client: object): Promise<void> {
-    this.#running += 1
+  async restart(level: string): Promise<boolean> {
     try {
-      if ((await hasTriedToWrite(this.#connection)) || this.#ended) return
-      await this.#connection.begin([...this.#restart, ...this.#savepoints.ids.map((id) => `savepoint ${id}`)])
-      this.#snapshot?.renewed(client)
+      if (this.#ended || (await hasTriedToWrite(this.#connection)) || this.#ended) return false
+      const savepoints = this.#savepoints.ids.map((id) => `savepoint ${id}`)
+      await this.#connection.begin([...this.#restartCommands(level), ...savepoints])
+      return true
     } catch {
-      // A failed restart has closed the session, which the next statement reports. After a failed check the snapshot stays.
-    } finally {
-      this.#running -= 1
+      return false // a failed restart has closed the session, which the next statement reports
     }
   }
 
@@ -408,7 +478,8 @@ export class BranchSession implements Sql, ClientSession {
       const holders = await this.#lockMonitor.holdersBehind(error)
       attachContext(error, { message: error.message, statement, afterMs, holders, cause: undefined })
       this.#lastError = error
-      if (fatalErrors.has(errorNumber(error))) this.#failure ??= error
+      if (fatalErrors.has(errorNumber(error)) || isQueryTimeout(error)) this.#failure ??= error
+      if (errorNumber(error) === errorNumbers.transactionInProgress) this.#shared.report(unknownMode)
       throw error
     } finally {
       this.#running -= 1

@@ -22,38 +22,60 @@ export function isCommand(text: string): boolean {
   return !changesOnlyRows(text) && !['savepoint', 'release', 'rollback', 'show'].includes(firstWord(text))
 }
 
+/** What a command asks of a transaction. */
+export interface Modes {
+  readonly level?: string
+  readonly isReadOnly?: boolean
+  readonly hasSnapshot?: true
+}
+
 /** A command about the transaction of its connection. */
 export interface TransactionCommand {
-  readonly kind: 'begin' | 'commit' | 'roll back' | 'set' | 'release' | 'roll back to' | 'isolate' | 'xa'
-  /** Of a savepoint, without quotes. Of an isolation, its level. */
-  readonly name: string
+  readonly kind:
+    | ('begin' | 'commit' | 'roll back' | 'xa')
+    | ('set' | 'release' | 'roll back to')
+    | ('set next modes' | 'set default modes')
+  /** What follows the keywords, without quotes: the name of a savepoint, or modes. */
+  readonly rest: string
+  readonly modes: Modes
+  /** Whether `rest` has a mode that `modes` cannot express, such as AND CHAIN. */
+  readonly hasUnknownMode: boolean
 }
 
 const commands: readonly (readonly [RegExp, TransactionCommand['kind']])[] = [
   [/^(?:begin(?: work)?$|start transaction\b)/, 'begin'],
-  [/^commit\b/, 'commit'],
-  [/^rollback(?: work)? to(?: savepoint)? (\S+)$/, 'roll back to'],
-  [/^rollback\b/, 'roll back'],
-  [/^savepoint (\S+)$/, 'set'],
-  [/^release savepoint (\S+)$/, 'release'],
-  [/^set (?:session |local )?transaction isolation level ([a-z]+(?: [a-z]+)?)/, 'isolate'],
+  [/^commit\b(?: work)?(?: and no chain)?(?: no release)?/, 'commit'],
+  [/^rollback(?: work)? to(?: savepoint)? /, 'roll back to'],
+  [/^rollback\b(?: work)?(?: and no chain)?(?: no release)?/, 'roll back'],
+  [/^savepoint /, 'set'],
+  [/^release savepoint /, 'release'],
+  [/^set transaction /, 'set next modes'],
+  [/^set (?:session|local) transaction /, 'set default modes'],
   [/^xa\b/, 'xa'],
 ]
 
 const commandWords: ReadonlySet<string> = new Set('begin start commit rollback savepoint release set xa'.split(' '))
 
+const mode =
+  /isolation level (read (?:un)?committed|repeatable read|serializable)|read (only|write)|with consistent snapshot/g
+
 /** Reads a command about a transaction or a savepoint. Undefined for any other statement. */
 export function transactionCommand(text: string): TransactionCommand | undefined {
   if (!commandWords.has(firstWord(text))) return undefined
-  const plain = text
-    .replace(leading, '')
+  const plain = withoutComments(text)
     .replace(/[\s;]+$/, '')
     .replaceAll(/\s+/g, ' ')
-  for (const [form, kind] of commands) {
-    const found = form.exec(plain.toLowerCase())
-    if (found) return { kind, name: (found[1] ?? '').replaceAll('`', '') }
-  }
-  return undefined
+    .trim()
+    .toLowerCase()
+  const [form, kind] = commands.find(([one]) => one.test(plain)) ?? []
+  if (form === undefined || kind === undefined) return undefined
+  const rest = plain.replace(form, '').replaceAll('`', '').trim()
+  if (kind !== 'begin' && kind !== 'set next modes' && kind !== 'set default modes')
+    return { kind, rest, modes: {}, hasUnknownMode: rest !== '' && (kind === 'commit' || kind === 'roll back') }
+  const modes = [...rest.matchAll(mode)].map(([, level, access]): Modes => {
+    return level ? { level } : access ? { isReadOnly: access === 'only' } : { hasSnapshot: true }
+  })
+  return { kind, rest, modes: Object.assign({}, ...modes), hasUnknownMode: /[^ ,]/.test(rest.replaceAll(mode, '')) }
 }
 
 const reads = /^[\s(]*(select|with|values|table|show|explain|describe|desc)\b/i
@@ -69,21 +91,85 @@ const harmless: ReadonlySet<string> = new Set(
   nullif on or over pow quarter right round row_number rtrim second select sign some sqrt substr substring sum then time timestampdiff trim truncate union
   bin_to_uuid char dense_rank elt field find_in_set format found_rows hex instr json_array json_length json_set json_value lag last_insert_id lead md5 rand
   rank rpad sha2 str_to_date substring_index unhex uuid uuid_to_bin
-  unix_timestamp upper using utc_timestamp values weekday when where year`.split(/\s+/),
+  index row_count st_astext st_geomfromtext unix_timestamp upper using utc_timestamp values weekday when where year`.split(
+    /\s+/,
+  ),
 )
 
 /** What stands before a parenthesis: the name of a function, a quoted one, or a comment behind it. */
 const call = /(?:(\.\s*)?([\w$\u0080-\uffff]+)|[`"'/])\s*\(/g
 
+/** The table of an INSERT, which may stand before a parenthesis too. */
+const insertedTable = /^(?:insert|replace)(?:\s+ignore)?\s+into\s+[\w$`".]+/i
+
+/** Whether a statement may call a function of the service. */
+function callsFunction(text: string): boolean {
+  const plain = text.replace(leading, '').replace(insertedTable, '')
+  const commentAt = plain.search(/\/\*|--|#/)
+  if (commentAt >= 0 && plain.includes('(', commentAt)) return true // a comment may part a function from its parenthesis
+  return [...plain.matchAll(call)].some(
+    ([, schema, name = '']) => schema !== undefined || !harmless.has(name.toLowerCase()),
+  )
+}
+
 /** Whether a statement only reads, and takes no lock that has to outlive the vote. A view may hide a function that writes. */
 export function isPlainRead(text: string): boolean {
   const plain = text.replace(leading, '')
-  if (!reads.test(plain) || writes.test(plain)) return false
-  const commentAt = plain.search(/\/\*|--|#/)
-  if (commentAt >= 0 && plain.includes('(', commentAt)) return false // a comment may part a function from its parenthesis
-  return [...plain.matchAll(call)].every(
-    ([, schema, name = '']) => schema === undefined && harmless.has(name.toLowerCase()),
-  )
+  return reads.test(plain) && !writes.test(plain) && !callsFunction(plain)
+}
+
+/** A statement, and what it may do. */
+export interface Statement {
+  /** Without string literals. */
+  readonly text: string
+  readonly isRead: boolean
+  /** False only for a plain read, and for a setting that touches no table. */
+  readonly mayLock: boolean
+  /** False only if it is a query, a write or such a setting, and calls no function of the service. */
+  readonly mayCallRoutine: boolean
+}
+
+export function classify(text: string): Statement {
+  if (isPlainRead(text)) return { text, isRead: true, mayLock: false, mayCallRoutine: false }
+  const hasCall = callsFunction(text)
+  // MariaDB's SET STATEMENT … FOR runs any statement.
+  const mayLock = hasCall || !isSetting(text) || /\b(?:select|for)\b/i.test(text)
+  return { text, isRead: false, mayLock, mayCallRoutine: hasCall || (mayLock && !changesOnlyRows(text)) }
+}
+
+/** Whether a statement may change settings or variables of its session. */
+export function mayChangeSession({ text, isRead, mayCallRoutine }: Statement): boolean {
+  return mayCallRoutine || (!isRead && isSetting(text))
+}
+
+const queries = /\b(?:select|table)\b/gi
+
+/** A clause that locks all tables of its query. */
+const lockingClauses = /\b(?:for\s+(?:update|share)|lock\s+in\s+share\s+mode)\b(?!\s+of\b)/gi
+
+const count = (pattern: RegExp, text: string): number => text.match(pattern)?.length ?? 0
+
+/** Whether a statement may read from the view of its transaction. At REPEATABLE READ, a write and a locking read see the current rows instead. */
+export function usesView({ text, mayCallRoutine }: Statement): boolean {
+  if (mayCallRoutine) return true
+  if (!reads.test(text.replace(leading, '')) || !/\b(?:from|table)\b/i.test(text)) return false
+  return count(queries, text) > count(lockingClauses, text.replaceAll(quoted, ' '))
+}
+
+/** Whether a single statement has the same result at READ COMMITTED as at REPEATABLE READ: a plain read, or a write that has no query in it. */
+export function isSelfContained({ text, isRead, mayCallRoutine }: Statement): boolean {
+  return isRead || (!mayCallRoutine && count(queries, text) === 0)
+}
+
+/** Returns a plain read with a shared lock, or undefined if it has several queries, each of which would need one. */
+export function asLockingRead(sql: string, { text, isRead }: Statement): string | undefined {
+  const isSingle = isRead && count(queries, text) === 1 && !/;\s*[^\s;]/.test(text)
+  return isSingle ? `${sql.replace(/[\s;]+$/, '')}\nlock in share mode` : undefined
+}
+
+/** Whether a statement reads what the one before it has left, so that Verdict must send none in between. */
+export function readsLastResult(text: string): boolean {
+  return /\b(?:row_count|found_rows|diagnostics|warning_count)\b/i.test(text)
 }
 
 /** Whether a statement takes a lock by name. That belongs to the session, and would be gone with the vote. */
@@ -99,17 +185,6 @@ export function takesSharedLock(text: string): boolean {
 /** Whether a statement locks the rows that it reads. */
 export function takesRowLock(text: string): boolean {
   return /\bfor\s+update\b/i.test(text) || takesSharedLock(text)
-}
-
-/** Whether a statement is a query that may read tables, also in a function. */
-export function readsTables(text: string): boolean {
-  return reads.test(text.replace(leading, '')) && (/\bfrom\b/i.test(text) || !isPlainRead(text))
-}
-
-/** The names that follow UPDATE, FROM and JOIN in a statement, without quotes and schema. */
-export function tablesIn(text: string): readonly string[] {
-  const names = text.matchAll(/\b(?:(?<!for\s)update|from|join)\s+(?:[\w$`]+\.)?`?([\w$]+)/gi)
-  return [...names].map(([, name = '']) => name.toLowerCase())
 }
 
 /** Whether a statement only changes a variable, the role or the database of its session. */
@@ -158,6 +233,11 @@ export function filledText(client: Client, { method, options, values = options.v
 
 function withoutLiterals(text: string): string {
   return text.includes("'") ? text.replaceAll(quoted, (_, captured: string | undefined) => captured ?? "''") : text
+}
+
+/** Keeps the comments that the server runs. */
+function withoutComments(text: string): string {
+  return text.replaceAll(quoted, (found) => (/^(?:\/\*(?!M?!)|--|#)/.test(found) ? ' ' : found))
 }
 
 function isLiteral(value: unknown): boolean {

@@ -2,7 +2,7 @@ import {
   BranchMisuseError,
   begunTwice,
   endsTransaction,
-  isolationLevels,
+  type PoolDifference,
   rollBackToSavepoint,
   rollBackTransaction,
   type Savepoint,
@@ -11,15 +11,18 @@ import {
 } from '@verdict/sql'
 import type { TransactionCommand } from './statement.ts'
 
+export const unknownMode: PoolDifference = {
+  problem:
+    'A command about a transaction asks for something that a part of a Verdict transaction cannot have, such as AND CHAIN, RELEASE, or a mode that is set too late or through a variable.',
+  remedy: 'Use a plain COMMIT or ROLLBACK, and choose modes with SET TRANSACTION before the transaction begins.',
+}
+
 /** The transactions and savepoints of libraries on clients of the branch's pool. In the branch all of them are savepoints (see `Savepoints`). */
 export class Subtransactions {
-  readonly #isolation: string
   readonly #shared: SharedSession
   readonly #savepoints: Savepoints
 
-  /** @param isolation that of the branch, in the form of the server: `REPEATABLE-READ` */
-  constructor(isolation: string, shared: SharedSession, savepoints: Savepoints) {
-    this.#isolation = isolation
+  constructor(shared: SharedSession, savepoints: Savepoints) {
     this.#shared = shared
     this.#savepoints = savepoints
   }
@@ -29,7 +32,14 @@ export class Subtransactions {
    * @param client undefined for the operation itself, which has no transaction beside that of the branch
    * @throws BranchMisuseError if the branch cannot give what the command means
    */
-  translate({ kind, name }: TransactionCommand, client: object | undefined): readonly string[] | undefined {
+  translate(command: TransactionCommand, client: object | undefined): readonly string[] | undefined {
+    const { kind, rest, hasUnknownMode } = command
+    if (rest.includes(';'))
+      throw new BranchMisuseError(
+        'A command about a transaction was followed by another statement in the same string, and neither was run. Send the statements one by one.',
+      )
+    if (hasUnknownMode || (kind === 'set next modes' && this.#savepoints.isInTransaction(client)))
+      this.#shared.check(unknownMode)
     switch (kind) {
       case 'begin':
         return this.#begin(client)
@@ -37,14 +47,17 @@ export class Subtransactions {
         return this.#commit(client)
       case 'roll back':
         return this.#rollBack(client)
-      case 'isolate':
-        return this.#isolate(name)
+      case 'set next modes':
+        // The modes of the operation apply to all later work.
+        return client === undefined ? [`set session transaction ${rest}`] : []
+      case 'set default modes':
+        return undefined
       case 'xa':
         throw new BranchMisuseError(
           'XA commands are not allowed in an operation, because the branch is itself an XA transaction.',
         )
       default:
-        return this.#runSavepoint(kind, name, client)
+        return this.#runSavepoint(kind, rest, client)
     }
   }
 
@@ -96,14 +109,5 @@ export class Subtransactions {
 
   #set(client: object | undefined, name?: string): readonly string[] {
     return [`savepoint ${this.#savepoints.set(client, name).id}`]
-  }
-
-  /** The server chooses the isolation of a transaction when that begins. */
-  #isolate(requested: string): readonly string[] {
-    const found = this.#isolation.replace('-', ' ').toLowerCase()
-    if (isolationLevels.indexOf(found) >= isolationLevels.indexOf(requested)) return []
-    throw new BranchMisuseError(
-      `A transaction inside the branch asks for the isolation ${requested}, but the branch has ${found}, and both are one transaction in the database. Set the level for each connection of the pool: pool.on('connection', (one) => one.query('set session transaction isolation level ${requested}')).`,
-    )
   }
 }

@@ -20,7 +20,7 @@ import {
   warnOfLoss,
   within,
 } from '@verdict/sql'
-import { type Connection as Client, format, type SqlValue } from 'mysql2'
+import { type Connection as Client, format, type QueryOptions, type SqlValue } from 'mysql2'
 import { type Answer, type ClientCall, sendCall } from '../branch/client-call.ts'
 import { isCommand } from '../branch/statement.ts'
 import { type FlushSettings, flushSettings, unflushed } from '../server/flush-settings.ts'
@@ -29,7 +29,7 @@ import { version } from '../version.ts'
 import type { ClientFactory } from './client-factory.ts'
 import { checkReserve, exceededLimit, isOutOfConnections } from './reserved-connections.ts'
 import { resetConnection } from './reset-connection.ts'
-import { errorNumber, isServerError, missingTableOf } from './server-error.ts'
+import { errorNumber, isQueryTimeout, isServerError, missingTableOf } from './server-error.ts'
 import { type InitialState, readInitialState } from './session-state.ts'
 
 export interface ConnectionSettings {
@@ -45,19 +45,40 @@ export interface ConnectionSettings {
 const connectTimeoutMs = 5_000 // as that of the driver, which ends with the handshake
 const closeTimeoutMs = 1_000 // an idle server answers at once
 
-interface Greeting extends FlushSettings {
-  readonly id: number
-  readonly server: string | number
-  readonly isolation: string
-  readonly user: string
-  readonly database: string | null
+/** The modes that a session gives to a transaction that names none. */
+export interface Defaults {
+  /** In the form of SET TRANSACTION, such as `repeatable read`. */
+  readonly level: string
+  readonly isReadOnly: boolean
 }
 
-function greeting(kind: ServerKind): string {
-  // MariaDB has `server_uid`, too, which changes with the network card.
-  const columns =
-    kind === 'MySQL' ? '@@server_uuid as server, @@transaction_isolation' : '@@server_id as server, @@tx_isolation'
-  return `select connection_id() as id, ${columns} as isolation, current_user() as user, database() as \`database\`, ${flushSettings}`
+interface DefaultsRow {
+  readonly isolation: string | Buffer
+  readonly isReadOnly: number
+}
+
+function defaultsColumns(kind: ServerKind): string {
+  const prefix = kind === 'MySQL' ? '@@transaction' : '@@tx'
+  return `${prefix}_isolation as isolation, ${prefix}_read_only as isReadOnly`
+}
+
+function defaultsIn({ isolation, isReadOnly }: DefaultsRow): Defaults {
+  return { level: String(isolation).replace('-', ' ').toLowerCase(), isReadOnly: isReadOnly === 1 }
+}
+
+interface Greeting extends FlushSettings, DefaultsRow {
+  readonly id: number
+  readonly server: string | number
+  readonly user: string
+  readonly database: string | null
+  readonly locksInView: number
+}
+
+function greeting(kind: ServerKind, initial: InitialState | undefined): string {
+  const server = kind === 'MySQL' ? '@@server_uuid' : '@@server_id' // MariaDB has `server_uid`, too, which changes with the network card
+  const locksInView = initial?.knowsSnapshotIsolation ? '@@innodb_snapshot_isolation' : '0'
+  return `select connection_id() as id, ${server} as server, current_user() as user, database() as \`database\`,
+    ${defaultsColumns(kind)}, ${locksInView} as locksInView, ${flushSettings}`
 }
 
 /** What is sent after each reset. */
@@ -88,10 +109,10 @@ export class Connection implements PooledConnection {
   readonly kind: ServerKind
   /** Identifies the server that prepares branches of this session (rule R13). A replica that takes over has another one. */
   readonly history: string
-  /** The default isolation of transactions, in the form of the server: `REPEATABLE-READ`. */
-  readonly isolation: string
-  /** Whether the server locks each row that is read. */
-  readonly locksReads: boolean
+  /** The modes with which each branch begins. */
+  readonly defaults: Defaults
+  /** Whether a write or a locking read takes the read view too, as with MariaDB's `innodb_snapshot_isolation`. */
+  readonly locksInView: boolean
   readonly user: string
   /** The database of the service, quoted for SQL. An operation may have chosen another one for its statements. */
   readonly database: string
@@ -109,13 +130,13 @@ export class Connection implements PooledConnection {
   #running = 0
 
   private constructor(client: Client, kind: ServerKind, greeted: Greeting, setup: Setup, settings: ConnectionSettings) {
-    const { id, server, isolation, user, database } = greeted
+    const { id, server, user, database } = greeted
     this.#client = client
     this.id = id
     this.kind = kind
     this.history = createHash('sha256').update(String(server)).digest('hex').slice(0, historyLength)
-    this.isolation = isolation
-    this.locksReads = isolation === 'SERIALIZABLE'
+    this.defaults = defaultsIn(greeted)
+    this.locksInView = greeted.locksInView === 1
     this.user = user
     this.database = `\`${database?.replaceAll('`', '``')}\``
     this.isDurable = settings.isDurable
@@ -178,7 +199,7 @@ export class Connection implements PooledConnection {
     const initial = isForService ? await readInitialState({ kind, query, reset }) : undefined
     for (const text of initial ? [setVariables(initial)] : sessionSettings) await query(text)
     const setup = { initial, ofListeners: isForService ? await clients.runConnectionListeners(client) : [] }
-    const greeted = await firstRow<Greeting>(greeting(kind))
+    const greeted = await firstRow<Greeting>(greeting(kind, initial))
     if (greeted === undefined) throw new Error('broken invariant: a greeting has one row')
     if (greeted.id !== client.threadId) throw unfitServer(kind, behindProxy)
     if (greeted.database === null)
@@ -257,6 +278,13 @@ export class Connection implements PooledConnection {
     return new Map(rows.map(({ Variable_name: name, Value }) => [String(name).slice(prefix.length), Number(Value)]))
   }
 
+  /** Asks the server for the present defaults, which a statement may have changed. The limit overrides `sql_select_limit`. */
+  async readDefaults(): Promise<Defaults> {
+    const [row] = await this.query<DefaultsRow>(`select ${defaultsColumns(this.kind)} limit 1`)
+    if (row === undefined) throw new Error('broken invariant: a query of variables has one row')
+    return defaultsIn(row)
+  }
+
   /** Sends a statement of Verdict's own that returns no rows, and returns the bytes of the reply. They are empty if the driver does not show them. */
   async okPacketOf(text: string): Promise<Buffer> {
     let packet: Buffer = Buffer.alloc(0)
@@ -301,7 +329,8 @@ export class Connection implements PooledConnection {
     try {
       return await sendCall(this.#client, call)
     } catch (error) {
-      if (isOfConnection(error)) this.destroy()
+      // After a timeout the statement may still succeed, so its branch must not commit.
+      if (isOfConnection(error) || isQueryTimeout(error)) this.destroy()
       else if (!isServerError(error)) throw error // a value that the driver cannot send: nothing has left
       return throwStoreError(error)
     } finally {
@@ -408,7 +437,7 @@ interface Field {
 }
 
 /** How rows of Verdict's own statements are read, whatever the service has set: a number that came as a text would be taken for another one. */
-const internalTypes = {
+export const plainRows: Pick<QueryOptions, 'typeCast' | 'rowsAsArray' | 'nestTables'> = {
   typeCast(field: Field, next: () => unknown): unknown {
     if (field.type !== 'LONGLONG') return next()
     const digits = field.string()
@@ -416,8 +445,9 @@ const internalTypes = {
   },
   rowsAsArray: false,
   nestTables: false,
-  namedPlaceholders: false,
 }
+
+const internalTypes = { ...plainRows, namedPlaceholders: false }
 
 /** A statement of Verdict's own. Its values are put in here, since the service may have its own rules for that. */
 function internalCall(text: string, values: readonly InternalValue[] = []): ClientCall {

@@ -13,9 +13,9 @@ import {
 import {
   errorNumber,
   errorNumbers,
+  isQueryTimeout,
   isServerError,
   missingTableOf,
-  type ServerError,
   withoutInput,
 } from './server-error.ts'
 
@@ -80,6 +80,10 @@ export function repeatsError(error: unknown, original: Error): boolean {
 export function reasonOf(error: Error): Reason {
   if (error instanceof ResourceUnfitError) return reason(reasonCodes.resourceRefused, error.message, true)
   if (error instanceof ScarceConnectionsError) return reason(reasonCodes.overloaded, `${error.message}.`, true)
+  if (isQueryTimeout(error)) {
+    const text = `A statement has exceeded its option timeout${statementOf(error)}. It might still have succeeded, so the transaction was aborted.`
+    return reason(reasonCodes.resourceRefused, text, true)
+  }
   if (!isServerError(error)) {
     const text = `The connection to the database was lost, or could not be opened: ${messageOf(error)}.`
     return reason(reasonCodes.resourceRefused, text, true)
@@ -114,7 +118,7 @@ export function reasonOf(error: Error): Reason {
   return reason(reasonCodes.resourceRefused, text, transientErrors.has(error.errno))
 }
 
-function statementOf(error: ServerError): string {
+function statementOf(error: Error): string {
   const context = contextOf(error)
   return context === undefined ? '' : ` after ${context.afterMs} ms in «${context.statement}»`
 }

@@ -32,6 +32,8 @@ export const errorNumbers = {
   unknownIndex: 1176,
   globalVariable: 1229,
   readOnlyVariable: 1238,
+  /** The modes of the next transaction were set inside of one. */
+  transactionInProgress: 1568,
   diskFull: 1021,
   shuttingDown: 1053,
 } as const
@@ -49,6 +51,11 @@ export function isServerError(error: unknown): error is ServerError {
 /** The number of an error from the server. Undefined for any other error, as for a lost connection. */
 export function errorNumber(error: unknown): number | undefined {
   return isServerError(error) ? error.errno : undefined
+}
+
+/** Whether the driver has given up a statement because of its option `timeout`. */
+export function isQueryTimeout(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'PROTOCOL_SEQUENCE_TIMEOUT'
 }
 
 /** The name of the table, if the error reports that one of Verdict's does not exist. */

@@ -19,7 +19,7 @@ const uniqueLength = 20 // The name of an XA transaction ends with this many ran
 
 /** Returns the guard for the attempt in this XA transaction, or undefined if its isolation level has no gap locks. */
 export function gapGuardOf(connection: Connection, xa: string, key: CallKey): GapGuard | undefined {
-  if (connection.isolation === 'READ-COMMITTED' || connection.isolation === 'READ-UNCOMMITTED') return undefined
+  if (['read committed', 'read uncommitted'].includes(connection.defaults.level)) return undefined
   return { key, participant: `#${xa.slice(-uniqueLength)}` }
 }
 

@@ -171,9 +171,14 @@ const noAnswer = unexamined(
 )
 
 /** The condition with as many findings, and as much text, as a message takes. */
-function fitting({ findings, old, ...left }: StoreCondition): StoreCondition {
+function fitting({ findings, old, advice, ...left }: StoreCondition): StoreCondition {
   const trimmed = findings
     .slice(0, maxStoreFindings)
     .map(({ severity, what, cure }) => ({ severity, what: cutText(what), cure: cutText(cure) }))
-  return { ...left, findings: trimmed, ...(old?.length && { old: old.slice(0, maxStoreFindings) }) }
+  return {
+    ...left,
+    ...(advice && { advice: cutText(advice) }),
+    findings: trimmed,
+    ...(old?.length && { old: old.slice(0, maxStoreFindings) }),
+  }
 }

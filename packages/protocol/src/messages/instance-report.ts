@@ -36,6 +36,11 @@ export interface StoreCondition {
   readonly preparedLeft?: number
   /** Old prepared branches of all participants that use the store. Absent if there are none. */
   readonly old?: readonly OldBranches[]
+  /**
+   * A recommendation for a store that works as it is.
+   * @since 0.5
+   */
+  readonly advice?: string
 }
 
 export interface InstanceFacts {
@@ -157,6 +162,7 @@ const condition: z.ZodType<StoreCondition> = objectOf<StoreCondition>()({
   old: z.exactOptional(
     listOf(objectOf<OldBranches>()({ group, count: index, oldestMs: index, name: note }), 1, maxStoreFindings),
   ),
+  advice: z.exactOptional(note),
 })
 
 const facts = {

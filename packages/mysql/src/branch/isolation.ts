@@ -1,0 +1,226 @@
+import { BranchMisuseError, isolationLevels, type PoolDifference, type SharedSession } from '@verdict/sql'
+import { type Connection, type Defaults, plainRows } from '../connection/connection.ts'
+import type { ClientCall } from './client-call.ts'
+import {
+  asLockingRead,
+  isSelfContained,
+  type Modes,
+  mayChangeSession,
+  readsLastResult,
+  type Statement,
+  type TransactionCommand,
+  usesView,
+} from './statement.ts'
+
+const setPoolLevel = (level: string): string =>
+  `pool.on('connection', (one) => one.query('set session transaction isolation level ${level}'))`
+
+export const useReadCommitted: string = `Let the pool use READ COMMITTED: ${setPoolLevel('read committed')}.`
+
+const oldView: PoolDifference = {
+  problem:
+    'A transaction of the database library read without a lock after a statement that may have taken one, or asked for a consistent snapshot. At REPEATABLE READ it gets the snapshot from the first read of the branch, which is older than the lock, so it may miss what the previous holder of the lock has written.',
+  remedy: `${useReadCommitted} Or read with FOR UPDATE.`,
+}
+
+function otherLevel(asked: string, level: string): PoolDifference {
+  return {
+    problem: `Code asks for the isolation ${asked}, explicitly or by the default of its session, but the branch has ${level}, and both are one transaction in the database.`,
+    remedy: `Use one level for all work in the transaction, and set it for each connection of the pool: ${setPoolLevel(asked === 'read uncommitted' ? level : asked)}.`,
+  }
+}
+
+/** The open transaction of a client. */
+interface InnerTransaction {
+  readonly isReadOnly: boolean
+  /** Whether it would keep the view of its first read on a separate connection. */
+  readonly keepsView: boolean
+  /** Whether it would have that view by now, so that a later lock would not give it a newer one there either. */
+  hasView: boolean
+  /** Whether it may have taken a lock that is newer than the view of the branch. */
+  isAheadOfView: boolean
+}
+
+/** A statement that may be sent. */
+export interface CheckedCall {
+  readonly call: ClientCall
+  /** Whether the server would not let it write on a pool, but does in the branch. */
+  readonly isReadOnly: boolean
+}
+
+/** What `Isolation` needs from its session. */
+export interface IsolationHost {
+  readonly connection: Connection
+  readonly shared: SharedSession
+  readonly hasEnded: boolean
+  /** Begins the transaction of the branch again, unless the server reports a write. Returns whether it has, and never rejects. */
+  restart(level: string): Promise<boolean>
+}
+
+/** A row of EXPLAIN. */
+type Plan = Readonly<Record<'select_type' | 'possible_keys' | 'Extra', unknown>>
+
+const rank = (level: string): number => isolationLevels.indexOf(level)
+
+/**
+ * Keeps the one isolation level of a branch, and follows its read view at REPEATABLE READ. The first plain read fixes that view for the whole branch, whereas
+ * on a pool each transaction has its own. That matters for the usual way of protecting an invariant: lock a row, then read the rows that it guards.
+ *
+ * The session must send no other statement while a promise of this class is pending.
+ */
+export class Isolation {
+  readonly #host: IsolationHost
+  #level: string
+  /** Whether an inner transaction or the operation relies on the level. */
+  #isFixed = false
+  /** Whether a restart would lose nothing, as far as the text of the statements shows. */
+  #canRestart = true
+  #hasView = false
+  #defaults: Defaults
+  #mayHaveNewDefaults = false
+  /** The levels that SET TRANSACTION has named. */
+  readonly #namedLevels = new Set<string>()
+  /** The modes that clients have set for their next transaction. */
+  readonly #nextModes = new WeakMap<object, Modes>()
+  readonly #transactions = new Map<object, InnerTransaction>()
+
+  constructor(host: IsolationHost) {
+    this.#host = host
+    this.#defaults = host.connection.defaults
+    this.#level = this.#defaults.level
+  }
+
+  /** The level of the branch, such as `repeatable read`. */
+  get level(): string {
+    return this.#level
+  }
+
+  /**
+   * Applies SET TRANSACTION. A client's level matters only once it is used, but a higher one is tried at once, so that this statement gets the error.
+   * @throws BranchMisuseError if the branch cannot have the level
+   */
+  async setModes(client: object | undefined, { kind, modes }: TransactionCommand): Promise<void> {
+    const { level } = modes
+    const isForNext = client !== undefined && kind === 'set next modes'
+    if (isForNext) this.#nextModes.set(client, { ...this.#nextModes.get(client), ...modes })
+    else this.#mayHaveNewDefaults = true
+    if (level === undefined) return
+    this.#namedLevels.add(level)
+    if (client === undefined || (isForNext && rank(level) > rank(this.#level))) await this.#fixLevel(level)
+  }
+
+  /**
+   * Begins the transaction of a client.
+   * @returns the statements that must precede its savepoint
+   * @throws BranchMisuseError if the branch cannot have its modes
+   */
+  async begin(client: object, modes: Modes): Promise<readonly string[]> {
+    if (this.#mayHaveNewDefaults) await this.#readDefaults()
+    const { level, isReadOnly, hasSnapshot } = { ...this.#defaults, ...this.#nextModes.get(client), ...modes }
+    this.#nextModes.delete(client)
+    await this.#fixLevel(level)
+    const keepsView = rank(level) >= rank('repeatable read')
+    const hasView = hasSnapshot === true && keepsView && this.#level === 'repeatable read'
+    if (hasView && this.#hasView && !(await this.#restart(this.#level))) this.#host.shared.check(oldView)
+    this.#transactions.set(client, { isReadOnly, keepsView, hasView, isAheadOfView: false })
+    this.#hasView ||= hasView
+    return hasView ? [`select id from ${this.#host.connection.database}.verdict_store limit 1`] : []
+  }
+
+  /** The transaction of a client has ended. */
+  end(client: object): void {
+    this.#transactions.delete(client)
+  }
+
+  /**
+   * Checks any other statement. Returns a promise only if the server has to be asked first.
+   * @throws BranchMisuseError if the statement would run at the wrong level, or would read from a view that is too old
+   */
+  check(client: object | undefined, call: ClientCall, statement: Statement): CheckedCall | Promise<CheckedCall> {
+    const { text, mayLock } = statement
+    const transaction = client && this.#transactions.get(client)
+    const checkAgain = (): CheckedCall | Promise<CheckedCall> => this.check(client, call, statement)
+    if (!transaction && mayLock && this.#mayHaveNewDefaults && !readsLastResult(text))
+      return this.#readDefaults().then(checkAgain)
+    if (transaction && mayLock && this.#hasView && !transaction.hasView) {
+      if (this.#canRestart) return this.#restart(this.#level).then(checkAgain)
+      transaction.isAheadOfView = true
+    }
+    const readsView = usesView(statement)
+    const { isReadOnly } = transaction ?? this.#checkSingle(client, statement, readsView)
+    if (mayLock || (readsView && this.#level === 'serializable')) this.#canRestart = false
+    this.#mayHaveNewDefaults ||= mayChangeSession(statement)
+    const checked = { call, isReadOnly }
+    if (this.#level !== 'repeatable read') return checked
+    // A read through the pool counts too, because the code of an open transaction may have sent it.
+    if (readsView && [...this.#transactions.values()].some(({ isAheadOfView }) => isAheadOfView))
+      return this.#readCurrentRows(call, statement).then((current) => ({ call: current, isReadOnly }))
+    if (readsView || (mayLock && this.#host.connection.locksInView)) {
+      if (transaction?.keepsView) transaction.hasView = true
+      this.#hasView = true
+    }
+    return checked
+  }
+
+  /** Checks a statement outside of inner transactions. It may run at a higher level than it asks for. */
+  #checkSingle(client: object | undefined, statement: Statement, readsView: boolean): Defaults {
+    if (!statement.mayLock && !readsView) return this.#defaults
+    const modes = { ...this.#defaults, ...(client && this.#nextModes.get(client)) }
+    if (client) this.#nextModes.delete(client)
+    if (rank(modes.level) <= rank(this.#level)) return modes
+    const isAlike = modes.level === 'repeatable read' && this.#level === 'read committed' && isSelfContained(statement)
+    if (!isAlike) this.#reportLevel(modes.level)
+    return modes
+  }
+
+  /** The first request chooses the level, if a restart loses nothing. Released programs rely on a level that is never lowered, so only strict mode does that. */
+  async #fixLevel(level: string): Promise<void> {
+    const mayChange = !this.#isFixed && (this.#host.shared.isStrict || rank(level) > rank(this.#level))
+    this.#isFixed = true
+    if (level !== this.#level && !(mayChange && (await this.#restart(level)))) this.#reportLevel(level)
+  }
+
+  #reportLevel(level: string): void {
+    const difference = otherLevel(level, this.#level)
+    if (this.#namedLevels.has(level) && rank(level) > rank(this.#level))
+      throw new BranchMisuseError(`${difference.problem} ${difference.remedy}`)
+    this.#host.shared.check(difference)
+  }
+
+  async #restart(level: string): Promise<boolean> {
+    this.#canRestart &&= await this.#host.restart(level)
+    if (!this.#canRestart) return false
+    this.#level = level
+    this.#hasView = false
+    return true
+  }
+
+  async #readDefaults(): Promise<void> {
+    if (!this.#host.hasEnded) this.#defaults = await this.#host.connection.readDefaults()
+    this.#mayHaveNewDefaults = false
+  }
+
+  /**
+   * Handles a read that would use an old view. ORMs read saved rows back by a key, so strict mode sends such a read with a shared lock, which makes
+   * InnoDB return the current rows. A read without an index would lock its whole table that way, and the lock would not apply to a subquery or a derived table.
+   */
+  async #readCurrentRows(call: ClientCall, statement: Statement): Promise<ClientCall> {
+    const { shared, hasEnded } = this.#host
+    const sql = shared.isStrict && !hasEnded ? asLockingRead(call.options.sql, statement) : undefined
+    if (sql !== undefined && (await this.#isLookupByKey(call))) return { ...call, options: { ...call.options, sql } }
+    shared.check(oldView)
+    return call
+  }
+
+  async #isLookupByKey({ options, ...call }: ClientCall): Promise<boolean> {
+    const sql = `explain format=traditional ${options.sql}`
+    const explained = this.#host.connection.send({ ...call, options: { ...options, ...plainRows, sql } })
+    const [plan, ...others] = await explained.then(
+      ([rows]) => rows as readonly Plan[],
+      () => [], // for example, the user may not see the tables of a view
+    )
+    if (plan === undefined || others.length > 0 || String(plan.select_type) !== 'SIMPLE') return false
+    // Unlike the chosen key, the possible keys do not depend on the size of the table. The plan for a missing row has no keys.
+    return plan.possible_keys !== null || String(plan.Extra).includes('const table')
+  }
+}

@@ -1,0 +1,88 @@
+import { type Mutant, test } from './mutant.ts'
+
+function mutant(fault: string, code: string, replacement: string, title: string): Mutant {
+  const caughtBy = [test('mysql/branches', `on MariaDB > the clients of a branch > ${title}`)]
+  return { fault, package: 'mysql', code, replacement, caughtBy }
+}
+
+/** The rules for the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
+export const mysqlClientMutants: readonly Mutant[] = [
+  mutant(
+    'a later MySQL transaction changes the level of its branch',
+    '!this.#isFixed && ',
+    '',
+    'strict mode refuses a lower level in a later transaction',
+  ),
+  mutant(
+    'the default mode lowers the level of a MySQL branch',
+    'this.#host.shared.isStrict || rank(level)',
+    'true || rank(level)',
+    'the default mode never lowers the level',
+  ),
+  mutant(
+    'the restart of a MySQL branch drops a shared lock',
+    ')) this.#canRestart = false',
+    ')) void 0',
+    'strict mode refuses a lower level after a shared lock',
+  ),
+  mutant(
+    'MySQL is not asked for the level that a procedure has set',
+    'this.#mayHaveNewDefaults ||= mayChangeSession(statement)',
+    '',
+    'strict mode refuses a level that a procedure has set',
+  ),
+  mutant(
+    'a single MySQL statement runs below its level',
+    'if (!isAlike) this.#reportLevel(modes.level)',
+    '',
+    'strict mode refuses a single statement below its level',
+  ),
+  mutant(
+    'a read-only MySQL transaction writes',
+    'if ((await before) !== (await after))',
+    'if (false)',
+    'strict mode refuses a write in a read-only transaction',
+  ),
+  mutant(
+    'MySQL drops AND CHAIN from a COMMIT',
+    'if (hasUnknownMode || ',
+    'if (',
+    'strict mode refuses COMMIT AND CHAIN',
+  ),
+  mutant(
+    'MySQL drops the statement behind a COMMIT',
+    "if (rest.includes(';'))",
+    'if (false)',
+    'the default mode refuses a statement behind COMMIT',
+  ),
+  mutant(
+    'a MySQL read after a lock uses an older view',
+    'transaction.isAheadOfView = true',
+    '',
+    'strict mode refuses a read without a key after an upsert',
+  ),
+  mutant(
+    'a MySQL read by a key is sent without its lock',
+    'return { ...call, options: { ...call.options, sql } }',
+    'return call',
+    'strict mode commits if a read by a key after a lock is current',
+  ),
+  mutant(
+    'GET_LOCK in a MySQL routine goes unnoticed',
+    'this.#add(String(routine.definition))',
+    'void 0',
+    'strict mode refuses GET_LOCK in a function of a procedure',
+  ),
+  mutant(
+    'the settings of a destroyed MySQL client stay unnoticed',
+    'this.#shared.discard(client)',
+    '',
+    'a setting does not outlast destroy unnoticed',
+  ),
+  mutant(
+    'a paused MySQL client gets rows',
+    'while (this.#sender?.resumed()) await this.#sender.resumed()',
+    '',
+    'a paused client gets no rows until it is resumed, while other clients work',
+  ),
+]
