@@ -20,7 +20,7 @@ export const guardMutants: readonly Mutant[] = [
     package: 'participant',
     code: "if (unit.outcome === 'committed') await",
     replacement: 'if (unit.outcome !== undefined) await',
-    caughtBy: everywhere('with strict > a late write is rejected after an abort, in: operation'),
+    caughtBy: leftRunning('too many late queries abort the transaction, instead of being dropped beside its commit'),
   },
   {
     fault: 'guard: a branch that has only read ends while it holds a write',

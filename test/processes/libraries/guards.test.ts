@@ -34,7 +34,7 @@ async function rolledBack(work: () => unknown): Promise<void> {
 }
 
 /** Runs code that writes note 1. Code that it leaves running writes note 2 when the branches vote. */
-async function writeLate(place: Place, { aborts = false } = {}) {
+async function writeLate(place: Place, { aborts = false, write = (): Promise<unknown> => note(2) } = {}) {
   let here: ReturnType<typeof AsyncLocalStorage.snapshot>
   let late: Promise<string | undefined> | undefined
   const code = async (): Promise<void> => {
@@ -42,7 +42,7 @@ async function writeLate(place: Place, { aborts = false } = {}) {
     here = AsyncLocalStorage.snapshot()
   }
   const atVote = async (): Promise<void> => {
-    late = failureOf(here(() => note(2)))
+    late = failureOf(here(write))
     await setImmediate()
   }
   const { outcome } = await run(place, code, { aborts, atVote })
@@ -205,6 +205,17 @@ describe('on PostgreSQL', () => {
   describe.each(['typeorm', 'sequelize'])('with %s', (name) => {
     useLibrary('postgres', name, true)
     testEverywhere(lateWrites, ['route'])
+  })
+
+  describe.each(['prisma', 'postgres-js'])('with %s', (name) => {
+    useLibrary('postgres', name, true)
+    testEverywhere(lateWrites, ['operation', 'tx.local'])
+
+    test('a late transaction of the library runs after a commit, and only then', async () => {
+      const write = () => pool.transaction((inner) => note(2, inner))
+      expect(await writeLate('operation', { write })).toEqual({ outcome: 'committed', changes: ['note 1', 'note 2'] })
+      expect(await writeLate('operation', { write, aborts: true })).toMatchObject({ changes: [] })
+    })
   })
 
   describe('an object of Sequelize', () => {

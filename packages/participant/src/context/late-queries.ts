@@ -3,6 +3,7 @@ import {
   currentUnit,
   maxHeldQueries,
   refuseInOtherVersion,
+  sharedValue,
   surviveRejectionsOf,
   type UnitOfWork,
   type WorkOutcome,
@@ -10,10 +11,23 @@ import {
 } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 import type { Resource } from '../contract/resource.ts'
+import { identityOf } from './current-session.ts'
 import { NoSessionError, OperationRun } from './operation-run.ts'
 import { type SurroundingWork, surroundingWork } from './surrounding-work.ts'
 
 // The rules for code that uses the service's database object after its operation, route, job or transaction callback has ended.
+
+const followed = sharedValue('followed resources', () => new WeakSet<object>())
+
+/** Records that a database object calls `holdLateQuery` for a resource that is not ambient. */
+export function enableLateQueries(resource: Resource<object>): void {
+  followed.add(identityOf(resource))
+}
+
+/** Whether the resource has database objects that can hold a query. */
+export function holdsLateQueries(resource: Resource<object>): boolean {
+  return resource.isAmbient === true || followed.has(identityOf(resource))
+}
 
 /**
  * Whether code that a branch or an attempt of a job has left running counts as outside of it.

@@ -1,10 +1,11 @@
-import type { Resource } from '@verdict/participant'
-import { ambientSessionNow } from '@verdict/participant/internal'
+import { NoSessionError, type Resource } from '@verdict/participant'
+import { ambientSessionNow, enableLateQueries, holdLateQuery, surroundingWork } from '@verdict/participant/internal'
 import { asTransactionCallback, withNote } from '@verdict/sql'
 import pg from 'pg'
 import { withOptions } from '../connection/address.ts'
 import { type Login, loginOf } from '../connection/login.ts'
 import { PostgresResource } from '../resource.ts'
+import { heldClient } from './held-client.ts'
 import { ordinaryPostgresJs, speaksProtocol, withOptionsOf } from './postgres-js/postgres-js.ts'
 import { extend, withExtensionsOf } from './prisma-extensions.ts'
 import { prismaOptionsCheck } from './prisma-options.ts'
@@ -46,7 +47,17 @@ export function follow<Db extends object>(
     checkPrismaOptions(db)
     return withExtensionsOf(own, withOptionsOf(own, db, branchOptions, isStrict), isStrict)
   }
-  return switching(own, derived(ofBranch, likeOwn))
+  enableLateQueries(database)
+  // The outcome may arrive between the creation of a query and its start. `ofBranch` then checks the code.
+  return switching(own, derived(ofBranch, likeOwn), () => holdLateQuery(database) ?? checkOutside(ofBranch))
+}
+
+/** @throws NoSessionError unless the running code may use the ordinary client */
+function checkOutside(ofBranch: () => object | undefined): undefined {
+  if (ofBranch() === undefined) return
+  throw new NoSessionError(
+    'A query was started after its transaction had ended without a commit, and was not run. Await it inside the operation.',
+  )
 }
 
 /** Creates the client for code outside transactions, with the function that creates the clients of branches. */
@@ -79,12 +90,17 @@ function derived<Db extends object>(ofBranch: () => Db | undefined, derive: (db:
 }
 
 /** A proxy that stands for the object of the current branch, and outside of transactions for `own`. */
-function switching<Db extends object>(own: Db, ofBranch: () => Db | undefined): Db {
-  const current = (): Db => ofBranch() ?? own
+function switching<Db extends object>(
+  own: Db,
+  ofBranch: () => Db | undefined,
+  hold: () => Promise<void> | undefined,
+): Db {
+  const current = (): Db => (surroundingWork()?.isLate ? heldClient(own, hold) : (ofBranch() ?? own))
   const extended = (extension: unknown): Db =>
     switching(
       extend(own, extension),
       derived(ofBranch, (db) => extend(db, extension)),
+      hold,
     )
   return new Proxy(own, {
     apply: (_, self, call) => Reflect.apply(current() as () => unknown, self, call),
