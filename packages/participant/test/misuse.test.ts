@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { isMisuse, isRefusedForMisuse } from '../src/context/misuse.ts'
 import { NoSessionError } from '../src/index.ts'
-import { isMisuse, isRefusedForMisuse } from '../src/outbox/misuse.ts'
 
 test('an error of misuse is recognized behind the error of a library, unless it is retryable', () => {
   const wrapped = (cause: Error): Error => new Error('The query failed.', { cause })

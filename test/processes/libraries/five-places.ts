@@ -18,7 +18,7 @@ export type Place = (typeof places)[number]
 /** What the code under test gets in every place. */
 export interface PlaceContext {
   /** Defers a call, which `Result.deferred` counts once it has run. */
-  defer(): void
+  readonly defer: () => void
 }
 
 type Code = (context: PlaceContext) => unknown
@@ -43,7 +43,7 @@ export interface Result {
 
 export interface Places extends AsyncDisposable {
   /** Runs code in one place, and resolves when the outcome is applied everywhere. Only the first attempt of a job runs the code. Only one run can be in progress. */
-  run(place: Place, code: Code, options?: RunOptions): Promise<Result>
+  readonly run: (place: Place, code: Code, options?: RunOptions) => Promise<Result>
 }
 
 const declined = 'The work is declined.'

@@ -84,7 +84,10 @@ export function checkOwnConnections(resource: Resource<object>): undefined {
   const outcome = currentUnit()?.outcome
   if (outcome === undefined || outcome === 'committed') return
   const message = leftRunning(outcome)
-  if (!resource.isStrict) return void warnOnce(message, { code: 'VERDICT_DIFFERS_FROM_POOL' })
+  if (!resource.isStrict) {
+    warnOnce(message, { code: 'VERDICT_DIFFERS_FROM_POOL' })
+    return
+  }
   const { operation, transaction } = currentContext()
   for (const scope of [operation, transaction]) if (scope !== undefined) surviveRejectionsOf(scope)
   if (operation instanceof OperationRun) operation.stray(message)

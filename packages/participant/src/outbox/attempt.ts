@@ -16,6 +16,7 @@ import {
   UnitOfWork,
 } from '@verdict/protocol/internal'
 import { isOver } from '../context/late-queries.ts'
+import { isRefusedForMisuse } from '../context/misuse.ts'
 import type { CallTry, DeferredCallStore, NewCall, OpenCall } from '../contract/deferred-call-store.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { ResourceRefusal } from '../contract/resource.ts'
@@ -26,7 +27,6 @@ import { dueTimeOf } from './core/cron.ts'
 import { defaultAttempts, stateAfter } from './core/retry.ts'
 import { leaseOf } from './enqueue.ts'
 import type { OutboxContext } from './host.ts'
-import { isRefusedForMisuse } from './misuse.ts'
 
 /** A job that this instance has claimed. */
 export interface ClaimedJob {
