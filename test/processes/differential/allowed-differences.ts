@@ -1,4 +1,15 @@
-import { contains, everyStep, type Kind, type Program, type Step, type Traits } from './programs.ts'
+import {
+  contains,
+  everyStep,
+  type Kind,
+  type Level,
+  levels,
+  levelsIn,
+  type Program,
+  type Step,
+  type Traits,
+} from './programs.ts'
+import type { Mode } from './subject.ts'
 
 /** A step with its surroundings. */
 interface Site {
@@ -6,18 +17,36 @@ interface Site {
   /** The steps that contain it, from the outermost. */
   readonly around: readonly Step[]
   readonly strand: number
+  /** The steps that may have begun earlier: those before it in its strand, and all of other strands. */
+  readonly earlier: readonly Step[]
   /** Whether the code last waited for something other than the branch. Verdict then cannot determine which client the code belongs to. */
   readonly followsWait: boolean
 }
 
-type Construct = (site: Site, program: Program, traits: Traits) => boolean
+interface Service extends Traits {
+  readonly mode: Mode
+}
+
+type Construct = (site: Site, program: Program, service: Service) => boolean
 
 const transactions: readonly Kind[] = ['transaction', 'manual', 'own']
-const waits: readonly Kind[] = ['pause', 'call', 'deposit', 'audit']
-const plainReads: readonly Kind[] = ['read', 'peek', 'balance', 'book'] // the function of `book` is called by a SELECT
+const waits: readonly Kind[] = ['pause', 'stall', 'call', 'deposit', 'audit']
+const plainReads: readonly Kind[] = ['read', 'peek', 'balance', 'level', 'survey']
+/** Steps that send no statement of their own to the branch. */
+const silent: readonly Kind[] = [
+  ...waits,
+  'notify',
+  'client',
+  'destroyed',
+  'caught',
+  'pool',
+  'spawn',
+  'late',
+  'alternate',
+]
 const writes: readonly Kind[] = [
   ...(['lock', 'add', 'invoice', 'note', 'receipt', 'duplicate'] as const),
-  ...(['book', 'procedure', 'declined', 'callback'] as const),
+  ...(['book', 'procedure', 'declined', 'callback', 'guard', 'withdraw'] as const),
 ]
 
 /**
@@ -47,7 +76,7 @@ const constructs: Readonly<Record<string, Construct>> = {
     usesPool(step) && hasHooks,
 
   'a use of the pool after a pause, by code that holds a client without a visible callback': (site, _, traits) =>
-    usesPool(site.step) && site.followsWait && site.around.some((outer) => isHidden(outer, traits)),
+    usesPoolUnseen(site, traits),
 
   "the last generated id after another client's insert": ({ step, around }) =>
     usesPool(step) && around.some(({ kind }) => kind === 'invoice') && contains(step.steps, writes),
@@ -84,43 +113,156 @@ const constructs: Readonly<Record<string, Construct>> = {
 
   "a procedure's ROLLBACK": ({ step }) => step.kind === 'declined',
 
-  // Every write may be a lock, and so may the SELECT INTO of `variable`. A procedure may also read.
-  'on MySQL, a read after a lock, if the branch already has a snapshot and has written': (
+  // In strict mode a parallel transaction waits as long as the budget lasts. The statement of a checkout hook does not.
+  'a wait of more than half the lock timeout in a transaction, while a single statement or the default mode waits': (
     { step, strand },
-    { strands },
-    { isPostgres },
-  ) => {
-    if (isPostgres || !isTransaction(step)) return false
-    const locks: readonly Kind[] = [...writes, 'variable']
-    const reads: readonly Kind[] = [...plainReads, 'procedure']
-    const inner = everyStep(step.steps)
-    const firstLock = inner.findIndex(({ kind }) => locks.includes(kind))
-    if (firstLock === -1 || !contains(inner.slice(firstLock), reads)) return false
-    const earlier = strands.flatMap((units, at) => (at === strand ? units.slice(0, units.indexOf(step)) : units))
-    const lastLock = inner.findLastIndex(({ kind }) => locks.includes(kind))
-    const before = [...earlier, ...inner.slice(0, lastLock)]
-    return contains(before, reads) && contains(before, locks)
+    program,
+    { mode },
+  ) =>
+    step.kind === 'stall' &&
+    sitesIn(program).some(
+      (other) => other.strand !== strand && (mode === 'default' || program.hasHooks || isSingleStatement(other)),
+    ),
+
+  'an advisory lock of the session in a branch above READ COMMITTED': ({ step }, program) =>
+    step.kind === 'advisory' && levelsIn(program).some((level) => level !== 'read committed'),
+
+  'two isolation levels in one branch': (site, program) => {
+    const level = askedLevel(site, program)
+    const others = [program.branchLevel, ...sitesIn(program).map((other) => askedLevel(other, program))]
+    return level !== undefined && others.some((other) => other !== undefined && other !== level)
   },
+
+  "an isolation level other than the pool's, after a statement": (site, program) =>
+    site.step.level !== undefined &&
+    site.step.level !== (program.branchLevel ?? program.setup.poolLevel) &&
+    (program.hasHooks || site.earlier.some(isStatement)),
+
+  "in the default mode, an isolation level below the pool's": ({ step }, { setup, branchLevel }, { mode }) =>
+    mode === 'default' && step.level !== undefined && isBelow(step.level, branchLevel ?? setup.poolLevel),
+
+  'a single statement, in a branch whose level is below that of its session': ({ step, around }, program) => {
+    const sessionLevel = around.find(({ kind }) => kind === 'defaults')?.level ?? program.setup.poolLevel
+    const [, ...asked] = levelsIn(program)
+    return isSingleStatement({ step, around }) && asked.some((level) => isBelow(level, sessionLevel))
+  },
+
+  'on MySQL, a statement other than a plain read in a read-only transaction or session': (site, _, { isPostgres }) =>
+    !isPostgres && isReadOnly(site) && writes.includes(site.step.kind),
+
+  'on PostgreSQL without statementSavepoints, a caught failure outside of a transaction': (
+    site,
+    { setup },
+    { isPostgres },
+  ) =>
+    isPostgres &&
+    !setup.statementSavepoints &&
+    site.around.at(-1)?.kind === 'caught' &&
+    (site.step.kind === 'duplicate' || isReadOnly(site)),
+
+  'a statement after a client was destroyed that had changed its session, by itself or by a hook': (
+    { step, earlier },
+    { hasHooks },
+  ) =>
+    (isStatement(step) || isTransaction(step)) &&
+    earlier.some(
+      (other) =>
+        other.kind === 'destroyed' && !other.steps.includes(step) && (hasHooks || contains(other.steps, ['set'])),
+    ),
+
+  'a cursor of postgres.js': ({ step }, _, { seesReleases }) => step.variant === 'library' && !seesReleases,
+
+  'a local setting whose name is computed in SQL': ({ step }) => step.variant === 'computed',
+
+  'GET_LOCK in a procedure': ({ step }) => step.kind === 'withdraw' && step.variant === 'procedure',
+
+  // For one turn of the event loop, the callback's branch still accepts queries that a library has not sent yet.
+  'a write that starts just as the callback returns': ({ step }, { location }) =>
+    step.kind === 'late' &&
+    (step.variant === 'afterCode' || step.variant === 'afterCallback') &&
+    location === 'callback',
+
+  'on MySQL at REPEATABLE READ, a read after anything but a plain read in a transaction, if the branch has a view and has written':
+    ({ step, around, earlier }, program, { isPostgres }) => {
+      const transaction = around.find(isTransaction)
+      if (isPostgres || transaction === undefined || !levelsIn(program).includes('repeatable read')) return false
+      // A routine may lock and then read, and `debitFirst` does.
+      const before = [...earlier, ...(callsRoutine(step) || step.variant === 'debitFirst' ? [step] : [])]
+      const inside = everyStep(transaction.steps).filter((other) => before.includes(other))
+      return (
+        readsView(step) &&
+        inside.some((other) => isStatement(other) && !plainReads.includes(other.kind)) &&
+        earlier.some(readsView) &&
+        before.some(({ kind }) => writes.includes(kind) || kind === 'variable')
+      )
+    },
 }
 
 /** Returns the name of a construct in the program that allows a refusal or a warning, or undefined if the program must run without either. */
-export function allowedDifference(program: Program, traits: Traits): string | undefined {
-  const sites = program.strands.flatMap(sitesOf)
-  return Object.entries(constructs).find(([, matches]) => sites.some((site) => matches(site, program, traits)))?.[0]
+export function allowedDifference(program: Program, service: Service): string | undefined {
+  const sites = sitesIn(program)
+  return Object.entries(constructs).find(([, matches]) => sites.some((site) => matches(site, program, service)))?.[0]
 }
 
-function sitesOf(units: readonly Step[], strand: number): Site[] {
+/**
+ * Whether a transaction may begin another one through the pool that Verdict takes for parallel code. In strict mode that one waits for its turn until the
+ * budget ends.
+ */
+export function mayWaitForItself(program: Program, traits: Traits): boolean {
+  return sitesIn(program).some((site) => usesPoolUnseen(site, traits) && contains(site.step.steps, ['transaction']))
+}
+
+function usesPoolUnseen({ step, around, followsWait }: Site, traits: Traits): boolean {
+  return usesPool(step) && followsWait && around.some((outer) => isHidden(outer, traits))
+}
+
+function sitesIn({ strands }: Program): Site[] {
+  return strands.flatMap((units, strand) => sitesOf(units, strand, everyStep(strands.toSpliced(strand, 1).flat())))
+}
+
+function sitesOf(units: readonly Step[], strand: number, parallel: readonly Step[]): Site[] {
   const sites: Site[] = []
   let followsWait = false
   const visit = (step: Step, around: readonly Step[]): void => {
-    sites.push({ step, around, strand, followsWait })
-    if (step.kind === 'notify' || step.kind === 'spawn') return // the code continues at once
+    sites.push({ step, around, strand, followsWait, earlier: [...parallel, ...sites.map((site) => site.step)] })
+    if (step.kind === 'notify' || step.kind === 'spawn' || step.kind === 'late') return // the code continues at once
     if (step.kind !== 'client') followsWait = false // a checkout sends no statement
     for (const inner of step.steps) visit(inner, [...around, step])
     if (step.kind !== 'client') followsWait = waits.includes(step.kind)
   }
   for (const unit of units) visit(unit, [])
   return sites
+}
+
+/** The isolation level that an inner transaction or a session asks for, explicitly or by default. Undefined for other steps. */
+function askedLevel({ step, around }: Site, { setup }: Program): Level | undefined {
+  if (!isTransaction(step)) return step.level
+  return step.level ?? around.find(({ kind }) => kind === 'defaults')?.level ?? setup.poolLevel
+}
+
+/** Whether the step sends a statement that may use the data. */
+function isStatement(step: Step): boolean {
+  return !silent.includes(step.kind) && !isTransaction(step) && step.kind !== 'defaults' && step.kind !== 'savepoint'
+}
+
+function isSingleStatement({ step, around }: Pick<Site, 'step' | 'around'>): boolean {
+  return isStatement(step) && !around.some(isTransaction)
+}
+
+function isBelow(level: Level, other: Level): boolean {
+  return levels.indexOf(level) < levels.indexOf(other)
+}
+
+function callsRoutine({ kind, variant }: Step): boolean {
+  return kind === 'book' || kind === 'procedure' || kind === 'declined' || variant === 'function'
+}
+
+function readsView(step: Step): boolean {
+  return plainReads.includes(step.kind) || step.kind === 'withdraw' || callsRoutine(step)
+}
+
+function isReadOnly({ around }: Site): boolean {
+  return around.some(({ readOnly }) => readOnly)
 }
 
 function usesPool({ kind }: Step): boolean {
@@ -136,6 +278,6 @@ function isHidden({ kind }: Step, { showsCallbacks }: Traits): boolean {
   return kind === 'manual' || kind === 'client' || kind === 'own' || (kind === 'transaction' && !showsCallbacks)
 }
 
-function rollsBack({ throws, steps }: Step): boolean {
-  return throws || steps.some(({ kind }) => kind === 'duplicate')
+function rollsBack({ throws, readOnly, steps }: Step): boolean {
+  return throws || (readOnly === true && contains(steps, writes)) || steps.some(({ kind }) => kind === 'duplicate')
 }

@@ -1,9 +1,12 @@
+import { isDeepStrictEqual } from 'node:util'
+import { allowedDifference } from './allowed-differences.ts'
 import { type CheckResult, checkProgram, type Finding, passes } from './check.ts'
 import type { Server } from './database.ts'
-import { generate, shrink } from './generator.ts'
+import { generate, setupOf, shrink } from './generator.ts'
 import { librariesOf } from './libraries.ts'
-import { type Program, show } from './programs.ts'
-import { type Mode, openSubject, type Subject } from './subject.ts'
+import { parse, show } from './notation.ts'
+import type { Program, Setup, Traits } from './programs.ts'
+import { type Mode, modes, openSubject, type Subject } from './subject.ts'
 
 /** A range of seeds for one library in one mode. */
 export interface Campaign {
@@ -12,6 +15,8 @@ export interface Campaign {
   readonly mode: Mode
   readonly from: number
   readonly seeds: number
+  /** Programs in the notation of `show`, which run in addition to the seeds. */
+  readonly programs?: readonly string[]
   /** How many failures of each finding are shrunk and described. */
   readonly examples: number
   readonly onProgram?: (line: string) => void
@@ -23,6 +28,13 @@ export interface Report {
   readonly failures: readonly string[]
 }
 
+/** A program that is made once its service has started. */
+interface Entry {
+  readonly name: string
+  readonly setup: Setup
+  readonly make: (traits: Traits) => Program
+}
+
 /** A program takes milliseconds, or a few lock timeouts. This is less than the budget of a transaction, so a hang cannot pass as a refusal. */
 const hangMs = 8_000
 /** A campaign ends after this many hangs, because each takes seconds and leaves its connections open. */
@@ -32,15 +44,17 @@ const shrinkMs = 15_000
 
 /** Generates and checks programs. Only one campaign may run in a process at a time, because warnings do not identify their source. */
 export async function runCampaign(campaign: Campaign): Promise<Report> {
-  const { server, library, mode, from, seeds, examples, onProgram } = campaign
+  const { server, library, mode, examples, onProgram } = campaign
   const open = librariesOf(server.name)[library]
   if (open === undefined) throw new Error(`There is no library ${library} for ${server.name}.`)
-  let subject = await openSubject(server, open, mode)
+  const entries = entriesOf(campaign)
+  if (entries[0] === undefined) throw new Error('The campaign has no programs.')
+  let subject = await openSubject(server, open, mode, entries[0].setup)
 
   const checkSafely = async (program: Program): Promise<CheckResult> => {
     const { checkResult, isUsable } = await checkWithin(hangMs, subject, program)
     // The old subject is abandoned: its code may still hold locks and clients, so closing it could hang too.
-    if (!isUsable) subject = await openSubject(server, open, mode)
+    if (!isUsable) subject = await openSubject(server, open, mode, program.setup)
     return checkResult
   }
 
@@ -58,18 +72,46 @@ export async function runCampaign(campaign: Campaign): Promise<Report> {
 
   const counts: Report['counts'] = {}
   const failures: string[] = []
-  for (let seed = from; seed < from + seeds && counts.hang !== maxHangs; seed += 1) {
-    const program = generate(`${server.name} ${library} ${seed}`, subject.traits)
+  for (const { name, setup, make } of entries) {
+    if (counts.hang === maxHangs) break
+    if (!isDeepStrictEqual(setup, subject.setup)) {
+      await subject.close()
+      subject = await openSubject(server, open, mode, setup)
+    }
+    const program = make(subject.traits)
     const checkResult = await checkSafely(program)
     const { finding } = checkResult
     const count = (counts[finding] ?? 0) + 1
     counts[finding] = count
-    onProgram?.(`seed ${seed}, ${finding}: ${show(program)}`)
+    onProgram?.(`${name}, ${finding}: ${show(program)}${checkResult.detail ? `\n    ${checkResult.detail}` : ''}`)
     if (count <= examples && !passes.some((pass) => pass === finding))
-      failures.push(`${finding}, seed ${seed}: ${await describe(program, checkResult)}`)
+      failures.push(`${finding}, ${name}: ${await describe(program, checkResult)}`)
   }
   await subject.close()
   return { counts, failures }
+}
+
+/** Programs with the same set-up follow each other, so that each service starts once. */
+function entriesOf({ server, library, from, seeds, programs = [] }: Campaign): Entry[] {
+  const pair = `${server.name} ${library}`
+  const generated = Array.from({ length: seeds }, (_, at): Entry => {
+    const seed = from + at
+    const setup = setupOf(pair, seed, server.name === 'postgres')
+    const make = seed % 2 === 0 ? generateHarmless : generate
+    return { name: `seed ${seed}`, setup, make: (traits) => make(`${pair} ${seed}`, traits, setup) }
+  })
+  const given = programs
+    .map(parse)
+    .map((program, at): Entry => ({ name: `program ${at + 1}`, setup: program.setup, make: () => program }))
+  return [...Map.groupBy([...generated, ...given], ({ setup }) => JSON.stringify(setup)).values()].flat()
+}
+
+/** Generates a program that Verdict must run in both modes. Every second seed gives one, because a refusal hides the rest of a program. */
+function generateHarmless(seed: string, traits: Traits, setup: Setup): Program {
+  for (let attempt = 1; ; attempt += 1) {
+    const program = generate(`${seed} ${attempt}`, traits, setup)
+    if (modes.every((mode) => allowedDifference(program, { ...traits, mode }) === undefined)) return program
+  }
 }
 
 /** Also reports a hang, and an error that the check or a callback throws. After these the state of the subject is unknown. */

@@ -1,8 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
-import { allowedDifference } from './allowed-differences.ts'
-import type { Unit } from './interpreter.ts'
-import { cellKinds, contains, everyStep, type Program } from './programs.ts'
-import { type BranchRun, lockTimeoutMs, type Observation, type Subject } from './subject.ts'
+import type { TransactionAborted } from '@verdict/client'
+import { reasonCodes } from '@verdict/protocol'
+import { allowedDifference, mayWaitForItself } from './allowed-differences.ts'
+import { lockTimeoutMs, type Unit } from './interpreter.ts'
+import { cellKinds, contains, everyStep, isRace, type Program } from './programs.ts'
+import type { BranchRun, Ending, Observation, RaceRun, Subject } from './subject.ts'
 
 /** The findings that pass. `aborted` means that a program which aborts itself has left no trace. */
 export const passes = ['equal', 'aborted', 'refused', 'warned'] as const
@@ -10,6 +12,8 @@ export const passes = ['equal', 'aborted', 'refused', 'warned'] as const
 export type Finding =
   | (typeof passes)[number]
   | 'wrong result'
+  | 'overdraft'
+  | 'overdraft on the pool too'
   | 'trace after an abort'
   | 'needless refusal'
   | 'needless warning'
@@ -24,21 +28,25 @@ export interface CheckResult {
 
 /** How often a program is run if the machine may have been too slow for it. */
 const maxAttempts = 3
+/** For programs that are documented to wait until their budget ends. */
+const shortBudgetMs = 1_000
 
 /**
  * Runs a program in a branch, and checks the result.
  *
  * - A committed program must have the results and effects of some serial run on a plain pool. In the default mode it may differ if Verdict has warned.
  * - An aborted or refused program must leave nothing but what it wrote `outside`.
+ * - Of two racing withdrawals, exactly one must take the money if any transaction commits.
  * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
  */
 export async function checkProgram(subject: Subject, program: Program): Promise<CheckResult> {
+  const budgetMs = subject.mode === 'strict' && mayWaitForItself(program, subject.traits) ? shortBudgetMs : undefined
   for (let attempt = 1; ; attempt += 1) {
     const startMs = performance.now()
-    const run = await subject.runInBranch(program)
+    const run = await (isRace(program) ? subject.raceInBranches(program) : subject.runInBranch(program, budgetMs))
     // On a busy machine any statement can take as long as the lock timeout, which Verdict may then report.
     const wasSlow = performance.now() - startMs > lockTimeoutMs / 2
-    const checkResult = await checkRun(subject, program, run)
+    const checkResult = await ('endings' in run ? checkRace(subject, program, run) : checkRun(subject, program, run))
     const isNeedless = checkResult.finding === 'needless refusal' || checkResult.finding === 'needless warning'
     if (!isNeedless || !wasSlow || attempt === maxAttempts) return checkResult
   }
@@ -47,8 +55,7 @@ export async function checkProgram(subject: Subject, program: Program): Promise<
 async function checkRun(subject: Subject, program: Program, run: BranchRun): Promise<CheckResult> {
   const { outcome, error, warnings } = run
   if (outcome !== 'committed') {
-    if ((error as { code?: unknown }).code !== 'transaction-aborted')
-      return { finding: 'unexpected error', detail: String(error) }
+    if (!isAbort(error)) return { finding: 'unexpected error', detail: String(error) }
     const audits = everyStep(program.strands.flat()).filter(({ kind, id }) => kind === 'audit' && id in run.results)
     const expected = audits.map(({ id }) => `audit ${id}`).sort()
     if (!isDeepStrictEqual(run.effects, expected))
@@ -63,7 +70,50 @@ async function checkRun(subject: Subject, program: Program, run: BranchRun): Pro
     if (detail !== undefined) return { finding: 'wrong result', detail }
   }
 
-  const allowed = allowedDifference(program, subject.traits)
+  return checkReports(subject, program, run, warnings)
+}
+
+async function checkRace(subject: Subject, program: Program, run: RaceRun): Promise<CheckResult> {
+  const { endings, warnings, effects } = run
+  const refusals = endings.filter(({ outcome }) => outcome !== 'committed')
+  const unexpected = refusals.find(({ error }) => !isAbort(error))
+  if (unexpected) return { finding: 'unexpected error', detail: String(unexpected.error) }
+
+  const debitsIn = (changes: readonly string[]): string[] => changes.filter((change) => change.startsWith('ledger'))
+  const debits = debitsIn(effects)
+  const detail = `the outcomes are [${endings.map(({ outcome }) => outcome).join(', ')}], and the effects [${effects.join(', ')}]`
+  const possible = endings.flatMap(({ outcome }, row) => (outcome === 'committed' ? [`ledger ${row} = -30`] : []))
+  if (debits.some((debit) => !possible.includes(debit)) || (possible.length === 0 && effects.length > 0))
+    return { finding: 'trace after an abort', detail }
+  if (debits.length === 0 && possible.length > 0) return { finding: 'wrong result', detail }
+  if (debits.length > 1 && (subject.mode === 'strict' || warnings.length === 0)) {
+    // The shrinker may have removed the guard.
+    const isUnguarded = debitsIn(await subject.raceOnPool(program)).length > 1
+    return { finding: isUnguarded ? 'overdraft on the pool too' : 'overdraft', detail }
+  }
+
+  // On a pool, too, one of the two may lose a conflict.
+  const refusal = refusals.find(({ error }) => possible.length === 0 || !isConflict(error))
+  return checkReports(subject, program, refusal ?? { outcome: 'committed', error: undefined }, warnings)
+}
+
+function isAbort(error: unknown): boolean {
+  return (error as { code?: unknown }).code === 'transaction-aborted'
+}
+
+function isConflict(error: unknown): boolean {
+  const { code } = (error as TransactionAborted).reason
+  return code === reasonCodes.notSerializable || code === reasonCodes.deadlock || code === reasonCodes.lockTimeout
+}
+
+/** Checks that a refusal or a warning has a reason. */
+function checkReports(
+  subject: Subject,
+  program: Program,
+  { outcome, error }: Ending,
+  warnings: readonly string[],
+): CheckResult {
+  const allowed = allowedDifference(program, { ...subject.traits, mode: subject.mode })
   if (outcome === 'refused') return { finding: allowed ? 'refused' : 'needless refusal', detail: String(error) }
   if (warnings.length > 0) return { finding: allowed ? 'warned' : 'needless warning', detail: warnings.join(' ') }
   return { finding: outcome === 'committed' ? 'equal' : 'aborted' }

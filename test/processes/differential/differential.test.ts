@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { runCampaign } from './campaign.ts'
 import { isAvailable, type Server, serverNames, startServer } from './database.ts'
+import { mysqlFaults, postgresFaults } from './known-faults.ts'
 import { librariesOf } from './libraries.ts'
 
 /** Seeds for each pair of server and library. `npm run differential` runs more, and replays one that fails here. */
@@ -10,7 +11,7 @@ const ranges = [
 ] as const
 
 describe.each(serverNames)('on %s', (name) => {
-  describe.skipIf(!isAvailable(name))('generated programs behave as on a plain pool', () => {
+  describe.skipIf(!isAvailable(name))('generated programs keep the contract of a branch', () => {
     let server: Server
     beforeAll(async () => {
       server = await startServer(name)
@@ -22,6 +23,20 @@ describe.each(serverNames)('on %s', (name) => {
       const { counts, failures } = await runCampaign({ server, examples: 1, ...range })
       expect(failures).toEqual([])
       expect(counts.equal).toBeGreaterThan(0)
+    })
+
+    test('programs that an earlier release got wrong pass in strict mode', async () => {
+      const [library, programs] = name === 'postgres' ? ['pg', postgresFaults] : ['mysql2', mysqlFaults]
+      const { failures } = await runCampaign({
+        server,
+        library,
+        programs,
+        mode: 'strict',
+        from: 1,
+        seeds: 0,
+        examples: 1,
+      })
+      expect(failures).toEqual([])
     })
   })
 })

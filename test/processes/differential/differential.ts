@@ -10,16 +10,17 @@ import type { Mode } from './subject.ts'
 
 const libraryNames = [...new Set(serverNames.flatMap((name) => Object.keys(librariesOf(name))))]
 
-const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--mode strict|default] [--examples 2] [--verbose]
+const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--mode strict|default] [--program P] [--examples 2] [--verbose]
 
 Runs generated programs in a branch and on a plain pool, and compares the results. It prints counts for each pair of server and library,
 and exits with 1 if a program failed. Each server has its own process.
 
 --server    ${serverNames.join(', ')}. Default: all
 --library   ${libraryNames.join(', ')}. Default: all
---seeds     the number of programs for each pair. There are 23 pairs, so 870 gives 20,000 programs
+--seeds     the number of programs for each pair. There are 23 pairs, so 435 gives 10,000 programs
 --from      the first seed
 --mode      whether the resource has the option strict. Default: strict
+--program   runs this program instead of seeds, in the notation in which failures are printed. It can be repeated
 --examples  how many failures of each kind are shrunk and printed for each pair
 --verbose   prints every program with its finding
 `
@@ -31,6 +32,7 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
     mode: { type: 'string', default: 'strict' },
+    program: { type: 'string', multiple: true },
     examples: { type: 'string', default: '2' },
     verbose: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -82,7 +84,12 @@ if (values.help) {
 }
 const mode: Mode =
   values.mode === 'strict' || values.mode === 'default' ? values.mode : fail('--mode must be strict or default.')
-const range = { seeds: positiveNumber('seeds'), from: positiveNumber('from'), examples: positiveNumber('examples') }
+const range = {
+  programs: values.program ?? [],
+  seeds: values.program ? 0 : positiveNumber('seeds'),
+  from: positiveNumber('from'),
+  examples: positiveNumber('examples'),
+}
 const servers = serverNames.filter((name) => name === (values.server ?? name) && chosenLibraries(name).length > 0)
 if (servers.length === 0) fail('No supported pair has this server and this library.')
 for (const name of servers) if (!isAvailable(name)) fail(`${name} is not installed. Choose another with --server.`)

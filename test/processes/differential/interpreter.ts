@@ -1,8 +1,17 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterCommit, outside } from '@verdict/client'
 import type { Database, Server } from './database.ts'
-import { complete, type Library, type ManualTransaction, type Session } from './libraries.ts'
-import type { Kind, Program, Step } from './programs.ts'
+import { characteristicsSql, complete, type Library, type ManualTransaction, type Session } from './libraries.ts'
+import {
+  type Characteristics,
+  type Kind,
+  type Level,
+  levelsIn,
+  type Program,
+  type Step,
+  type Variant,
+} from './programs.ts'
+import type { Racer } from './race.ts'
 import { tenant } from './tenant-hooks.ts'
 
 /** A step of a strand, or a spawned statement, with the number of its strand. */
@@ -18,6 +27,10 @@ export interface Environment {
   readonly library: Library
   /** Calls the other service. */
   readonly call: (id: number) => Promise<unknown>
+  /** Resolves when the transaction has come this far. Only a program in a branch has it. */
+  readonly reached?: (moment: Variant<'late'>) => Promise<void>
+  /** Only a program in a race has it. */
+  readonly racer?: Racer | undefined
 }
 
 /** The position of a running step. */
@@ -25,10 +38,14 @@ interface Scope {
   readonly session: Session
   readonly strand: number
   readonly parent?: Step
+  /** The isolation level that the transaction or its session has asked for. */
+  readonly level?: Level | undefined
 }
 
 /** Long enough for a parallel strand to send a few statements. */
 const pauseMs = 2
+/** Short, because some programs wait this long for their turn. */
+export const lockTimeoutMs = 300
 
 /** What a transaction with `throws` throws. */
 class PlannedError extends Error {}
@@ -45,6 +62,7 @@ export class Interpreter {
   readonly #environment: Environment
   readonly #isPostgres: boolean
   readonly #spawned: Promise<unknown>[] = []
+  readonly #late: Promise<unknown>[] = []
   #running: Promise<void> | undefined
   #isSerial = false
 
@@ -64,6 +82,7 @@ export class Interpreter {
   /** Resolves when the code has ended, which may be after its transaction was aborted. */
   async ended(): Promise<void> {
     await this.#running?.catch(() => undefined)
+    await Promise.all(this.#late)
   }
 
   /** Runs the units one after another, outside of Verdict. */
@@ -81,10 +100,15 @@ export class Interpreter {
   }
 
   async #runStrands(): Promise<void> {
+    const { racer } = this.#environment
     const strands = this.#program.strands.map(async (steps, strand) => {
-      for (const step of steps) await this.#runUnit({ step, strand })
+      for (const step of steps) {
+        if (racer && step === steps.at(-1)) await racer.start()
+        await this.#runUnit({ step, strand })
+      }
     })
     const ends = [...(await Promise.allSettled(strands)), ...(await Promise.allSettled(this.#spawned))]
+    await racer?.finish()
     for (const end of ends) if (end.status === 'rejected') throw end.reason
   }
 
@@ -98,7 +122,8 @@ export class Interpreter {
   }
 
   async #runInner(parent: Step, scope: Scope, session: Session = scope.session): Promise<void> {
-    for (const step of parent.steps) await this.#run(step, { ...scope, session, parent })
+    for (const step of parent.steps)
+      await this.#run(step, { ...scope, session, parent, level: parent.level ?? scope.level })
     if (parent.throws) throw new PlannedError('The program rolls this transaction back.')
   }
 
@@ -106,16 +131,22 @@ export class Interpreter {
   async #attempt(step: Step, scope: Scope, transaction: Session['transaction']): Promise<string> {
     const notifiedBefore = this.notified.length
     try {
-      await transaction((session) => this.#runInner(step, scope, session))
+      await transaction(async (session) => {
+        const setsMode = step.readOnly && this.#isPostgres && this.#environment.library.lacksReadOnly
+        if (setsMode) await session.query('set transaction read only')
+        await this.#runInner(step, scope, session)
+      }, step)
       return 'committed'
     } catch (error) {
+      // The loser of a race must report the conflict, so that its transaction aborts.
+      if (this.#environment.racer && !(error instanceof PlannedError)) throw error
       if (this.#isSerial) this.notified.length = notifiedBefore
       return error instanceof PlannedError ? 'thrown' : 'failed'
     }
   }
 
-  #begin(): Promise<ManualTransaction> {
-    return supported(this.#environment.library.begin)()
+  #begin(asked?: Characteristics): Promise<ManualTransaction> {
+    return supported(this.#environment.library.begin)(asked)
   }
 
   async #alternate({ steps: transactions }: Step, scope: Scope): Promise<void> {
@@ -141,8 +172,8 @@ export class Interpreter {
     return this.#environment.library.rowsOf(await session.query(text))[0]?.['v']
   }
 
-  async #send({ session }: Scope, text: string): Promise<void> {
-    await session.query(text)
+  async #send({ session }: Scope, text: string, value?: string): Promise<void> {
+    await session.query(text, value)
   }
 
   async #readTenant(scope: Scope): Promise<unknown> {
@@ -150,13 +181,77 @@ export class Interpreter {
     return this.#select(scope, `select ${this.#isPostgres ? "current_setting('app.tenant', true)" : '@tenant'} as v`)
   }
 
+  #readSettings(scope: Scope): Promise<unknown> {
+    const settings = this.#isPostgres
+      ? "concat(current_user, ' ', current_setting('app.step', true))"
+      : "concat('', @step)"
+    return this.#select(scope, `select ${settings} as v`)
+  }
+
+  async #withDefaults(step: Step, scope: Scope): Promise<void> {
+    const set = `set session ${this.#isPostgres ? 'characteristics as ' : ''}transaction`
+    await this.#send(scope, `${set} ${characteristicsSql(step)}`)
+    try {
+      await this.#runInner(step, scope)
+    } finally {
+      if (step.level) await this.#send(scope, `${set} isolation level ${this.#program.setup.poolLevel}`)
+      if (step.readOnly) await this.#send(scope, `${set} read write`)
+    }
+  }
+
+  async #findLevel({ id }: Step, scope: Scope): Promise<unknown> {
+    if (this.#isPostgres) {
+      const level = await this.#select(scope, "select current_setting('transaction_isolation') as v")
+      // A pool has no counterpart of the level that an operation sets for its branch.
+      return this.#program.branchLevel && !scope.level ? undefined : level
+    }
+    // MySQL does not show the level of a transaction, so the step tests whether a read repeats. At SERIALIZABLE the writer would wait for the reader.
+    if (levelsIn(this.#program).includes('serializable')) return undefined
+    const count = (): Promise<unknown> => this.#select(scope, `select count(*) as v from deposit where strand = ${-id}`)
+    const before = await count()
+    await outside(() => this.#environment.database.execute(`insert into deposit values (${-id})`))
+    return before === (await count()) ? 'repeatable read' : 'read committed'
+  }
+
+  async #readInBatches({ cell, variant }: Step, { session }: Scope): Promise<unknown> {
+    const text = `select v + n as v from cell, generate_series(1, 3) as n where id = ${cell} order by n`
+    const rows: Record<string, unknown>[] = []
+    if (variant === 'library') for await (const batch of supported(session.cursor)(text)) rows.push(...batch)
+    else {
+      await session.query(`declare batches cursor for ${text}`)
+      for (const count of ['2', 'all'])
+        rows.push(...this.#environment.library.rowsOf(await session.query(`fetch ${count} from batches`)))
+      await session.query('close batches')
+    }
+    return rows.map((row) => row['v'])
+  }
+
+  async #withdraw({ variant }: Step, scope: Scope): Promise<void> {
+    const racer = supported(this.#environment.racer)
+    if (variant === 'procedure') return this.#send(scope, `call withdraw(${racer.row})`)
+    const change = (cents: number): string => `update ledger set cents = cents + ${cents} where id = ${racer.row}`
+    if (variant === 'debitFirst') await this.#send(scope, change(-80))
+    const balance = Number(await this.#select(scope, 'select sum(cents) as v from ledger'))
+    await racer.checked()
+    if (variant === 'debitFirst') return balance < 0 ? this.#send(scope, change(80)) : undefined
+    if (balance < 80) return
+    if (variant === 'function') return this.#send(scope, `select debit(${racer.row})`)
+    return this.#send(
+      scope,
+      variant === 'cte' ? `with debited as (${change(-80)} returning id) select * from debited` : change(-80),
+    )
+  }
+
   readonly #actions: Readonly<Record<Kind, (step: Step, scope: Scope) => unknown>> = {
     transaction: (step, scope) => this.#attempt(step, scope, scope.session.transaction),
     savepoint: (step, scope) => this.#attempt(step, scope, scope.session.transaction),
     own: (step, scope) => this.#attempt(step, scope, scope.session.transaction),
-    manual: (step, scope) => this.#attempt(step, scope, async (work) => complete(await this.#begin(), work)),
+    manual: (step, scope) => this.#attempt(step, scope, async (work) => complete(await this.#begin(step), work)),
     client: async (step, scope) => {
       await supported(this.#environment.library.withClient)((client) => this.#runInner(step, scope, client))
+    },
+    destroyed: async (step, scope) => {
+      await supported(this.#environment.library.withDisposableClient)((client) => this.#runInner(step, scope, client))
     },
     alternate: (step, scope) => this.#alternate(step, scope),
     pool: (step, scope) => this.#runInner(step, scope, this.#environment.library.pool),
@@ -165,6 +260,13 @@ export class Interpreter {
       const running = this.#runInner(step, scope, this.#environment.library.pool)
       running.catch(() => undefined) // it is reported when the strands have ended
       this.#spawned.push(running)
+    },
+    late: (step, scope) => {
+      const { reached, library } = this.#environment
+      const write = (): Promise<void> => this.#runInner(step, scope, library.pool)
+      if (reached === undefined) return write()
+      const writing = reached(step.variant as Variant<'late'>).then(write)
+      return void this.#late.push(writing.catch(() => undefined))
     },
 
     lock: async (step, scope) => {
@@ -181,11 +283,18 @@ export class Interpreter {
         `insert into line values (${this.#isPostgres ? 'lastval()' : 'last_insert_id()'}, ${step.id})`,
       )
     },
-    // No step reads the setting after its transaction, because it is documented to last until the branch ends.
     setLocal: async (step, scope) => {
-      await this.#send(scope, `set local app.step = '${step.id}'`)
+      const statements: Record<Variant<'setLocal'>, [text: string, value?: string]> = {
+        statement: [`set local app.step = '${step.id}'`],
+        parameter: [`select set_config($1, '${step.id}', true)`, 'app.step'],
+        function: [`select set_local_step('${step.id}')`],
+        computed: [`select set_config('app.' || 'step', '${step.id}', true)`],
+        role: ['set local role clerk'],
+        roleParameter: ["select set_config($1, 'clerk', true)", 'role'],
+      }
+      await this.#send(scope, ...statements[step.variant as Variant<'setLocal'>])
       await this.#runInner(step, scope)
-      return this.#select(scope, "select current_setting('app.step') as v")
+      return this.#readSettings(scope)
     },
     variable: async (step, scope) => {
       const [store, stored] = this.#isPostgres
@@ -195,10 +304,25 @@ export class Interpreter {
       await this.#runInner(step, scope)
       return this.#select(scope, `select ${stored} as v`)
     },
+    defaults: (step, scope) => this.#withDefaults(step, scope),
+    advisory: async (step, scope) => {
+      const isHidden = step.variant === 'function'
+      // Prisma cannot read a column of the type void.
+      await this.#send(scope, `select ${isHidden ? 'take_lock()' : 'pg_advisory_lock(1)::text'}`)
+      const unlock = (): Promise<unknown> =>
+        this.#select(scope, `select ${isHidden ? 'release_lock()' : 'pg_advisory_unlock(1)'} as v`)
+      await this.#runInner(step, scope).catch(async (error: unknown) => {
+        await unlock()
+        throw error
+      })
+      return unlock()
+    },
+    caught: (step, scope) => this.#runInner(step, scope).catch(() => 'failed'),
 
     add: ({ id, cell }, scope) => this.#send(scope, `update cell set v = v + ${id} where id = ${cell}`),
     read: ({ cell }, scope) => this.#select(scope, `select v from cell where id = ${cell}`),
     peek: ({ cell }, scope) => this.#send(scope, `select v from cell where id = ${cell}`),
+    cursor: (step, scope) => this.#readInBatches(step, scope),
     note: ({ id }, scope) => this.#send(scope, `insert into note values (${id})`),
     receipt: ({ id }, scope) => this.#send(scope, `insert into invoice (step) values (${id})`),
     duplicate: (_, scope) => this.#send(scope, 'insert into cell values (2, 0)'),
@@ -209,19 +333,43 @@ export class Interpreter {
     declined: ({ id }, scope) => this.#send(scope, `call decline(${id})`),
     tenant: (_, scope) => this.#readTenant(scope),
     stranger: (_, scope) => tenant.run('stranger', () => this.#readTenant(scope)),
+    set: ({ id, variant }, scope) => {
+      const [plain, hidden] = this.#isPostgres
+        ? [`set app.step = '${id}'`, `select set_step('${id}')`]
+        : [`set @step = ${id}`, `select set_step(${id})`]
+      return this.#send(scope, variant === 'function' ? hidden : plain)
+    },
+    settings: (_, scope) => this.#readSettings(scope),
+    level: (step, scope) => this.#findLevel(step, scope),
     // Each strand has its own deposits, so the result on a pool does not depend on the order of the strands.
     balance: async (_, scope) => {
       const count = Number(
         await this.#select(scope, `select count(*) as v from deposit where strand = ${scope.strand}`),
       )
-      // On MySQL the snapshot is documented to last until the branch ends. Only a read under a lock must be current.
-      return this.#isPostgres || scope.parent?.kind === 'lock' ? count : undefined
+      // Above READ COMMITTED a branch keeps one view of the data. On MySQL a read under a lock must still be current, because it is on a pool.
+      const hasOneView = levelsIn(this.#program).some((level) => level !== 'read committed')
+      return !hasOneView || (!this.#isPostgres && scope.parent?.kind === 'lock') ? count : undefined
     },
+
+    survey: (_, scope) => this.#send(scope, 'select count(*) from ledger'),
+    guard: ({ variant }, scope) => {
+      const onConflict = this.#isPostgres ? 'on conflict (id) do update' : 'on duplicate key update'
+      const statements: Record<Variant<'guard'>, string> = {
+        forUpdate: 'select v from cell where id = 0 for update',
+        update: 'update cell set v = v + 1 where id = 0',
+        upsert: `insert into cell values (0, 1) ${onConflict} ${this.#isPostgres ? 'set ' : ''}v = cell.v + 1`,
+        function: 'select lock_cell()',
+        advisory: 'select pg_advisory_xact_lock(1)::text',
+      }
+      return this.#send(scope, statements[variant as Variant<'guard'>])
+    },
+    withdraw: (step, scope) => this.#withdraw(step, scope),
 
     deposit: async (_, { strand }) => {
       await outside(() => this.#environment.database.execute(`insert into deposit values (${strand})`))
     },
     pause: () => (this.#isSerial ? undefined : pause(pauseMs)),
+    stall: () => (this.#isSerial ? undefined : pause(lockTimeoutMs + pauseMs)),
     notify: ({ id }) => {
       if (this.#isSerial) this.notified.push(id)
       else afterCommit(() => this.notified.push(id))

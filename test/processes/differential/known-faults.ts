@@ -1,0 +1,34 @@
+// Programs that release 0.4.0 got wrong, one for each cause. `programs.ts` explains their steps.
+
+const onEveryServer = [
+  'local, pool at read-committed: destroyed(set.statement) settings',
+  'operation, pool at read-committed: destroyed(set.function) settings',
+  'operation, pool at read-committed, two-phase: note late.afterCode(note) late.afterCallback(note)',
+  'local, pool at read-committed: transaction(stall) | transaction(note)',
+  'local, pool at read-committed: client(defaults.read-only(own(note)))',
+  'local, pool at repeatable-read: survey transaction.read-committed(level)',
+]
+
+export const postgresFaults: readonly string[] = [
+  ...onEveryServer,
+  'local, pool at read-committed: transaction.repeatable-read(survey) transaction.read-committed(guard.forUpdate withdraw.statement)',
+  'local, pool at read-committed: client(defaults.serializable(own(withdraw.statement)))',
+  'local, pool at read-committed: client(advisory.statement(withdraw.cte))',
+  'local, pool at repeatable-read: client(advisory.statement(withdraw.statement))',
+  'operation, pool at read-committed: client(advisory.function(withdraw.function))',
+  'local, pool at read-committed: transaction(setLocal.statement) settings',
+  'local, pool at read-committed: transaction(setLocal.parameter) settings',
+  'local, pool at read-committed: transaction(setLocal.function) settings',
+  'local, pool at read-committed: transaction(setLocal.roleParameter) settings',
+  'local, pool at read-committed: transaction(add0 cursor0.library)',
+  'local, pool at read-committed, statement savepoints: caught(duplicate) note',
+]
+
+export const mysqlFaults: readonly string[] = [
+  ...onEveryServer,
+  'local, pool at read-committed: withdraw.procedure',
+  'local, pool at read-committed: transaction.read-only(note)',
+  'local, pool at repeatable-read: survey transaction(guard.upsert withdraw.statement)',
+  'local, pool at repeatable-read: survey transaction(guard.function withdraw.statement)',
+  'local, pool at repeatable-read: note survey transaction(guard.forUpdate withdraw.debitFirst)',
+]
