@@ -20,7 +20,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     'a single statement ignores the isolation level of its session',
-    'transaction === undefined && rankOf(defaultLevel) > rankOf(level)',
+    'transaction === undefined && defaultLevel !== level',
     'false',
     'the isolation level > strict refuses a request for a higher level for the session',
   ),
@@ -44,8 +44,8 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     'a local setting of unknown name outlasts its inner transaction unnoticed',
-    "if (plain === '') isComplete = false",
-    "if (plain === '') continue",
+    "if (plain === '' || !list) isComplete = false",
+    "if (plain === '' || !list) continue",
     "a local setting > whose name is computed is refused by strict once another statement follows: select enter_any('is_admin')",
   ),
   rule(
@@ -56,7 +56,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     'an advisory lock ends before the outcome',
-    'this.#keepLocks() // the statement may release them',
+    'if (this.#mayHoldLocks && !this.#shared.hasEnded) this.#copyLocks()',
     '',
     'an advisory lock of the session > on the key 7 lasts until the outcome',
   ),
@@ -71,6 +71,24 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'this.#shared.check(staleAfterLock)',
     'void staleAfterLock',
     'an advisory lock of the session > is refused by strict at REPEATABLE READ: select take(1)',
+  ),
+  rule(
+    'the level that one operation has chosen applies to the next',
+    'operation === runningOperation()',
+    'true',
+    'the isolation level > that one operation has chosen does not pass to the next operation',
+  ),
+  rule(
+    'a function releases its advisory lock before the outcome',
+    'if (facts.releasesSessionLock) this.#shared.check(unlockInFunction)',
+    'void unlockInFunction',
+    'an advisory lock of the session > that one function takes and releases is refused by strict',
+  ),
+  rule(
+    'a statement that its savepoint has rolled back counts as successful',
+    '    await released\n',
+    '',
+    'with statementSavepoints, a statement fails if the release of its savepoint fails, because it is then rolled back',
   ),
   rule(
     'the settings of a destroyed client reach later statements',

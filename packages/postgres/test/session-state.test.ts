@@ -1,12 +1,14 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { EventEmitter } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
+import { operationScope } from '@verdict/protocol'
 import pg from 'pg'
 import Cursor from 'pg-cursor'
 import QueryStream from 'pg-query-stream'
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { postgres } from '../src/resource.ts'
 import { makeNote, payments, TestDatabase } from './test-database.ts'
+import { Wire } from './wire.ts'
 
 // A branch is one database transaction. These tests cover code that asks for something else: another isolation level, a read-only part, a setting or a lock
 // that ends early, a new session.
@@ -26,6 +28,9 @@ beforeAll(async () => {
     create function choose(name text, value text) returns void language sql as $$ select set_config(name, value, false) $$;
     create function take(key int) returns void language sql as $$ select pg_advisory_lock(key) $$;
     create function give(key int) returns boolean language sql as $$ select pg_advisory_unlock(key) $$;
+    create function locked() returns void language plpgsql as $$ begin perform take(1); perform give(1); end $$;
+    create function in_utc() returns void language plpgsql as $$ begin set local time zone 'Asia/Tokyo'; end $$;
+    create function quietly() returns void security definer language plpgsql as $$ begin set local session_replication_role = replica; end $$;
     create table invoice (id int);
     create function audit() returns trigger language plpgsql as $$ begin insert into audit values (current_setting('app.tenant')); return null; end $$;
     create constraint trigger audit after insert on invoice initially deferred for each row execute function audit()`)
@@ -70,6 +75,7 @@ describe('the isolation level', () => {
     ['a lower level', [...report, 'begin isolation level read committed']],
     ['a lower level by SET TRANSACTION', [...report, 'begin', 'set transaction isolation level read committed']],
     ["the pool's level, which is lower", [...report, 'begin', debit]],
+    ["the pool's level by a single write", [...report, debit]],
     ['a higher level for the session', [debit, "set default_transaction_isolation = 'serializable'", debit]],
     ['the same in a function', [debit, "select choose('default_transaction_isolation', 'serializable')", debit]],
   ]
@@ -87,7 +93,7 @@ describe('the isolation level', () => {
 
   test.each<[string, string[]]>([
     ['the same level again', [...report, 'begin', 'set transaction isolation level repeatable read', debit, 'commit']],
-    ['a single statement at a higher level than it needs', [...report, debit]],
+    ['a plain read at a higher level than it needs', [...report, 'select count(*) from account']],
     ['READ UNCOMMITTED, which is READ COMMITTED', [debit, 'begin isolation level read uncommitted', debit, 'commit']],
     [
       "a transaction without a level after the operation's choice",
@@ -105,6 +111,14 @@ describe('the isolation level', () => {
     const { run, commit } = await open()
     await run(...steps)
     expect(await commit()).toBe('committed')
+  })
+
+  test('that one operation has chosen does not pass to the next operation', async () => {
+    const { run } = await open()
+    const inOperation = (operation: string, ...steps: string[]) =>
+      operationScope.run({ participant: 'payments', operation }, () => run(...steps))
+    await inOperation('report', 'set transaction isolation level repeatable read', 'begin', 'select 1', 'commit')
+    await expect(inOperation('withdraw', 'begin', debit)).rejects.toThrow(/asks for the isolation read committed/)
   })
 
   test('is the one that the session asks for before the first query', async () => {
@@ -159,7 +173,9 @@ describe('a local setting', () => {
     ['SET LOCAL "app.tenant" TO ann'],
     ["SELECT SET_CONFIG('app.tenant', concat('a', 'nn'), TRUE)"],
     [['select set_config($1::text, $2, $3)', ['app.tenant', 'ann', true]]],
+    [['select "set_config"(\'app.tenant\', coalesce($1, false::text), $2)', ['ann', 'on']]],
     ["select pass('ann')"],
+    ["insert into account (id, cents) select pass('ann')::text, 1 on conflict (id) do nothing"],
     ["do $$ begin perform pass('ann'); end $$"],
   ])('ends with its transaction: %j', async (step) => {
     const { run } = await open()
@@ -175,6 +191,17 @@ describe('a local setting', () => {
       expect(await run('begin', "set local app.tenant = 'bob'", step, 'commit', tenant)).toBe('ann')
     },
   )
+
+  test('can be made by a special form of SET in a function', async () => {
+    const { run } = await open()
+    expect(await run('begin', 'select in_utc()', 'commit', 'show timezone')).not.toBe('Asia/Tokyo')
+  })
+
+  test('that the session may not restore is reported, and does not fail its transaction', async () => {
+    const { run } = await open('default')
+    await run('set role clerk', 'begin', 'select quietly()', 'commit', debit)
+    expect(warned).toEqual([expect.stringContaining('needs other privileges')])
+  })
 
   test('can be a role whose name is a parameter', async () => {
     const { run, commit } = await open()
@@ -210,6 +237,10 @@ describe('a local setting', () => {
 })
 
 describe('an advisory lock of the session', () => {
+  test('that one function takes and releases is refused by strict', async () => {
+    await expect((await open()).run('select locked()')).rejects.toThrow(/releases it again/)
+  })
+
   test.each(['select pg_advisory_lock(1)', 'select take(1)', 'select pg_advisory_xact_lock(1)'])(
     'is refused by strict at REPEATABLE READ: %s',
     async (lock) => {
@@ -222,6 +253,7 @@ describe('an advisory lock of the session', () => {
     ['7', ['select pg_advisory_lock(7)', debit, 'select pg_advisory_unlock(7)']],
     ['-7', ['select pg_advisory_lock_shared(-7)', debit, 'select pg_advisory_unlock_all()']],
     ['-1, 2', ['select pg_try_advisory_lock(-1, 2)', debit]],
+    ['6', ['select pg_advisory_lock(6)', debit, 'begin', 'select pg_advisory_unlock(6)', 'rollback']],
     ['8', ['select take(8)', debit, 'select give(8)']],
     ['9', ['select pg_advisory_lock(9)', 'select pg_advisory_unlock(9)']],
   ])('on the key %s lasts until the outcome', async (key, steps) => {
@@ -288,7 +320,24 @@ test('with statementSavepoints, code continues after a failed statement, and par
   expect([await commit(), await testDb.cents('new')]).toEqual(['committed', 2])
 })
 
+test('with statementSavepoints, a statement fails if the release of its savepoint fails, because it is then rolled back', async () => {
+  await using wire = await Wire.to(testDb.server.port)
+  const { session } = await (await testDb.start({ connectionString: wire.url, statementSavepoints: true })).open({
+    lockTimeoutMs: 1_000,
+  })
+  wire.spoil('release savepoint verdict_statement')
+  await expect(session.sql.query("insert into account values ('spoiled', 1)")).rejects.toThrow()
+})
+
 describe('a cursor', () => {
+  test('may still be fetching when the branch ends, as a stream does that was left early', async () => {
+    const { client, run, commit } = await open()
+    const cursor = client.query(new Cursor('select from generate_series(1, 9)'))
+    await run(debit)
+    cursor.read(1).catch(() => undefined)
+    expect(await commit()).toBe('committed')
+  })
+
   test('reads page by page, while other statements run in between', async () => {
     const { client, pool, commit } = await open()
     const cursor = client.query(new Cursor('select n, n > 1 as "isLater" from generate_series(1, $1::int) n;', [3]))

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { BranchMisuseError, registerBranchClient } from '@verdict/sql'
 import type pg from 'pg'
+import type { Statement } from '../connection/connection.ts'
 import { readCall } from './client-call.ts'
 import { isCursor, serveCursor } from './cursor.ts'
 
@@ -9,6 +10,7 @@ export interface ClientSession {
   readonly connection: { readonly client: pg.Client }
   /** Runs a statement of a client. */
   runForClient(client: object, statement: unknown, values: readonly unknown[] | undefined): Promise<unknown>
+  runForCursor(client: object, statement: Statement): Promise<unknown>
   /** Returns a client to the pool. */
   release(client: object, error?: unknown): void
   statusFor(client: object): string
@@ -32,7 +34,8 @@ export function clientOf(session: ClientSession): BranchClient {
     query(...call: readonly unknown[]): unknown {
       const { statement, values, reply } = readCall<object>(call)
       if (isCursor(statement)) {
-        serveCursor(statement, session.connection.client, run)
+        const send = (one: Statement): Promise<unknown> => (one.values ? run(one) : session.runForCursor(client, one)) // only DECLARE has values
+        serveCursor(statement, session.connection.client, send)
         return statement
       }
       const answer = run(statement, values)

@@ -85,7 +85,7 @@ class Portal extends EventEmitter {
     })
   }
 
-  /** Sends at once, so that the statement counts as work of the code that reads, and handles the replies in order. */
+  /** Sends at once, in the context of the code that reads, and handles the replies in order. */
   #send(statement: Statement, onResult?: (result: pg.QueryArrayResult) => void): void {
     const answer = this.#run(statement)
     answer.catch(() => undefined) // it is handled below, after the earlier ones

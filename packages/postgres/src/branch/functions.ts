@@ -1,5 +1,6 @@
 // The text of a statement does not show what a function does, so the server's catalogue is queried.
 import type { Connection } from '../connection/connection.ts'
+import { settingAliases } from './setting-changes.ts'
 
 /** What some functions, and those that they call, may do. */
 export interface FunctionFacts {
@@ -7,6 +8,7 @@ export interface FunctionFacts {
   readonly mayWrite: boolean
   /** Whether they take an advisory lock of the session. */
   readonly takesSessionLock: boolean
+  readonly releasesSessionLock: boolean
   /** The source of those that change settings. Null if none does. */
   readonly settingSource: string | null
   /** The present values of the settings that this source names. */
@@ -37,16 +39,22 @@ const selectFacts = String.raw`
   )
   select exists (select from called where writes) as "mayWrite",
     exists (select from called where proname ~ '^pg_(try_)?advisory_lock') as "takesSessionLock",
+    exists (select from called where proname ~ '^pg_advisory_unlock') as "releasesSessionLock",
     (select string_agg(source, E';\n') from setters) as "settingSource",
-    (select jsonb_object_agg(lower(name[1]), current_setting(name[1], true))
-      from setters, regexp_matches(source, '(?:set_config\s*\(\s*''|\mset\s+local\s+)([\w.]+)', 'gi') as name) as settings`
+    (select jsonb_object_agg(name, current_setting(name, true)) from setters, unnest($2::text[] || array(
+      select lower(replace(found[1], '"', '')) from regexp_matches(source, '(?:set_config"?\s*\(\s*''|\mset\s+local\s+)([\w."]+)', 'gi') as found
+    )) as name) as settings`
 
 /**
  * Looks up functions by their names. Names that belong to no function do no harm.
  * @throws what the database throws
  */
 export async function describeFunctions(connection: Connection, names: Iterable<string>): Promise<FunctionFacts> {
-  const statement = { name: 'verdict_functions', text: selectFacts, values: [[...names]] }
+  const statement = {
+    name: 'verdict_functions',
+    text: selectFacts,
+    values: [[...names], Object.values(settingAliases)],
+  }
   const [facts] = (await connection.query<FunctionFacts>(statement)).rows
   if (facts === undefined) throw new Error('broken invariant: the facts about functions are one row')
   return facts

@@ -1,60 +1,15 @@
 import { attempt, type PoolDifference, type Savepoint, type SharedSession } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
-
-/** The settings that a statement or a function changes. */
-export interface SettingChanges {
-  /** The names of those that end with the transaction, and of those that outlast it. */
-  readonly local: readonly string[]
-  readonly lasting: readonly string[]
-  /** False if it changes a setting whose name or scope is computed. */
-  readonly isComplete: boolean
-}
+import type { SettingChanges } from './setting-changes.ts'
 
 /** The values of settings by their names. Null for one that the session does not know yet. */
 export type SettingValues = Readonly<Record<string, string | null | undefined>>
 
-const setCommand =
-  /\bset\s+(local\s+)(session\s+authorization|time\s+zone|[\w."]+)?|^\s*set\s+(?:session\s+)?([\w."]+)/gi
-const setConfigCall =
-  /\bset_config\s*\((?:\s*(?:'([\w.]+)'|\$(\d+))(?:::\w+)?\s*,(?:'[^']*'|(?!set_config)[^';])*?,\s*(true|false|\$\d+)(?:::\w+)?\s*\))?/gi
-
-/** The settings behind the special forms of SET. */
-const aliases: Readonly<Record<string, string>> = {
-  'session authorization': 'session_authorization',
-  'time zone': 'timezone',
-  schema: 'search_path',
-  names: 'client_encoding',
-}
-
-/** Finds the calls of `set_config` and the SET commands in a statement, or in the source of a function. The server cannot list custom settings. */
-export function settingChangesIn(text: string, values: readonly unknown[] = []): SettingChanges {
-  const changes = [
-    ...[...text.matchAll(setCommand)].map(([, local, name, lasting]) => ({
-      name: name ?? lasting,
-      scope: Boolean(local),
-    })),
-    ...[...text.matchAll(setConfigCall)].map(([, name, at, scope = '']) => ({
-      name: name ?? values[Number(at) - 1],
-      scope: scope.startsWith('$') ? values[Number(scope.slice(1)) - 1] : scope,
-    })),
-  ]
-  const local: string[] = []
-  const lasting: string[] = []
-  let isComplete = true
-  for (const { name, scope } of changes) {
-    const plain = typeof name === 'string' ? name.toLowerCase().replaceAll('"', '').replaceAll(/\s+/g, ' ') : ''
-    if (plain === '') isComplete = false
-    // The modes of a transaction end with its savepoint.
-    else if (!plain.startsWith('transaction'))
-      (/^t/i.test(String(scope)) ? local : lasting).push(aliases[plain] ?? plain)
-  }
-  return { local, lasting, isComplete }
-}
-
 const unknownSetting: PoolDifference = {
   problem:
-    'A transaction of the database library changed a setting whose name or scope is computed in SQL, so Verdict cannot end that setting with the transaction. Later statements would still see it.',
-  remedy: 'Give set_config the name and is_local as literals or as parameters.',
+    'A transaction of the database library changed a setting whose name or scope is computed in SQL, or that needs other privileges, so Verdict cannot end that setting with the transaction. Later statements would still see it.',
+  remedy:
+    'Give set_config the name and is_local as literals or as parameters, and set a privileged setting in the SET clause of its function.',
 }
 
 // The rows are processed in order, and the columns from left to right.
@@ -71,6 +26,9 @@ interface EndedSetting {
   readonly ended: string | null
   readonly previous: string | null
 }
+
+/** Whether a setting is a custom one or the search path. Any role may change these, and deferred triggers may depend on them. */
+const isCommon = (name: string): boolean => name.includes('.') || name === 'search_path'
 
 /** What a statement changes, and the values from before it. */
 type Saved = Promise<readonly [SettingChanges, SettingValues]>
@@ -105,10 +63,7 @@ export class LocalSettings {
     this.#saved.set(transaction, [...(this.#saved.get(transaction) ?? []), saved])
   }
 
-  /**
-   * Restores the settings that a transaction has changed for itself.
-   * @throws what the database throws
-   */
+  /** Restores the settings that a transaction has changed for itself. */
   async end(transaction: Savepoint, isCommit: boolean): Promise<void> {
     const saved = this.#saved.get(transaction)
     if (saved === undefined) return
@@ -122,8 +77,13 @@ export class LocalSettings {
     if (previous.size === 0 || this.#shared.hasEnded) return
     // In reverse order, because a role may lack the right to restore what was set before it.
     const values = [[...previous.keys()].reverse(), [...previous.values()].reverse()]
-    const { rows } = await this.#connection.query<EndedSetting>({ name: 'verdict_restore', text: restore, values })
-    for (const row of rows) if (row.name.includes('.') || row.name === 'search_path') this.#ended.set(row.name, row)
+    const connection = this.#connection
+    const send = (): Promise<{ readonly rows: EndedSetting[] }> =>
+      connection.query({ name: 'verdict_restore', text: restore, values })
+    // Only a function with other privileges can have changed a setting that the session may not restore.
+    const restored = await attempt([...previous.keys()].every(isCommon) ? send() : connection.contain(send))
+    if (restored instanceof Error) this.#shared.reportLater(unknownSetting)
+    else for (const row of restored.rows) if (isCommon(row.name)) this.#ended.set(row.name, row)
   }
 
   /** Applies the last ended values again, for deferred triggers. These run at the vote, and on a pool they would see the settings of their transaction. */

@@ -1,9 +1,20 @@
+import { currentContext } from '@verdict/protocol/internal'
 import { attempt, type PoolDifference, type Savepoint, type SharedSession } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { quoted } from '../server/roles.ts'
 import { describeFunctions, type FunctionFacts } from './functions.ts'
-import { LocalSettings, settingChangesIn } from './local-settings.ts'
-import { functionsIn, readsNothing, setConfig, settersIn, takesSessionLock, usesSessionLock } from './statement.ts'
+import { LocalSettings } from './local-settings.ts'
+import { settingChangesIn } from './setting-changes.ts'
+import {
+  functionsIn,
+  readsNothing,
+  setConfig,
+  setsTransaction,
+  settersIn,
+  takesSessionLock,
+  transactionModes,
+  usesSessionLock,
+} from './statement.ts'
 
 // The server grants these locks at once, because the session holds them already. It distinguishes one key of 64 bits from two of 32 by `objsubid`.
 const keepLocks = `
@@ -20,6 +31,17 @@ const staleAfterLock: PoolDifference = {
   problem:
     'An advisory lock was taken in a branch above READ COMMITTED. Later reads use a snapshot that is older than the lock, so they may miss what its previous holder has written.',
   remedy: 'Use READ COMMITTED for the whole branch.',
+}
+
+const unlockInFunction: PoolDifference = {
+  problem:
+    'One statement takes an advisory lock and releases it again, in a function. Its writes become visible only when the Verdict transaction commits, so the next holder of the lock may not see them.',
+  remedy: 'Take the lock with pg_advisory_xact_lock, which lasts until the outcome.',
+}
+
+function runningOperation(): object | undefined {
+  const { kind, operation } = currentContext()
+  return kind === 'callback' ? undefined : operation
 }
 
 /** A statement of the application that is about to be sent. */
@@ -46,7 +68,8 @@ export class SessionState {
   /** The facts about the functions that were called in the present inner transaction, or outside of any. */
   readonly #facts = new Map<string, Promise<FunctionFacts | Error>>()
   #factsOf: Savepoint | undefined
-  #defaultLevel: string
+  /** The level that SET TRANSACTION has chosen for the branch. Without an operation, the transaction callback has chosen it for all code. */
+  #chosen: { readonly level: string; readonly operation: object | undefined } | undefined
   #sessionLevel: string
   #isReadOnly = false
   #hasChangedModes = false
@@ -59,13 +82,15 @@ export class SessionState {
     this.#shared = shared
     this.localSettings = new LocalSettings(connection, shared)
     this.level = connection.isolation
-    this.#defaultLevel = connection.isolation
     this.#sessionLevel = connection.isolation
   }
 
-  /** The level of work that names none: that of the session, unless the operation has since chosen one for the branch. */
+  /** The level of work that names none: that of the session, unless the running operation has since chosen one. */
   get defaultLevel(): string {
-    return this.#defaultLevel
+    const { level, operation } = this.#chosen ?? {}
+    return level !== undefined && (operation === undefined || operation === runningOperation())
+      ? level
+      : this.#sessionLevel
   }
 
   /** Whether the code has made its session read-only. */
@@ -96,10 +121,17 @@ export class SessionState {
     if (changes && transaction) this.localSettings.saveBefore(transaction, changes, isCommand)
     const describing = isCommand ? undefined : this.#describe(text, transaction)
     const answer = send()
-    const reading = setsVisibly ? this.#read(client) : undefined
+    const reading = setsVisibly
+      ? this.#read(client, setsTransaction(text) && transactionModes(text)?.level !== undefined)
+      : undefined
+    if (takesSessionLock(text)) this.#keepLocks() // a later copy could be lost with a savepoint
     answer.catch(() => undefined) // it is returned below
     const facts = await describing
-    if (!(facts instanceof Error) && facts?.takesSessionLock) this.#noteLock()
+    if (!(facts instanceof Error) && facts?.takesSessionLock) {
+      this.#noteLock()
+      if (facts.releasesSessionLock) this.#shared.check(unlockInFunction)
+      if (!takesSessionLock(text)) this.#keepLocks()
+    }
     const source = facts instanceof Error ? undefined : facts?.settingSource
     const found = [...(changes ? [changes] : []), ...(source ? [settingChangesIn(source)] : [])]
     const isLocal = found.every(({ local, lasting, isComplete }) => isComplete && local.length > 0 && !lasting.length)
@@ -133,14 +165,15 @@ export class SessionState {
   }
 
   /** Never rejects. The query fails only in a failed transaction, in which the statement before it has changed nothing. */
-  async #read(client: object | undefined): Promise<void> {
+  async #read(client: object | undefined, isChoice = false): Promise<void> {
     if (this.#shared.hasEnded) return
-    const expected = this.level
+    const [expected, operation] = [this.level, runningOperation()]
     const found = await attempt(this.#connection.show(watched))
     if (found instanceof Error) return
     const [level = '', sessionLevel = '', readOnly, role] = found
-    if (sessionLevel !== this.#sessionLevel) this.#defaultLevel = sessionLevel
-    if (level !== expected) [this.level, this.#defaultLevel] = [level, level]
+    if (sessionLevel !== this.#sessionLevel) this.#chosen = undefined
+    if (level !== expected) this.level = level
+    if (level !== expected || isChoice) this.#chosen = { level, operation }
     this.#sessionLevel = sessionLevel
     this.#isReadOnly = readOnly === 'on'
     this.#hasChangedModes ||= this.#isReadOnly || sessionLevel !== this.#connection.isolation
@@ -162,7 +195,11 @@ export class SessionState {
 
   /** Makes the advisory locks of the session last until the outcome. What they protect becomes visible only then. */
   #keepLocks(): void {
-    if (this.#mayHoldLocks) void attempt(this.#connection.query({ name: 'verdict_keep_locks', text: keepLocks }))
+    if (this.#mayHoldLocks && !this.#shared.hasEnded) this.#copyLocks()
+  }
+
+  #copyLocks(): void {
+    void attempt(this.#connection.query({ name: 'verdict_keep_locks', text: keepLocks }))
   }
 
   /**
@@ -171,9 +208,11 @@ export class SessionState {
    */
   beforeVote(): readonly string[] {
     this.localSettings.beforeVote()
-    this.#keepLocks()
-    // PostgreSQL cannot prepare a transaction whose session holds the same lock.
-    if (this.#mayHoldLocks) void attempt(this.#connection.command('select pg_advisory_unlock_all()'))
+    if (this.#mayHoldLocks) {
+      this.#copyLocks()
+      // PostgreSQL cannot prepare a transaction whose session holds the same lock.
+      void attempt(this.#connection.command('select pg_advisory_unlock_all()'))
+    }
     const { role } = this.#connection
     // A hook of each checkout may have set a role. Deferred triggers run before it ends, because they belong to that role's work.
     const commands = this.#hasClientRole ? ['set constraints all immediate', `set role ${quoted(role)}`] : []

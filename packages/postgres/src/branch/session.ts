@@ -314,6 +314,11 @@ export class BranchSession implements Sql, ClientSession {
     return this.runStatement(statement, values, { client })
   }
 
+  /** Fetches from a cursor, or closes it. A stream does that by itself, so the operation could not await it. */
+  runForCursor(client: object, statement: Statement): Promise<unknown> {
+    return this.#shared.run(client, (turnOf) => this.#query(statement, undefined, statement.text, client, turnOf))
+  }
+
   /**
    * Whether a statement has to run before those of listeners. PostgreSQL accepts the isolation only before any query. After a failure it
    * accepts only the rollback to a savepoint.
@@ -371,7 +376,7 @@ export class BranchSession implements Sql, ClientSession {
   /** Parsing a statement takes a snapshot and can fail, as running it does. */
   #describe(statement: ExtendedQuery, client: object): Promise<QueryResult<object>> {
     const { text } = statement
-    if (!readsNothing(text) && transactionCommand(text) === undefined) this.#inner.applyModes(client)
+    if (!readsNothing(text) && transactionCommand(text) === undefined) this.#inner.applyModes(client, text)
     return this.#sendContained(statement, text, client)
   }
 
@@ -477,7 +482,7 @@ export class BranchSession implements Sql, ClientSession {
     if (readsTypes(text)) return this.#send(statement, text)
     const { values } = statement
     this.#checks.check(turnOf, text, values)
-    if (!readsNothing(text)) this.#inner.applyModes(client)
+    if (!readsNothing(text)) this.#inner.applyModes(client, text)
     this.#savepoints.use(client)
     return this.#state.watch({ text, values, client, transaction }, () => this.#sendContained(statement, text, client))
   }

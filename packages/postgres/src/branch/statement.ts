@@ -165,7 +165,6 @@ export function readsNothing(text: string): boolean {
 
 // The text of these does not show what they run.
 const settingWords: ReadonlySet<string | undefined> = new Set(['set', 'reset', 'discard', 'do', 'execute'])
-const writingWords: ReadonlySet<string | undefined> = new Set(['insert', 'update', 'delete', 'merge', 'copy'])
 
 const readingWords: ReadonlySet<string | undefined> = new Set(['select', 'values', 'table', 'show', 'explain'])
 
@@ -216,11 +215,10 @@ export function readsLastValue(text: string): boolean {
 /** The server's function that changes a setting. It also stands for SET. */
 export const setConfig = 'set_config'
 
-/** The functions by which a statement may change settings. Statements that write are skipped, since nearly all have parentheses. */
+/** The functions that a statement may call, and `set_config` for a command that changes settings. */
 export function settersIn(text: string): readonly string[] {
   const [first] = firstWords(text, 1)
   if (settingWords.has(first)) return [setConfig]
-  if (writingWords.has(first)) return text.includes(setConfig) ? [setConfig] : []
   return functionsIn(text)
 }
 
@@ -251,9 +249,12 @@ const maxLabelLength = 60
 // A match begins only at the start of a word. Otherwise a long literal would be scanned again from each of its characters.
 const call = /((?<![\w$\u0080-\uffff])[a-z_\u0080-\uffff][\w$\u0080-\uffff]*|"[^"]+")\s*\(/gi
 
+/** The target of an INSERT looks like a call, because of its list of columns. */
+const insertTarget = /\binsert\s+into\s+(?:"[^"]*"|[^\s("])+/i
+
 // Common words before a parenthesis that have no effects, and need no look-up.
 const harmless: ReadonlySet<string> = new Set(
-  `all any array as avg cast coalesce count current_setting date_trunc exists extract filter from greatest in json_agg json_build_object jsonb_agg
+  `all any array as avg cast coalesce conflict count current_setting date_trunc exists extract filter from greatest in json_agg json_build_object jsonb_agg
   jsonb_build_object least length lower max min not now nullif on or and over row round select some string_agg sum to_char union upper
   using values when where`.split(/\s+/),
 )
@@ -261,7 +262,7 @@ const harmless: ReadonlySet<string> = new Set(
 /** The functions that a query may call, without those known to have no effect. Names that are no functions do no harm. */
 export function functionsIn(text: string): readonly string[] {
   if (!text.includes('(')) return []
-  const names = [...text.matchAll(call)].map(([, name = '']) =>
+  const names = [...text.replace(insertTarget, 'values').matchAll(call)].map(([, name = '']) =>
     name.startsWith('"') ? name.slice(1, -1) : name.toLowerCase(),
   )
   return names.filter((name) => !harmless.has(name))

@@ -1,5 +1,4 @@
 import {
-  attempt,
   BranchMisuseError,
   begunTwice,
   isolationLevels,
@@ -14,14 +13,21 @@ import type { QueryResult } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
 import type { SessionState } from './session-state.ts'
-import { labelOf, type SavepointCommand, type TransactionModes, transactionModes } from './statement.ts'
+import {
+  functionsIn,
+  labelOf,
+  type SavepointCommand,
+  type TransactionModes,
+  transactionModes,
+  writesOrLocks,
+} from './statement.ts'
 
 /** PostgreSQL treats READ UNCOMMITTED as READ COMMITTED. */
 const rankOf = (level: string): number => Math.max(1, isolationLevels.indexOf(level))
 
 function otherIsolation(requested: string, found: string): PoolDifference {
   return {
-    problem: `A transaction inside the branch asks for the isolation ${requested}, but the branch has ${found}, and both are one transaction in the database.`,
+    problem: `A transaction or statement inside the branch asks for the isolation ${requested}, but the branch has ${found}, and both are one transaction in the database.`,
     remedy:
       'Run a report that needs its own level in outside(() => …), or use one level for all code and set it for the pool.',
   }
@@ -133,14 +139,17 @@ export class Subtransactions {
   }
 
   /**
-   * A client is about to work. Its transaction gets the modes of the session, unless it has named its own. A single statement cannot lock and then read,
-   * so it may run at a higher level than it asks for.
+   * A client is about to work. Its transaction gets the modes of the session, unless it has named its own. Only a plain read outside of a transaction may run
+   * at a higher level than it asks for, because any other statement may lock and then read, for example in a trigger.
    * @throws BranchMisuseError in strict mode, if the branch has another isolation level
    */
-  applyModes(client: object | undefined): void {
+  applyModes(client: object | undefined, text = ''): void {
     const { level, defaultLevel, isReadOnly } = this.#state
     const transaction = client && this.#savepoints.find(client)
-    if (transaction === undefined && rankOf(defaultLevel) > rankOf(level)) this.#request(defaultLevel)
+    if (transaction === undefined && defaultLevel !== level) {
+      if (rankOf(defaultLevel) > rankOf(level) || writesOrLocks(text) || functionsIn(text).length > 0)
+        this.#request(defaultLevel)
+    }
     const modes = transaction && this.#modes.get(transaction)
     if (transaction === undefined || modes === undefined) return
     if (modes.level === undefined) this.#request(defaultLevel)
@@ -213,7 +222,7 @@ export class Subtransactions {
   async #rollBackTo(transaction: Savepoint): Promise<QueryResult<object>> {
     const answer = await this.#send(rollBackTransaction(this.#savepoints, this.#shared, transaction), 'ROLLBACK')
     // A change of the isolation level has moved earlier settings out of the savepoint.
-    await attempt(this.#state.localSettings.end(transaction, false))
+    await this.#state.localSettings.end(transaction, false)
     await this.#state.refresh()
     return answer
   }

@@ -454,14 +454,17 @@ export class Connection implements PooledConnection {
    * Puts a savepoint around the statement that `send` sends at once, so that its failure does not fail the transaction. No reply is awaited in between.
    * @param before commands whose effect ends with the savepoint
    */
-  contain<T>(send: () => Promise<T>, before: readonly string[] = []): Promise<T> {
-    const run = (...commands: string[]): void => void this.script(commands).catch(() => undefined)
+  async contain<T>(send: () => Promise<T>, before: readonly string[] = []): Promise<T> {
     const savepoint = 'savepoint verdict_statement'
-    run(savepoint, ...before)
+    this.script([savepoint, ...before]).catch(() => undefined) // the statement then fails too
     const answer = send()
-    run(`release ${savepoint}`, savepoint) // this fails after a failure, so the rollback then reaches the first savepoint
-    run(`rollback to ${savepoint}`, `release ${savepoint}`)
-    return answer
+    // After a failure the release fails too, so the rollback reaches the first savepoint. It may also fail by itself, for example if it is cancelled.
+    const released = this.script([`release ${savepoint}`, savepoint])
+    released.catch(() => undefined)
+    this.script([`rollback to ${savepoint}`, `release ${savepoint}`]).catch(() => undefined)
+    const result = await answer
+    await released
+    return result
   }
 
   /** Waits until the server has replied to everything, with errors or without. Returns false if the session ended instead. */
