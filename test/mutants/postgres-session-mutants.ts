@@ -68,8 +68,8 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     'a read under an advisory lock uses an older snapshot',
-    'this.#shared.check(staleAfterLock)',
-    'void staleAfterLock',
+    '!isChecked && !this.isSnapshot',
+    'false',
     'an advisory lock of the session > is refused by strict at REPEATABLE READ: select take(1)',
   ),
   rule(

@@ -101,6 +101,22 @@ const guards: typeof lateWrites = {
     })
     expect([outcome, kept.mock.calls.length, dropped.mock.calls.length]).toEqual(['committed', 1, 0])
   },
+  async 'a second isolation level rolls the work back, even if its error is caught'(place) {
+    const { outcome } = await run(place, async () => {
+      await note(1)
+      await failureOf(
+        Promise.resolve(pool.query("set default_transaction_isolation = 'serializable'")).then(() => note(2)),
+      )
+    })
+    expect([outcome, await database.takeChanges()]).toEqual([expect.stringContaining('asks for the isolation'), []])
+  },
+  async 'a local setting ends with its inner transaction'(place) {
+    const { outcome } = await run(place, async () => {
+      await pool.transaction(async (inner) => void (await inner.query("select set_config('app.step', '7', true)")))
+      await pool.query("insert into note values (coalesce(nullif(current_setting('app.step'), ''), '1')::int)")
+    })
+    expect([outcome, await database.takeChanges()]).toEqual(['committed', ['note 1']])
+  },
   async 'a query through a second pool rolls the work back, even if its error is caught'(place) {
     const second = new pg.Pool({ connectionString: database.url })
     onTestFinished(() => second.end())

@@ -69,7 +69,7 @@ export function clientOf(session: ClientSession): BranchClient {
       resumed: () => pause?.promise,
     })
   /** It does not end a transaction: one that is still open refuses the branch. */
-  const release = (): void => session.release(client)
+  const release = (isDestroyed?: unknown): void => (isDestroyed ? session.discard(client) : session.release(client))
   const destroy = (): void => {
     isClosed = true
     session.discard(client)

@@ -35,8 +35,10 @@ interface InnerTransaction {
   readonly isReadOnly: boolean
   /** Whether it would keep the view of its first read on a separate connection. */
   readonly keepsView: boolean
-  /** Whether it would have that view by now, so that a later lock would not give it a newer one there either. */
+  /** Whether it has taken the view of the branch itself, so that a later lock would not give it a newer one on a separate connection either. */
   hasView: boolean
+  /** Whether it may have read from an older view. A restart would then change what it sees. */
+  hasRead: boolean
   /** Whether it may have taken a lock that is newer than the view of the branch. */
   isAheadOfView: boolean
 }
@@ -122,7 +124,7 @@ export class Isolation {
     const keepsView = rank(level) >= rank('repeatable read')
     const hasView = hasSnapshot === true && keepsView && this.#level === 'repeatable read'
     if (hasView && this.#hasView && !(await this.#restart(this.#level))) this.#host.shared.check(oldView)
-    this.#transactions.set(client, { isReadOnly, keepsView, hasView, isAheadOfView: false })
+    this.#transactions.set(client, { isReadOnly, keepsView, hasView, hasRead: false, isAheadOfView: false })
     this.#hasView ||= hasView
     return hasView ? [`select id from ${this.#host.connection.database}.verdict_store limit 1`] : []
   }
@@ -143,7 +145,7 @@ export class Isolation {
     if (!transaction && mayLock && this.#mayHaveNewDefaults && !readsLastResult(text))
       return this.#readDefaults().then(checkAgain)
     if (transaction && mayLock && this.#hasView && !transaction.hasView) {
-      if (this.#canRestart) return this.#restart(this.#level).then(checkAgain)
+      if (this.#canRestart && !transaction.hasRead) return this.#restart(this.#level).then(checkAgain)
       transaction.isAheadOfView = true
     }
     const readsView = usesView(statement)
@@ -156,7 +158,7 @@ export class Isolation {
     if (readsView && [...this.#transactions.values()].some(({ isAheadOfView }) => isAheadOfView))
       return this.#readCurrentRows(call, statement).then((current) => ({ call: current, isReadOnly }))
     if (readsView || (mayLock && this.#host.connection.locksInView)) {
-      if (transaction?.keepsView) transaction.hasView = true
+      if (transaction?.keepsView) transaction[this.#hasView ? 'hasRead' : 'hasView'] = true
       this.#hasView = true
     }
     return checked

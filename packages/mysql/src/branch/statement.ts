@@ -91,6 +91,8 @@ const harmless: ReadonlySet<string> = new Set(
   nullif on or over pow quarter right round row_number rtrim second select sign some sqrt substr substring sum then time timestampdiff trim truncate union
   bin_to_uuid char dense_rank elt field find_in_set format found_rows hex instr json_array json_length json_set json_value lag last_insert_id lead md5 rand
   rank rpad sha2 str_to_date substring_index unhex uuid uuid_to_bin
+  adddate ascii binary convert_tz current_date curtime dayofmonth dayofweek decimal json_array_append json_insert json_keys json_merge_patch
+  json_remove json_replace last_day point sysdate time_to_sec timediff timestampadd to_base64 utc_date week yearweek
   index row_count st_astext st_geomfromtext unix_timestamp upper using utc_timestamp values weekday when where year`.split(
     /\s+/,
   ),

@@ -5,7 +5,7 @@ import pg from 'pg'
 import { withOptions } from '../connection/address.ts'
 import { type Login, loginOf } from '../connection/login.ts'
 import { PostgresResource } from '../resource.ts'
-import { heldClient } from './held-client.ts'
+import { canHold, heldClient } from './held-client.ts'
 import { ordinaryPostgresJs, speaksProtocol, withOptionsOf } from './postgres-js/postgres-js.ts'
 import { extend, withExtensionsOf } from './prisma-extensions.ts'
 import { prismaOptionsCheck } from './prisma-options.ts'
@@ -95,7 +95,7 @@ function switching<Db extends object>(
   ofBranch: () => Db | undefined,
   hold: () => Promise<void> | undefined,
 ): Db {
-  const current = (): Db => (surroundingWork()?.isLate ? heldClient(own, hold) : (ofBranch() ?? own))
+  const current = (): Db => (surroundingWork()?.isLate && canHold(own) ? heldClient(own, hold) : (ofBranch() ?? own))
   const extended = (extension: unknown): Db =>
     switching(
       extend(own, extension),
