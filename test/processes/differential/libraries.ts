@@ -413,7 +413,7 @@ async function openKnex(target: Target): Promise<Library> {
   const db = createKnex({ client: DialectWithHook, connection: target.url, log: { warn() {} } })
   const configOf = ({ level, readOnly = false }: Characteristics = {}): Knex.TransactionConfig => ({
     ...(level && { isolationLevel: level }),
-    readOnly,
+    readOnly: readOnly && (target.isPostgres || !level), // Knex joins the two without the comma that MySQL requires
   })
   const session = (on: Knex): Session => ({
     query: (text, value) => (value === undefined ? on.raw(text) : on.raw(withQuestionMark(text), [value])),
