@@ -1,0 +1,73 @@
+// The server cannot list custom settings such as `app.tenant`, so their names are read from the text that sets them.
+
+/** The settings that a statement or a function changes. */
+export interface SettingChanges {
+  /** The names of those that end with the transaction, and of those that outlast it. */
+  readonly local: readonly string[]
+  readonly lasting: readonly string[]
+  /** False if it changes a setting whose name or scope is computed. */
+  readonly isComplete: boolean
+}
+
+const setCommand =
+  /\bset\s+(local\s+)(session\s+authorization|time\s+zone|[\w."]+)?|^\s*set\s+(?:session\s+)?([\w."]+)/gi
+const setConfigCall = /\bset_config"?\s*\(/gi
+const argumentEdge = /'[^']*'|[()[\],]/g
+
+/** The settings behind the special forms of SET. */
+export const settingAliases: Readonly<Record<string, string>> = {
+  'session authorization': 'session_authorization',
+  'time zone': 'timezone',
+  schema: 'search_path',
+  names: 'client_encoding',
+}
+
+/** The modes of a transaction end with its savepoint. */
+const transactionMode = /^transaction(?:_isolation|_read_only|_deferrable)?$/
+
+/** Finds the calls of `set_config` and the SET commands in a statement, or in the source of a function. */
+export function settingChangesIn(text: string, values: readonly unknown[] = []): SettingChanges {
+  const changes = [...text.matchAll(setCommand)].map(([, local, name, lasting]) => [
+    name ?? lasting,
+    String(Boolean(local)),
+  ])
+  for (const { 0: call, index } of text.matchAll(setConfigCall)) {
+    const [name, , scope] = argumentsAt(text, index + call.length).map((one) => constantIn(one, values))
+    changes.push([name, scope])
+  }
+  const local: string[] = []
+  const lasting: string[] = []
+  let isComplete = true
+  for (const [name = '', scope = ''] of changes) {
+    const plain = name.toLowerCase().replaceAll('"', '').replaceAll(/\s+/g, ' ')
+    const list = /^(?:t|true|on|yes|1)$/i.test(scope) ? local : /^(?:f|false|off|no|0)$/i.test(scope) && lasting
+    if (plain === '' || !list) isComplete = false
+    else if (!transactionMode.test(plain)) list.push(settingAliases[plain] ?? plain)
+  }
+  return { local, lasting, isComplete }
+}
+
+/** Splits the arguments of a call. Empty unless there are three. */
+function argumentsAt(text: string, start: number): readonly string[] {
+  const found: string[] = []
+  let [from, depth] = [start, 0]
+  argumentEdge.lastIndex = start
+  for (let edge = argumentEdge.exec(text); edge && depth >= 0; edge = argumentEdge.exec(text)) {
+    if (edge[0] === '(' || edge[0] === '[') depth += 1
+    else if (edge[0] === ')' || edge[0] === ']') depth -= 1
+    if (depth < 0 || (depth === 0 && edge[0] === ',')) {
+      found.push(text.slice(from, edge.index))
+      from = edge.index + 1
+    }
+  }
+  return found.length === 3 ? found : []
+}
+
+/** The value of a literal or a parameter. Undefined for any other expression. */
+function constantIn(argument: string, values: readonly unknown[]): string | undefined {
+  const [, quoted, word, at] = /^\s*(?:'([\w.]+)'|(true|false)|\$(\d+))(?:::\w+)?\s*$/i.exec(argument) ?? []
+  const value = at === undefined ? (quoted ?? word) : values[Number(at) - 1]
+  return typeof value === 'string' || typeof value === 'boolean' || typeof value === 'number'
+    ? String(value)
+    : undefined
+}
