@@ -145,6 +145,13 @@ describe('the access mode', () => {
     await expect(run(debit)).rejects.toMatchObject({ code: '25006' })
   })
 
+  test("of one client makes strict refuse another client's write, whose failure the code could take for its own", async () => {
+    const { run, pool, client } = await open()
+    await run('set default_transaction_read_only = on')
+    client.release()
+    await expect(pool.query(debit)).rejects.toThrow(/made its session read-only/)
+  })
+
   test('allows writes again when the session is no longer read-only', async () => {
     const { run, commit } = await open()
     await run('set default_transaction_read_only = on', 'select from account', 'begin read write', debit, 'commit')

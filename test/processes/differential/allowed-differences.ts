@@ -72,6 +72,12 @@ const constructs: Readonly<Record<string, Construct>> = {
     !traits.seesReleases &&
     everyStep(strands.flat()).some((other) => other !== step && other.kind === 'variable'),
 
+  'a read-only session on a reserved connection of postgres.js, beside parallel code': (
+    { step },
+    { strands },
+    traits,
+  ) => step.kind === 'defaults' && step.readOnly === true && !traits.seesReleases && strands.length > 1,
+
   'a checkout whose hook changes a setting while another client is in use': ({ step }, { hasHooks }) =>
     usesPool(step) && hasHooks,
 
@@ -145,6 +151,22 @@ const constructs: Readonly<Record<string, Construct>> = {
     const sessionLevel = around.find(({ kind }) => kind === 'defaults')?.level ?? program.setup.poolLevel
     const [, ...asked] = levelsIn(program)
     return isSingleStatement({ step, around }) && asked.some((level) => isBelow(level, sessionLevel))
+  },
+
+  'on PostgreSQL, a single statement that may write or call a function, in a branch above the level of its session': (
+    site,
+    program,
+    { isPostgres },
+  ) => {
+    const sessionLevel =
+      site.around.find(({ kind }) => kind === 'defaults')?.level ?? program.branchLevel ?? program.setup.poolLevel
+    const isPlain = plainReads.includes(site.step.kind)
+    return (
+      isPostgres &&
+      isSingleStatement(site) &&
+      !isPlain &&
+      levelsIn(program).some((level) => isBelow(sessionLevel, level))
+    )
   },
 
   'on MySQL, a statement other than a plain read in a read-only transaction or session': (site, _, { isPostgres }) =>

@@ -27,6 +27,7 @@ export const postgresFaults: readonly string[] = [
 export const mysqlFaults: readonly string[] = [
   ...onEveryServer,
   'local, pool at read-committed: withdraw.procedure',
+  'local, pool at read-committed: transaction.serializable(withdraw.statement)',
   'local, pool at read-committed: transaction.read-only(note)',
   'local, pool at repeatable-read: survey transaction(guard.upsert withdraw.statement)',
   'local, pool at repeatable-read: survey transaction(guard.function withdraw.statement)',

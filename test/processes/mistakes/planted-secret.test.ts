@@ -130,12 +130,11 @@ const stock = defineParticipant({
 
 cleanup.use(await startInProcess())
 cleanup.use(await stock.serve({ onEvent }))
-const verdict = cleanup.use(await connect({ owner: 'shop' }))
+const verdict = cleanup.use(await connect({ owner: 'shop', metadata: () => ({ token: secret }) }))
 const stranger = cleanup.use(await connect({ owner: 'stranger' }))
-const metadata = { token: secret }
 
 function call(participant: string, operation: string, input: unknown = secret, budgetMs = 10_000): Promise<unknown> {
-  return verdict.transaction((tx) => Object(tx.on(participant))[operation](input), { budgetMs, metadata })
+  return verdict.transaction((tx) => Object(tx.on(participant))[operation](input), { budgetMs })
 }
 
 function defer(participant: string, operation: string, input: unknown = secret): Promise<unknown> {
@@ -303,7 +302,7 @@ test.each<[string, () => unknown, string]>([
   ],
   ['MySQL', () => serve(mysql({ uri: `mysql://shop:${secret}@${closed}/shop?password=${secret}` })), closed],
   ['MySQL, malformed', () => serve(mysql({ uri: `mysql://shop:${secret}#@${closed}/shop` })), 'Error'],
-  ['NATS', () => connectNats({ servers: `nats://shop:${secret}@${closed}` }), 'No connection to NATS'],
+  ['NATS', () => connectNats({ name: 'shop', servers: `nats://shop:${secret}@${closed}` }), 'No connection to NATS'],
   ['HTTP, with a login', () => joinHttp({ other: `http://shop:${secret}@${closed}` }), 'other'],
   ['HTTP, with a query', () => joinHttp({ other: `http://${closed}/?token=${secret}` }), 'other'],
   ['HTTP, malformed', () => joinHttp({ other: `shop:${secret}@${closed}` }), 'other'],

@@ -221,7 +221,7 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
 
   /** The last error of the database, even if the operation has gone on. */
   get lastError(): Error | undefined {
-    return this.#lastError
+    return this.#failure ?? this.#lastError // after a deadlock, the library's rollback fails too
   }
 
   /** The connection, for what a library reads there. */

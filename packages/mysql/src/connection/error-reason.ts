@@ -73,7 +73,7 @@ export function explain(error: unknown): Reason | undefined {
 /** Whether an error has the number of another one in its fields, without having that one as its cause. */
 export function repeatsError(error: unknown, original: Error): boolean {
   if (typeof error !== 'object' || error === null) return false
-  if (Reflect.get(error, 'parent') === original) return true // where Sequelize keeps the driver's error
+  if (Object.values(error).includes(original)) return true // Sequelize keeps the driver's error as `parent`
   return Object.entries(error).some(([name, value]) => name === 'errno' && value === errorNumber(original))
 }
 

@@ -14,6 +14,7 @@ import {
   takesSessionLock,
   transactionModes,
   usesSessionLock,
+  writesOrLocks,
 } from './statement.ts'
 
 // The server grants these locks at once, because the session holds them already. It distinguishes one key of 64 bits from two of 32 by `objsubid`.
@@ -37,6 +38,12 @@ const unlockInFunction: PoolDifference = {
   problem:
     'One statement takes an advisory lock and releases it again, in a function. Its writes become visible only when the Verdict transaction commits, so the next holder of the lock may not see them.',
   remedy: 'Take the lock with pg_advisory_xact_lock, which lasts until the outcome.',
+}
+
+const foreignReadOnly: PoolDifference = {
+  problem:
+    'One client made its session read-only, and another client may write. In a Verdict transaction both use one connection, so it is unknown whether the write should fail.',
+  remedy: 'Use BEGIN READ ONLY instead, or reset the session before other code uses the pool.',
 }
 
 function runningOperation(): object | undefined {
@@ -71,6 +78,8 @@ export class SessionState {
   /** The level that SET TRANSACTION has chosen for the branch. Without an operation, the transaction callback has chosen it for all code. */
   #chosen: { readonly level: string; readonly operation: object | undefined } | undefined
   #sessionLevel: string
+  /** The clients that have made the session read-only. `undefined` stands for the operation, whose settings apply to all. */
+  readonly #readOnlyBy = new Set<object | undefined>()
   #isReadOnly = false
   #hasChangedModes = false
   #hasClientRole = false
@@ -93,9 +102,15 @@ export class SessionState {
       : this.#sessionLevel
   }
 
-  /** Whether the code has made its session read-only. */
-  get isReadOnly(): boolean {
-    return this.#isReadOnly
+  /** Whether this client, or the operation, has made the session read-only. */
+  isReadOnlyFor(client: object | undefined): boolean {
+    return this.#isReadOnly && (this.#readOnlyBy.has(undefined) || this.#readOnlyBy.has(client))
+  }
+
+  /** @throws BranchMisuseError in strict mode, if a statement may write while only other clients have made the session read-only */
+  checkAccess(client: object | undefined, text: string): void {
+    if (!this.#isReadOnly || this.isReadOnlyFor(client)) return
+    if (writesOrLocks(text) || functionsIn(text).length > 0) this.#shared.check(foreignReadOnly)
   }
 
   /** Whether the code has taken an advisory lock of the session. */
@@ -116,7 +131,7 @@ export class SessionState {
 
   async #watch<T>(statement: PendingStatement, setsVisibly: boolean, send: () => Promise<T>): Promise<T> {
     const { text, values, client, transaction } = statement
-    const isCommand = readsNothing(text)
+    const [isCommand, wasReadOnly] = [readsNothing(text), this.#isReadOnly]
     const changes = setsVisibly ? settingChangesIn(text, values) : undefined
     if (changes && transaction) this.localSettings.saveBefore(transaction, changes, isCommand)
     const describing = isCommand ? undefined : this.#describe(text, transaction)
@@ -137,6 +152,7 @@ export class SessionState {
     const isLocal = found.every(({ local, lasting, isComplete }) => isComplete && local.length > 0 && !lasting.length)
     if (found.length > 0 && !(transaction && isLocal)) this.#shared.noteSessionChange(client)
     await (reading ?? (source ? this.#read(client) : undefined))
+    if (this.#isReadOnly && (!wasReadOnly || /read.only/i.test(text))) this.#readOnlyBy.add(client)
     return await answer
   }
 

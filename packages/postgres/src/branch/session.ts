@@ -482,9 +482,14 @@ export class BranchSession implements Sql, ClientSession {
     if (readsTypes(text)) return this.#send(statement, text)
     const { values } = statement
     this.#checks.check(turnOf, text, values)
-    if (!readsNothing(text)) this.#inner.applyModes(client, text)
+    if (!readsNothing(text)) {
+      this.#state.checkAccess(turnOf, text)
+      this.#inner.applyModes(client, text)
+    }
     this.#savepoints.use(client)
-    return this.#state.watch({ text, values, client, transaction }, () => this.#sendContained(statement, text, client))
+    return this.#state.watch({ text, values, client, transaction }, () =>
+      this.#sendContained(statement, text, client ?? turnOf),
+    )
   }
 
   /** Gives a single statement its own savepoint, if it may fail alone or must not write. On a pool it would be a transaction by itself. */
@@ -493,7 +498,7 @@ export class BranchSession implements Sql, ClientSession {
     text: string,
     client: object | undefined,
   ): Promise<QueryResult<object>> {
-    const { isReadOnly } = this.#state
+    const isReadOnly = this.#state.isReadOnlyFor(client)
     if (!(this.#containsFailures || isReadOnly) || readsNothing(text) || this.#savepoints.isInTransaction(client))
       return this.#send(statement, text)
     const modes = isReadOnly ? ['set transaction read only'] : []

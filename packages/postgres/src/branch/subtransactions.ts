@@ -144,7 +144,7 @@ export class Subtransactions {
    * @throws BranchMisuseError in strict mode, if the branch has another isolation level
    */
   applyModes(client: object | undefined, text = ''): void {
-    const { level, defaultLevel, isReadOnly } = this.#state
+    const { level, defaultLevel } = this.#state
     const transaction = client && this.#savepoints.find(client)
     if (transaction === undefined && defaultLevel !== level) {
       if (rankOf(defaultLevel) > rankOf(level) || writesOrLocks(text) || functionsIn(text).length > 0)
@@ -154,7 +154,7 @@ export class Subtransactions {
     if (transaction === undefined || modes === undefined) return
     if (modes.level === undefined) this.#request(defaultLevel)
     this.#modes.delete(transaction)
-    if (modes.isReadOnly ?? isReadOnly) this.#sendUnawaited(['set transaction read only']) // ends with the savepoint
+    if (modes.isReadOnly ?? this.#state.isReadOnlyFor(client)) this.#sendUnawaited(['set transaction read only']) // ends with the savepoint
   }
 
   /** Handles a level that a command names. Code that names a higher level than it can get is known to be wrong, so it is refused in both modes. */
