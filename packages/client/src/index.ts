@@ -3,6 +3,7 @@ export {
   afterCommit,
   type Calls,
   type DeferredCalls,
+  inTransaction,
   type Metadata,
   outside,
 } from '@verdict/protocol/internal'

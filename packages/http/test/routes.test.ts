@@ -8,7 +8,14 @@ import { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { createGzip, gzipSync } from 'node:zlib'
 import { connect } from '@verdict/client'
-import { currentSession, defineParticipant, type HttpOptions } from '@verdict/participant'
+import {
+  afterCommit,
+  currentSession,
+  defineParticipant,
+  type HttpOptions,
+  inTransaction,
+  outside,
+} from '@verdict/participant'
 import { participantName } from '@verdict/protocol'
 import { currentCalls, httpOperation } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
@@ -219,6 +226,57 @@ describe('the asynchronous context', () => {
     await serve(app.server)
     const { value } = await verdict.transaction(() => send(url, { headers: { 'content-type': 'text/plain' } }, 'a'))
     expect([value, await written()]).toEqual(['{"body":"a"}', hooks.length])
+  })
+})
+
+describe('a middleware that waits for the commit', () => {
+  test('inTransaction is true only while the work of the route can be rolled back', async () => {
+    const seen: Record<string, boolean> = {}
+    const route: RequestListener = (request, response) => {
+      seen[`${request.url}`] = inTransaction()
+      if (request.url === '/joined') {
+        seen.outside = outside(inTransaction)
+        afterCommit(() => Object.assign(seen, { afterCommit: inTransaction() }))
+      }
+      response.end()
+    }
+    await serve(route)
+    await send(await listen(cleanup, http.createServer(route)), { path: '/plain' })
+    await verdict.transaction(async () => {
+      await send(url, { path: '/joined' })
+      seen.callback = inTransaction()
+    })
+    await inProcess.idle()
+    expect(seen).toEqual({ '/plain': false, '/joined': true, callback: true, outside: false, afterCommit: false })
+  })
+
+  test('afterCommit works in a wrapper of response.json, and in listeners for finish and close', async () => {
+    const remembered: string[] = []
+    const app = express().use(({ url: path }, response, next) => {
+      const remember = (where: string): void => afterCommit(() => remembered.push(`${where} ${path}`))
+      const json = response.json.bind(response)
+      response.json = (body) => {
+        remember('json')
+        return json(body)
+      }
+      for (const event of ['finish', 'close']) response.on(event, () => remember(event))
+      next()
+    })
+    app.post('/refused', (_, response) => void response.status(409).json('sold out'))
+    app.post('/read', (_, response) => void response.json('nothing to do'))
+    await serve(app.use((_, response) => void write().then(() => response.json('done'))))
+    await refusalOf('POST', '/refused')
+    await reasonOf(verdict.transaction(() => send(url, { path: '/aborted' }).then(() => Promise.reject(new Error()))))
+    await verdict.transaction(async () => {
+      await send(url, { path: '/written' })
+      expect(remembered).toEqual([])
+    })
+    await inProcess.idle()
+    await verdict.transaction(() => send(url, { path: '/read' }))
+    await inProcess.idle()
+    expect(remembered).toEqual(
+      ['/written', '/read'].flatMap((path) => ['json', 'finish', 'close'].map((where) => `${where} ${path}`)),
+    )
   })
 })
 

@@ -40,6 +40,19 @@ export function afterCommit(work: () => unknown): void {
 }
 
 /**
+ * Returns whether the writes of the running code can still be rolled back by Verdict, so that `afterCommit` would wait. It is true in a transaction callback,
+ * an operation, a deferred call, and a route that was requested in a transaction. It is false in `outside`, in `afterCommit` and after the commit.
+ *
+ * Use it in code that serves both kinds of requests: `if (inTransaction()) return next()` lets a request in a transaction bypass a cache.
+ */
+export function inTransaction(): boolean {
+  if (currentCallbacks() !== undefined) return true
+  const refusal = refuseInOtherVersion('inTransaction')
+  if (refusal !== undefined) throw new Error(refusal)
+  return false
+}
+
+/**
  * Marks a point to which work can be taken back, as a savepoint of a database does. It goes by time, as that does: of code that runs side by side all is
  * taken back.
  * @returns a function that drops what `afterCommit` has registered since
