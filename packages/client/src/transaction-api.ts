@@ -43,6 +43,13 @@ export interface Transaction<R extends Registry<R> = object> {
   after<P extends ParticipantContract = Unnamed<R>>(participant: P['name'], options?: AfterOptions): DeferredCalls<P>
   after<Name extends keyof R & string>(participant: Name, options?: AfterOptions): DeferredCalls<R[Name]>
   /**
+   * Like the global `fetch`, but bound to this transaction. Use it in work that you give to a shared queue or rate limiter, which may run that work in the
+   * asynchronous context of other code. Its requests never join another transaction, must be awaited, and are refused once the callback has ended. It needs
+   * `joinHttp`. For other HTTP clients, and in operations and routes, use `bindHttp` from `verdict/http`.
+   * @since 0.5
+   */
+  readonly fetch: typeof fetch
+  /**
    * Runs a callback in the branch of a participant that this process serves: `tx.local(checkout, ({ db }) => place(order, db))`. The callback receives
    * the same context as an operation, and may call other participants. `local` returns the callback's result. If the callback throws, `local` rethrows
    * the error and the transaction aborts, with the error as the `cause` of `TransactionAborted`. Call `local` before any `on` for the same participant.

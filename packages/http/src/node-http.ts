@@ -3,7 +3,16 @@ import { subscribe } from 'node:diagnostics_channel'
 import { Agent, type ClientRequest, type RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import { kindOf } from '@verdict/protocol'
-import { isJoined, MemorySocket, markJoined, sharedValue } from '@verdict/protocol/internal'
+import {
+  type Binding,
+  checkBinding,
+  inContextOf,
+  isJoined,
+  MemorySocket,
+  markJoined,
+  setContextOf,
+  sharedValue,
+} from '@verdict/protocol/internal'
 import { checkNetworkRequest, mayBeInTransaction, socketFor, urlsOf } from './route-request.ts'
 import { declarations } from './services.ts'
 
@@ -38,15 +47,33 @@ export function joinAgent<A extends Agent>(agent: A): A {
         realOrigins.set(request, origin)
         return addRequest.call(this, request, options, ...others)
       }
-      takeOver(request)
-      const socket = found instanceof Error ? new MemorySocket({ write: (_, __, done) => done(found) }) : found
-      // A new agent applies the request's timeout as usual, and shares its socket with no other request.
-      const single = Object.assign(new Agent(), { createConnection: () => socket }) as unknown as AddsRequests
-      single.addRequest(request, options)
-      if (found instanceof Error) request.destroy(found)
+      giveSocket(request, options, found)
     },
   }
   return Object.assign(agent, joining)
+}
+
+/** Returns a view of an agent whose requests belong to the binding (rule H8). It shares the agent's connections. */
+export function bindAgent<A extends Agent>(binding: Binding, agent: A): A {
+  const joined = joinAgent(agent) as A & AddsRequests
+  const addRequest: AddsRequests['addRequest'] = (request, options, ...others) => {
+    setContextOf(request, binding.enter)
+    const error = checkBinding(binding)
+    binding.enter(() => (error ? giveSocket(request, options, error) : joined.addRequest(request, options, ...others)))
+  }
+  const view = new Proxy(agent, { get: (_, key) => (key === 'addRequest' ? addRequest : Reflect.get(agent, key)) })
+  joinedAgents.add(view)
+  return view
+}
+
+/** Gives a request the socket of its transaction, or fails it. */
+function giveSocket(request: ClientRequest, options: RequestOptions, found: MemorySocket | Error): void {
+  takeOver(request)
+  const socket = found instanceof Error ? new MemorySocket({ write: (_, __, done) => done(found) }) : found
+  // A new agent applies the request's timeout as usual, and shares its socket with no other request.
+  const single = Object.assign(new Agent(), { createConnection: () => socket }) as unknown as AddsRequests
+  single.addRequest(request, options)
+  if (found instanceof Error) request.destroy(found)
 }
 
 function originOf({ protocol, host }: ClientRequest, port: RequestOptions['port']): string {
@@ -73,7 +100,9 @@ function takeOver(request: ClientRequest): void {
 export function guardNodeRequests(): void {
   subscribe('http.client.request.created', (message) => {
     const { request } = message as { readonly request: ClientRequest }
-    if (!isJoined(request) && mayBeInTransaction()) guard(request)
+    inContextOf(request, () => {
+      if (!isJoined(request) && mayBeInTransaction()) guard(request)
+    })
   })
 }
 

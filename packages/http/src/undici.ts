@@ -1,19 +1,34 @@
 import { subscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
 import { kindOf } from '@verdict/protocol'
-import { isJoined, markJoined, sharedValue, whileJoining } from '@verdict/protocol/internal'
+import {
+  type Binding,
+  checkBinding,
+  isJoined,
+  type MemorySocket,
+  markJoined,
+  sharedValue,
+  whileJoining,
+} from '@verdict/protocol/internal'
 import { Client, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici'
 import { checkNetworkRequest, mayBeInTransaction, socketFor, urlsOf } from './route-request.ts'
 
 const joinedDispatchers = sharedValue('joined dispatchers', () => new WeakSet<object>())
 
-/** Gives a request that takes part to a client whose only socket is the transaction's. */
+/** Takes the requests that take part away from a dispatcher. */
 const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (options, handler) => {
   if (!mayBeInTransaction()) return dispatch(options, handler)
-  const origin = URL.parse(String(options.origin))?.origin ?? ''
-  const found = socketFor(urlsOf(options.path, origin))
-  if (found === undefined) return dispatch(options, handler)
-  const client = new Client(origin, {
+  const found = socketFor(urlsOf(options.path, originOf(options) ?? ''))
+  return found === undefined ? dispatch(options, handler) : dispatchTo(found, options, handler)
+}
+
+function originOf({ origin }: Dispatcher.DispatchOptions): string | undefined {
+  return URL.parse(String(origin))?.origin
+}
+
+/** Gives a request to a client whose only socket is the transaction's, or fails it. */
+function dispatchTo(found: MemorySocket | Error, ...[options, handler]: Parameters<Dispatcher['dispatch']>): boolean {
+  const client = new Client(originOf(options) ?? 'http://localhost', {
     connect(_, done) {
       void Promise.resolve().then(() => {
         if (found instanceof Error) done(found, null)
@@ -47,6 +62,16 @@ export function joinDispatcher(dispatcher: Dispatcher): Dispatcher {
   const joined = dispatcher.compose(interceptor)
   joinedDispatchers.add(joined)
   return joined
+}
+
+/** Returns a dispatcher whose requests belong to the binding (rule H8). It shares the connections of the given one. */
+export function bindDispatcher(binding: Binding, dispatcher: Dispatcher): Dispatcher {
+  const bound = joinDispatcher(dispatcher).compose((dispatch) => (options, handler) => {
+    const error = checkBinding(binding)
+    return binding.enter(() => (error ? dispatchTo(error, options, handler) : dispatch(options, handler)))
+  })
+  joinedDispatchers.add(bound)
+  return bound
 }
 
 /** Lets the requests of `fetch` and of undici's own functions take part. */

@@ -16,7 +16,7 @@ import { memoryResource, startInProcess } from '@verdict/testing'
 import axios from 'axios'
 import * as undici from 'undici'
 import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { joinAgent, joinDispatcher, joinHttp } from '../src/index.ts'
+import { type BoundHttp, bindHttp, joinAgent, joinDispatcher, joinHttp } from '../src/index.ts'
 import { isFromNetwork, listen, reasonOf, send, trustedCertificate } from './network.ts'
 
 type Work = () => Promise<unknown>
@@ -535,6 +535,111 @@ describe('the cause of a refused request is logged once, although the caller of 
     const url = await listen(cleanup, http.createServer(stockRoutes))
     joinHttp({}, { strict: true })
     expect(await warningsOf(() => send(url))).toEqual([warning('joinHttp is strict')])
+  })
+})
+
+describe('a bound client (H8)', () => {
+  const clients = Object.entries<(bound: BoundHttp, url?: string) => Promise<string>>({
+    fetch: async (bound, url = stock) => (await bound.fetch(url, { method: 'POST' })).text(),
+    httpAgent: async ({ httpAgent }, url = stock) => (await axios.post(url, {}, { httpAgent, proxy: false })).data,
+    httpsAgent: ({ httpAgent, httpsAgent }, url) => send(url ?? secureStock, { agent: url ? httpAgent : httpsAgent }),
+    dispatcher: (bound, url) => postBy(bound.dispatcher, url),
+  })
+
+  /** Runs code in another transaction, as a shared queue does, and checks that this transaction could have committed. Then it aborts. */
+  async function inAnother<T>(code: () => Promise<T>): Promise<T> {
+    const result = Promise.withResolvers<T>()
+    const other = outside(() =>
+      verdict.transaction(async (tx) => {
+        await code().then(result.resolve, result.reject)
+        tx.abort('The other transaction ends.')
+      }),
+    )
+    result.promise.catch(ignore)
+    expect((await reasonOf(other))?.message).toBe('The other transaction ends.')
+    return await result.promise
+  }
+
+  test.each(clients)('joins its own transaction from any context: %s', async (_, request) => {
+    for (const place of placeNames) {
+      const responses: string[] = []
+      const code = async (): Promise<void> => {
+        const bound = bindHttp()
+        responses.push(await outside(() => request(bound)), await inAnother(() => request(bound)))
+      }
+      expect(await abortOf(code, place)).toBeUndefined()
+      expect(responses).toEqual(['branch', 'branch'])
+    }
+    expect([arrived, await written()]).toEqual([0, 2 * placeNames.length])
+  })
+
+  test.each(clients)('uses the network in any context if it was made outside a transaction: %s', async (_, request) => {
+    joinHttp({}, { strict: true })
+    const bound = bindHttp()
+    warnings.mockClear()
+    expect(await inAnother(() => request(bound))).toBe('network')
+    expect(await inAnother(() => request(bound, undeclared))).toBe('network')
+    expect(warnings).not.toHaveBeenCalled()
+  })
+
+  test.each(clients)('is refused after its transaction has ended: %s', async (_, request) => {
+    for (const place of placeNames) {
+      let bound = bindHttp()
+      expect(await abortOf(async () => (bound = bindHttp()), place)).toBeUndefined()
+      await inProcess.idle()
+      await expect(inAnother(() => request(bound))).rejects.toThrow('to which it is bound had ended')
+    }
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test.each(clients)('aborts its own transaction if strict mode refuses the request: %s', async (_, request) => {
+    joinHttp({}, { strict: true })
+    const code = (): Promise<unknown> => {
+      const bound = bindHttp()
+      return outside(() => request(bound, undeclared))
+    }
+    expect(await abortOf(code)).toMatch('joinHttp is strict')
+    expect(arrived).toBe(0)
+  })
+
+  test('uses the custom agent and dispatcher that it is given', async () => {
+    const [httpAgent, pool] = [agent(new Agent({ keepAlive: true })), dispatcher(new undici.Pool(stock))]
+    const both = (bound = bindHttp({ httpAgent, dispatcher: pool })): Promise<string[]> =>
+      outside(() => Promise.all([send(stock, { agent: bound.httpAgent }), postBy(bound.dispatcher)]))
+    expect(await both()).toEqual(['network', 'network'])
+    expect([httpAgent.totalSocketCount, pool.stats.connected]).toEqual([1, 1])
+    expect(await verdict.join(() => both())).toEqual(['branch', 'branch'])
+  })
+
+  test('is the fetch of a transaction, and of join both alone and in a route', async () => {
+    const kept: (typeof fetch)[] = []
+    const code = async ({ fetch }: Pick<BoundHttp, 'fetch'>): Promise<void> => {
+      kept.push(fetch)
+      await inAnother(() => fetch(stock, { method: 'POST' }))
+    }
+    await verdict.transaction(code)
+    await verdict.join(code)
+    expect(await abortOf(() => verdict.join(code), 'a route')).toBeUndefined()
+    expect(await written()).toBe(3)
+    for (const late of kept) await expect(late(stock, { method: 'POST' })).rejects.toThrow('had ended')
+    expect([arrived, await written()]).toEqual([0, 3])
+  })
+
+  test('aborts the transaction if its fetch is not awaited, because a redirect may follow', async () => {
+    const received = Promise.withResolvers<http.ServerResponse>()
+    const url = await listen(
+      cleanup,
+      http.createServer((_, response) => received.resolve(response)),
+    )
+    let request: Promise<unknown> | undefined
+    const transaction = verdict.transaction(async (tx) => {
+      request = tx.fetch(url, { method: 'POST' }).catch(ignore)
+      await received.promise
+    })
+    expect((await reasonOf(transaction))?.message).toMatch('a request of its fetch was still running')
+    ;(await received.promise).writeHead(307, { location: stock }).end()
+    await request
+    expect([arrived, await written()]).toEqual([0, 0])
   })
 })
 

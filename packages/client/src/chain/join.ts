@@ -1,9 +1,9 @@
 import { describeError } from '@verdict/protocol'
-import { currentCalls, currentContext } from '@verdict/protocol/internal'
+import { bindFetch, currentBinding, currentCalls, currentContext } from '@verdict/protocol/internal'
 import { ClientError, isTransactionAborted } from '../core/errors.ts'
 import type { Transaction } from '../transaction-api.ts'
 
-type Work<T> = (tx: Pick<Transaction, 'on' | 'after'>) => Promise<T> | T
+type Work<T> = (tx: Pick<Transaction, 'on' | 'after' | 'fetch'>) => Promise<T> | T
 
 /**
  * Implements `verdict.join`. The callback's own error is rethrown in both cases, so that the code around it behaves the same alone and in a chain.
@@ -30,7 +30,7 @@ export async function joinOrBegin<T>(
   }
   const end = calls.track('verdict.join')
   try {
-    return await work({ on: calls.on, after: calls.after })
+    return await work({ on: calls.on, after: calls.after, fetch: bindFetch(currentBinding()) })
   } catch (error) {
     calls.forbidCommit(
       `The callback of verdict.join threw, and its work cannot be undone separately, although the error was caught: ${describeError(error)}`,
@@ -48,7 +48,7 @@ async function runAlone<T>(work: Work<T>, begin: (work: Work<T>) => Promise<{ re
       thrown = undefined
       try {
         const { on, after } = currentCalls() ?? tx
-        return await work({ on, after })
+        return await work({ on, after, fetch: tx.fetch })
       } catch (error) {
         thrown = { error }
         throw error

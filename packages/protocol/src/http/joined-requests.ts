@@ -12,6 +12,22 @@ const state = sharedValue('HTTP requests', () => ({ isSubscribed: false, isJoini
 /** Whether this process has called `joinHttp`. */
 export const joinedHttp: { isActive: boolean } = sharedValue('joined HTTP', () => ({ isActive: false }))
 
+/** Runs code in a fixed asynchronous context. */
+export type Enter = <T>(work: () => T) => T
+
+const boundRequests = sharedValue('bound requests', () => new WeakMap<object, Enter>())
+
+/** Records the context of a bound agent's request, because Node announces the request in the context of the code that has made it. */
+export function setContextOf(request: object, enter: Enter): void {
+  boundRequests.set(request, enter)
+}
+
+/** Runs code in the context to which an announced request belongs. */
+export function inContextOf<T>(request: object, work: () => T): T {
+  const enter = boundRequests.get(request)
+  return enter === undefined ? work() : enter(work)
+}
+
 /** Marks a request as one that takes part in a transaction or is refused by it, and so does not use the network. */
 export function markJoined(request: object): void {
   state.joined.add(request)
@@ -43,8 +59,8 @@ export function warnOfHttpRequests(): void {
 }
 
 function warnOfRequest(message: unknown): void {
-  const what = runningCode()
   const { request } = Object(message)
+  const what = inContextOf(request, runningCode)
   if (what === undefined || isJoined(request)) return
   // A later subscriber may still refuse the request.
   void Promise.resolve().then(() => isJoined(request) || warn(what, request))
