@@ -23,5 +23,6 @@ app.post<{ Body: { id: string; cents: number } }>('/charges', async ({ body: { i
 await app.listen({ port: Number(PORT), host: '127.0.0.1' })
 
 const resource = postgres(knex, { strict: true }) // Verdict
-const ledger = defineParticipant({ name: 'ledger', resource, http: app.server, callers: ['orders', 'stock'] }) // Verdict
+const http = { server: app.server, routes: ['POST /charges'] } // Verdict
+const ledger = defineParticipant({ name: 'ledger', resource, http, callers: ['orders', 'stock'] }) // Verdict
 await ledger.serve({ until: 'SIGTERM' }) // Verdict

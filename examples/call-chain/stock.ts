@@ -75,9 +75,10 @@ class ReservationsController {
 
 joinHttp({ ledger: LEDGER_URL }, { strict: true }) // Verdict
 const participant = postgres(source, { strict: true }) // Verdict
+const http = { routes: ['POST /reservations'] } // Verdict
 
 @Module({
-  imports: [VerdictModule.forRoot({ owner: 'stock', participant, http: true, callers: ['orders'] })], // Verdict
+  imports: [VerdictModule.forRoot({ owner: 'stock', participant, http, callers: ['orders'] })], // Verdict
   controllers: [ReservationsController],
 })
 class StockModule {}

@@ -21,7 +21,7 @@ import { currentCalls, httpOperation } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import express from 'express'
 import Fastify from 'fastify'
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { joinHttp } from '../src/index.ts'
 import { listen, reasonOf, send } from './network.ts'
 
@@ -105,6 +105,16 @@ describe('the routes option', () => {
     const allowed = ['POST /items', 'POST /items/?a=/..', 'PUT /items/7/count', 'DELETE /public', 'GET /public/a/b']
     for (const route of allowed) expect(await refusalOf(...split(route)), route).toBeUndefined()
     expect(await written()).toBe(allowed.length)
+  })
+
+  test('is asked for in one warning if it is missing', async () => {
+    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+    onTestFinished(() => warnings.mockRestore())
+    for (const option of [undefined, { server: writing, routes: ['* /*'] }, writing]) await serve(option)
+    for (const path of ['/a', '/b']) expect(await refusalOf('POST', path)).toBeUndefined()
+    expect(warnings.mock.calls).toEqual([
+      [expect.stringContaining(`${name} lets transactions reach all`), { code: 'VERDICT_ROUTES_NOT_LISTED' }],
+    ])
   })
 
   test('refuses other routes, and paths that a router may read in another way', async () => {

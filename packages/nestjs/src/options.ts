@@ -35,7 +35,7 @@ export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'w
    */
   readonly participant?: ParticipantOrDatabase
   /**
-   * Lets the application's routes take part in the transactions of its `callers`. To limit the routes, pass `{ routes: ['POST /items/:sku'] }`. Like
+   * The routes that take part in the transactions of its `callers`: `{ routes: ['POST /items/:sku'] }`. `true` allows all routes, with a warning. Like
    * `callers` and `around`, it requires a participant that is a database. If you use `defineParticipant`, pass these options there:
    * docs/guides/nestjs.md#routes-and-operations-in-one-service.
    * @default false

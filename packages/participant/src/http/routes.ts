@@ -1,7 +1,7 @@
 import { createServer, type RequestListener, Server } from 'node:http'
 import { Server as SecureServer } from 'node:https'
 import { kindOf, reasonCodes } from '@verdict/protocol'
-import { readRequestHead, requestLength } from '@verdict/protocol/internal'
+import { readRequestHead, requestLength, warnOnce } from '@verdict/protocol/internal'
 import { Refusal } from '../contract/refusal.ts'
 import type { Run } from '../contract/run.ts'
 import { ParticipantError } from '../core/errors.ts'
@@ -22,7 +22,7 @@ export interface HttpOptions {
   /**
    * The routes that transactions may reach, such as `['POST /reservations', 'GET /items/:id', '* /orders/*']`. `:name` matches one segment of the path, a
    * final `*` matches the rest, and the method `*` matches every method.
-   * @default all routes
+   * @default all routes, with the warning `VERDICT_ROUTES_NOT_LISTED`
    */
   readonly routes?: readonly string[]
 }
@@ -73,6 +73,15 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
   return { server: typeof server === 'function' ? createServer(server as RequestListener) : server, allowed }
 }
 
+/** A transaction changes what a route can rely on, so the route's owner has to agree to it (rule H6). */
+export function warnOfUnlistedRoutes(participant: string, routes: Routes | undefined): void {
+  if (routes === undefined || routes.allowed !== undefined) return
+  warnOnce(
+    `${participant} lets transactions reach all of its routes. In a transaction, the commit of a route is not final and its error response undoes its writes. Check each route that transactions need (docs/guides/http.md), and list it: http: { server, routes: ['POST /reservations'] }, or http: { routes: […] } in VerdictModule.`,
+    { code: 'VERDICT_ROUTES_NOT_LISTED' },
+  )
+}
+
 function routePattern(method: string, path: string): RegExp {
   const segments = path.split('/').filter((segment) => segment !== '')
   const patterns = segments.map((segment) => {
@@ -91,7 +100,7 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
   const refuse = (message: string): Refusal => new Refusal(reasonCodes.callNotAllowed, message)
   if (routes === undefined)
     throw refuse(
-      `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option of defineParticipant, or set http: true in VerdictModule.`,
+      `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option of defineParticipant, or set http in VerdictModule.`,
     )
   // Their senders expect an encoded value, and cannot relay the requests of the route (rule H7).
   if (origin?.relay === undefined) throw refuse('HTTP requests cannot be made by submit or as deferred calls.')
