@@ -74,11 +74,10 @@ class ReservationsController {
 }
 
 joinHttp({ ledger: LEDGER_URL }, { strict: true }) // Verdict
-const participant = postgres(source, { strict: true }) // Verdict
-const http = { routes: ['POST /reservations'] } // Verdict
+const access = { http: { routes: ['POST /reservations'] }, callers: ['orders'] } // Verdict
 
 @Module({
-  imports: [VerdictModule.forRoot({ owner: 'stock', participant, http, callers: ['orders'] })], // Verdict
+  imports: [VerdictModule.forRoot({ owner: 'stock', participant: postgres(source, { strict: true }), ...access })], // Verdict
   controllers: [ReservationsController],
 })
 class StockModule {}

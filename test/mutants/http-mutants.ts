@@ -34,6 +34,33 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: routes('a route that responds after a middleware has lost it aborts the transaction'),
   },
   {
+    fault: 'H1: a route that has lost its context commits if it pipes its response',
+    package: 'participant',
+    code: 'isPiped || currentContext().operation !== operation ||',
+    replacement: 'isPiped ||',
+    caughtBy: routes(
+      'may be another one in a download that the route pipes, unless the route or a Transform runs there',
+    ),
+  },
+  {
+    fault: 'H1: a Transform that runs outside the transaction commits',
+    package: 'participant',
+    code: ' || mayRunQueries(source)',
+    replacement: '',
+    caughtBy: routes(
+      'may be another one in a download that the route pipes, unless the route or a Transform runs there',
+    ),
+  },
+  {
+    fault: 'H1: afterCommit runs at once in a listener for the end of a download',
+    package: 'participant',
+    code: '      endInThisContext(response)\n',
+    replacement: '',
+    caughtBy: routes(
+      'may be another one in a download that the route pipes, unless the route or a Transform runs there',
+    ),
+  },
+  {
     fault: 'H1: a Fastify application serves before its hooks are in place',
     package: 'participant',
     code: 'return starting.has(server)',

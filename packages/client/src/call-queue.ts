@@ -262,6 +262,7 @@ export class CallQueue {
         : await Promise.race([runIn(own), state.interrupted.promise])
     switch (result.kind) {
       case 'value':
+        state.conflict = ('report' in result ? result.report : result).conflict ?? state.conflict
         return result.value
       case 'busy':
         state.hasFoundOtherAttempt = true
@@ -296,6 +297,7 @@ export class CallQueue {
 
   /** If the time ran out while an operation waited for its own call, the reason names that call, whichever timer has fired first. */
   #causeOf(reason: Reason, participant: ParticipantName): Reason {
+    if (reason.code === reasonCodes.operationFailed) return this.#state.withConflict(reason)
     if (reason.code !== reasonCodes.budgetSpent) return reason
     return [...this.#pendingCalls.values()].some(({ caller }) => caller === participant) ? this.budgetSpent() : reason
   }

@@ -10,7 +10,7 @@ import {
   startStackAtCaller,
   type TransactionId,
 } from '@verdict/protocol'
-import { CommitCallbacks, httpOperation, UnitOfWork } from '@verdict/protocol/internal'
+import { appendMessage, CommitCallbacks, httpOperation, UnitOfWork } from '@verdict/protocol/internal'
 import type { CostCounter } from './core/cost.ts'
 import { type EnlistedBranches, newEnlistedBranches, setRollbackOnly } from './core/enlisted-branches.ts'
 import { appendToMessage, ClientError, TransactionAborted } from './core/errors.ts'
@@ -57,6 +57,8 @@ export class TransactionState {
   hasFoundOtherAttempt = false
   /** Why the transaction must not commit. Unlike `rollbackReason`, it gives way to an error that the callback throws. */
   forbiddenCommit: string | undefined = undefined
+  /** The latest lock conflict that a route has met behind a successful status. */
+  conflict: Reason | undefined = undefined
   readonly context: ClientContext
   readonly plan: TransactionPlan
   readonly nonce: Nonce
@@ -102,6 +104,14 @@ export class TransactionState {
     setRollbackOnly(this.branches, reason)
     this.requests.abort()
     this.interrupted.reject(this.abortError(reason))
+  }
+
+  /** An unexpected failure after such a `conflict` is probably its consequence, so it gets the conflict's code and can be retried (rule H2). */
+  withConflict(failure: Reason): Reason {
+    const { conflict } = this
+    if (conflict === undefined) return failure
+    const before = `Before that, a route of ${conflict.participant} had met a lock conflict: ${conflict.message}`
+    return cutReason({ ...conflict, message: appendMessage(failure.message, before) })
   }
 
   abortError(reason: Reason, cause?: unknown): TransactionAborted {

@@ -4,7 +4,8 @@ import http, { type RequestListener } from 'node:http'
 import http2 from 'node:http2'
 import https from 'node:https'
 import type { Socket } from 'node:net'
-import { Readable } from 'node:stream'
+import { PassThrough, Readable, Transform } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
 import { setImmediate } from 'node:timers/promises'
 import { createGzip, gzipSync } from 'node:zlib'
 import { connect } from '@verdict/client'
@@ -91,6 +92,23 @@ describe('the status of a response (H2)', () => {
     expect(await written()).toBe(0)
   })
 
+  test('reaches the caller if the call is refused for another reason', async () => {
+    await serve((request, response) => {
+      const failing = verdict.join(() => write().then(() => Promise.reject(new Error('not found'))))
+      void failing.catch(() => response.writeHead(Number(request.url?.slice(1))).end('the body'))
+    })
+    for (const status of [404, 200]) {
+      let seen: unknown
+      const transaction = verdict.transaction(async () => {
+        const response = await fetch(`${url}/${status}`)
+        seen = [response.status, await response.text()]
+      })
+      expect((await reasonOf(transaction))?.message).toMatch('The callback of verdict.join threw')
+      expect(seen).toEqual([status, 'the body'])
+    }
+    expect(await written()).toBe(0)
+  })
+
   test('is 417 for an unknown expectation, as on the network', async () => {
     await serve(writing)
     expect(await refusalOf('POST', '/', { expect: 'something' })).toMatchObject({ code: 'http-417' })
@@ -110,7 +128,11 @@ describe('the routes option', () => {
   test('is asked for in one warning if it is missing', async () => {
     const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
     onTestFinished(() => warnings.mockRestore())
-    for (const option of [undefined, { server: writing, routes: ['* /*'] }, writing]) await serve(option)
+    for (const option of [undefined, { server: writing, routes: ['* /*'] }]) {
+      await serve(option)
+      joinHttp({ [name]: [] })
+    }
+    await serve(writing)
     for (const path of ['/a', '/b']) expect(await refusalOf('POST', path)).toBeUndefined()
     expect(warnings.mock.calls).toEqual([
       [expect.stringContaining(`${name} lets transactions reach all`), { code: 'VERDICT_ROUTES_NOT_LISTED' }],
@@ -204,6 +226,37 @@ describe('the asynchronous context', () => {
     await serve(app.use((_, response) => void response.sendStatus(204)))
     expect((await refusalOf('POST', '/lost'))?.message).toMatch('responded from outside its transaction')
     expect(await refusalOf('POST', '/kept')).toBeUndefined()
+  })
+
+  test('may be another one in a download that the route pipes, unless the route or a Transform runs there', async () => {
+    const download = (): Readable => {
+      const stream = new PassThrough()
+      enqueue(() => stream.write('a', () => enqueue(() => stream.end('b'))))
+      return stream
+    }
+    const finished: boolean[] = []
+    const app = express().use((_, response, next) => {
+      response.on('finish', () => finished.push(inTransaction()))
+      void write().then(() => next())
+    })
+    app.post('/pipe', (_, response) => void download().pipe(response))
+    app.post('/length', (_, response) => pipeline(download(), response.set('content-length', '2')))
+    app.post('/zipped', (_, response) => pipeline(download(), createGzip(), response.set('content-encoding', 'gzip')))
+    app.post('/lost', (_, response) => enqueue(() => download().pipe(response)))
+    app.post('/transform', (_, response) => {
+      download()
+        .pipe(new Transform({ transform: (chunk, __, done) => done(null, chunk) }))
+        .pipe(response)
+    })
+    await serve(app)
+    for (const path of ['/pipe', '/length', '/zipped']) {
+      const { value } = await verdict.transaction(async () => (await fetch(url + path, { method: 'POST' })).text())
+      expect(value).toBe('ab')
+    }
+    expect(finished).toEqual([true, true, true])
+    for (const path of ['/lost', '/transform'])
+      expect((await refusalOf('POST', path))?.message).toMatch('responded from outside its transaction')
+    expect(await written()).toBe(3)
   })
 
   test('is kept by body parsers, files, streams and compression in Express', async () => {

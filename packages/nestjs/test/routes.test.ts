@@ -97,7 +97,13 @@ const adapters = { Express: () => new ExpressAdapter(), Fastify: () => new Fasti
 type Platform = keyof typeof adapters
 
 const stockModule = (options: Partial<VerdictModuleOptions> = {}): DynamicModule =>
-  VerdictModule.forRoot({ owner: 'stock', participant: store, callers: ['orders'], http: true, ...options })
+  VerdictModule.forRoot({
+    owner: 'stock',
+    participant: store,
+    callers: ['orders'],
+    http: { routes: ['* /*'] },
+    ...options,
+  })
 
 async function create(App: new () => object, platform: Platform = 'Express'): Promise<INestApplication> {
   const app = await NestFactory.create(App, adapters[platform](), { logger: false, abortOnError: false })
@@ -242,6 +248,17 @@ test('callers, http.routes and around of the module apply, and metadata reaches 
   const notAllowed = { reason: { code: 'call-not-allowed' } }
   await expect(orders.verdict.transaction(() => send(`${url}/items`, ann, 'GET'))).rejects.toMatchObject(notAllowed)
   await expect(other.verdict.transaction(() => send(`${url}/items/1`))).rejects.toMatchObject(notAllowed)
+})
+
+test('http: true starts with a warning, because it lists no routes', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warnings.mockRestore())
+  const imports = [VerdictModule.forRoot({ owner: 'unlisted', participant: memoryResource(), callers: [], http: true })]
+  const app = await NestFactory.create({ module: class Unlisted {}, imports }, { logger: false })
+  await (await app.init()).close()
+  expect(warnings).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('unlisted lets transactions reach all'), {
+    code: 'VERDICT_ROUTES_NOT_LISTED',
+  })
 })
 
 test('a participant from defineParticipant serves the routes of HttpAdapterHost', async () => {

@@ -410,7 +410,8 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       token: tokens(),
       result: fc.oneof(
         some(
-          { kind: of('value'), value: payloads, written: fc.boolean(), takesLastCall: fc.boolean() },
+          { kind: of('value'), value: payloads, written: fc.boolean(), takesLastCall: fc.boolean(), conflict: reasons },
+          'conflict',
           'written',
           'takesLastCall',
         ),

@@ -288,6 +288,35 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       expect(await reasonOf(() => inRoute('shop', () => lock().catch(() => 'busy'), 409, 'GET'))).toBe('committed')
     })
 
+    test('a lock conflict behind a status of 200 is the reason if the caller then fails unexpectedly', async () => {
+      const holder = await holdLocks(() => add(pool))
+      const lock = (): Promise<unknown> => pool.query('select v from cell where id = 0 for update nowait')
+      const request = async (error = new Error('GraphQL errors')): Promise<void> => {
+        if ((await inRoute('shop', () => lock().catch(() => 'errors'))) === 'errors') throw error
+      }
+      const conflict = { code: 'lock-timeout', participant: 'shop', retryable: true }
+      expect(await reasonOf(() => request())).toMatchObject({ ...conflict, ...saying('GraphQL errors') })
+      expect(await reasonOf(() => inRoute('other', () => request()))).toMatchObject(conflict)
+      expect(await reasonOf(() => cell().then(() => request()))).toMatchObject(conflict)
+      expect(await reasonOf(() => inRoute('shop', () => client.join(lock).catch(() => 'errors')))).toMatchObject(
+        conflict,
+      )
+      const intended = Object.assign(new Error('The seat is taken.'), { status: 409 })
+      expect(await reasonOf(() => request(intended))).toMatchObject({ code: 'client-aborted' })
+      const retried = (): Promise<void> => request().finally(() => outside(holder.release))
+      await client.transaction(retried, { retry: 'contention' })
+    })
+
+    test("a guard's counter in outside survives the error response that undoes the route's writes", async () => {
+      const guarded = async (response: Response): Promise<void> => {
+        await note(pool, 1)
+        await outside(() => add(pool))
+        response.status(403).json({})
+      }
+      expect(await reasonOf(() => inRoute('shop', guarded))).toMatchObject({ code: 'http-403' })
+      expect(await database.takeChanges()).toEqual(['cell 0 = 2'])
+    })
+
     test("rolling back the callback's savepoint aborts the transaction if an operation in its own branch made a call", async () => {
       const call = (tx: Transaction) => inOperation(callsOf(tx), 'shop', (calls) => inOperation(calls, 'other', book))
       expect(await reasonOf((tx) => undone(() => call(tx)))).toMatchObject(saying('(a savepoint) was rolled back'))

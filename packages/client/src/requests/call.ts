@@ -271,12 +271,12 @@ export function callInBranch(
   participant: ParticipantName,
   branch: LocalBranch,
   invocation: Invocation,
-): Promise<LocalOutcome> {
+): Promise<LocalOutcome & Pick<BranchReport, 'conflict'>> {
   const { operation, origin } = invocation
   return instrumentation.call({ service: participant, method: operation.name, id }, async () => {
     const result = await branch.run(operation, origin)
     return result.kind === 'value'
-      ? readPayload(result.value, participant, invocation)
+      ? { ...readPayload(result.value, participant, invocation), ...(result.conflict && { conflict: result.conflict }) }
       : {
           kind: 'failed',
           reason: { operation: operation.name, ...result.reason, participant },

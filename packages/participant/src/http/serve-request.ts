@@ -1,16 +1,23 @@
+import { AsyncResource } from 'node:async_hooks'
 import { subscribe } from 'node:diagnostics_channel'
-import type { Server } from 'node:http'
+import type { Server, ServerResponse } from 'node:http'
 import { Server as SecureServer } from 'node:https'
+import { PassThrough, Transform } from 'node:stream'
+import { Gzip } from 'node:zlib'
 import { type Payload, ProtocolError, reasonCodes } from '@verdict/protocol'
 import { currentContext, MemorySocket, maxHttpBytes, type RequestHead } from '@verdict/protocol/internal'
 import { Refusal } from '../contract/refusal.ts'
 
-/** A response with an error status. It refuses the branch, and still reaches the caller, whose error handling runs as usual (rule H2). */
+/** A response that refuses the branch, usually by its status. It still reaches the caller, whose error handling runs as usual (rule H2). */
 export class ErrorResponse extends Refusal {
   readonly #response: Payload
 
-  constructor(what: string, status: number, response: Uint8Array) {
-    const message = `${what} responded with status ${status}.`
+  constructor(
+    what: string,
+    status: number,
+    response: Uint8Array,
+    message = `${what} responded with status ${status}.`,
+  ) {
     const isFailure = status >= 500
     super(
       isFailure ? reasonCodes.operationFailed : `http-${status}`,
@@ -46,6 +53,9 @@ const expectsContinue = /^expect:\s*100-continue\s*$/i
 /** For each socket of a running request, the function to call when its response is finished. */
 const waiting = new WeakMap<object, () => void>()
 
+/** For each such socket, the function that gets the response before the route does. */
+const starting = new WeakMap<object, (response: ServerResponse) => void>()
+
 let isSubscribed = false
 
 /**
@@ -58,7 +68,10 @@ export function serveRequest(
   request: RouteRequest,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
-  if (!isSubscribed) subscribe('http.server.response.finish', onResponse)
+  if (!isSubscribed) {
+    subscribe('http.server.request.start', onRequest)
+    subscribe('http.server.response.finish', onResponse)
+  }
   isSubscribed = true
   const { bytes, head, what, hasConflict } = request
   const { operation } = currentContext()
@@ -66,22 +79,31 @@ export function serveRequest(
   const chunks: Buffer[] = []
   let length = 0
   let isOutside = false
+  let isPiped = false
   const socket = new MemorySocket({
     signal,
     write(chunk: Buffer, _, done) {
       chunks.push(Buffer.from(chunk)) // the route may use its buffer again
       length += chunk.length
-      isOutside ||= chunk.length > 0 && currentContext().operation !== operation
+      isOutside ||= chunk.length > 0 && !isPiped && currentContext().operation !== operation
       done(length > maxHttpBytes ? tooLarge(what) : undefined)
     },
   })
+  starting.set(socket, (response) =>
+    response.on('pipe', (source) => {
+      // The route has kept its context up to here. The stream writes from the context in which its data arrives.
+      if (isPiped || currentContext().operation !== operation || mayRunQueries(source)) return
+      isPiped = true
+      endInThisContext(response)
+    }),
+  )
   waiting.set(socket, () => {
     const response = Buffer.concat(chunks)
     const status = statusOf(response)
     const isRead = head.method === 'GET' || head.method === 'HEAD'
     if (socket.errored !== null || length > maxHttpBytes) reject(socket.errored ?? tooLarge(what))
     else if (status >= (isRead && !hasConflict() ? 500 : 400)) reject(new ErrorResponse(what, status, response))
-    else if (isOutside) reject(new Error(lostContext(what)))
+    else if (isOutside) reject(new ErrorResponse(what, 500, response, lostContext(what)))
     else resolve(response)
     socket.end()
   })
@@ -93,6 +115,26 @@ export function serveRequest(
   const text = [`${head.method} ${head.target} HTTP/1.1`, ...lines, 'Connection: close', '', ''].join('\r\n')
   socket.push(Buffer.concat([Buffer.from(text, 'latin1'), bytes.subarray(head.bodyAt)]))
   return promise
+}
+
+function onRequest(message: unknown): void {
+  const { socket, response } = message as { readonly socket: object; readonly response: ServerResponse }
+  starting.get(socket)?.(response)
+}
+
+/** Whether a stream runs application code for each chunk, which would be outside the transaction too. All streams of `node:zlib` have the same method. */
+function mayRunQueries(source: object): boolean {
+  return (
+    source instanceof Transform && ![PassThrough, Gzip].some((type) => type.prototype._transform === source._transform)
+  )
+}
+
+/** Runs the listeners for the end of a response in the current context, so that their queries and `afterCommit` wait for the outcome. */
+function endInThisContext(response: ServerResponse): void {
+  const emit: (event: string, ...values: unknown[]) => boolean = response.emit.bind(response)
+  const emitHere = AsyncResource.bind(emit)
+  response.emit = (event: string, ...values: unknown[]) =>
+    (event === 'finish' || event === 'close' ? emitHere : emit)(event, ...values)
 }
 
 function onResponse(message: unknown): void {
@@ -115,5 +157,5 @@ function tooLarge(what: string): ProtocolError {
 
 /** The statements of such a route have used the plain pool. That cannot be undone, but it must not stay unnoticed. */
 function lostContext(what: string): string {
-  return `${what} responded from outside its transaction, so its statements may have committed independently. A middleware or queue has lost the asynchronous context. Wrap the callback that it continues with in AsyncResource.bind, as in AsyncResource.bind(next).`
+  return `${what} responded from outside its transaction, so its statements may have committed independently. A middleware or queue has lost the asynchronous context. Wrap the callback that it continues with in AsyncResource.bind, as in AsyncResource.bind(next). To send a download, call pipe in the route itself, with no custom Transform before the response.`
 }

@@ -37,9 +37,9 @@ export function failureReason(error: unknown, failing: Failing): Reason {
 /** Lock conflicts, which the caller can retry. */
 const conflicts: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.deadlock, reasonCodes.notSerializable]
 
-/** Whether one of these errors is a lock conflict. */
-export function hasConflict(errors: readonly unknown[], failing: Failing): boolean {
-  return errors.some((error) => conflicts.includes(failureReason(error, failing).code))
+/** Returns the reason of the first of these errors that is a lock conflict. */
+export function findConflict(errors: readonly unknown[], failing: Failing): Reason | undefined {
+  return errors.map((error) => failureReason(error, failing)).find(({ code }) => conflicts.includes(code))
 }
 
 /**

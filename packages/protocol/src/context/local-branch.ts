@@ -32,8 +32,8 @@ export interface LocalBranch {
   report(what: string, error: unknown): void
 }
 
-/** What an operation in a local branch led to. */
-export type LocalResult = RelayResult
+/** What an operation in a local branch led to. `conflict` is that of a call's reply. */
+export type LocalResult = RelayResult & { readonly conflict?: Reason }
 
 /** A deferred call, and the participant that it calls. */
 export interface OutboxCall {

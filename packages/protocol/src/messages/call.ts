@@ -94,13 +94,18 @@ export interface CallResult {
          * @since 0.3
          */
         readonly takesLastCall?: boolean
+        /**
+         * A lock conflict that a route has met although its status is no error. It becomes the reason if the caller then fails (rule H2).
+         * @since 0.5
+         */
+        readonly conflict?: Reason
       }
     /** The call had no effect. The branch is gone, or will be rolled back. */
     | {
         readonly kind: 'refused'
         readonly reason: Reason
         /**
-         * The HTTP response with an error status that has caused the refusal (rule H2). A repeated reply omits it.
+         * The HTTP response, if the route has sent one (rule H2). A repeated reply omits it.
          * @since 0.4
          */
         readonly response?: Payload
@@ -126,6 +131,7 @@ export const callResult: MessageSchema<CallResult> = objectOf<CallResult>()({
       value: payloadOrHttp,
       written: z.exactOptional(z.boolean()),
       takesLastCall: z.exactOptional(z.boolean()),
+      conflict: z.exactOptional(reason),
     }),
     objectOf<Kind<CallResult['result'], 'refused'>>()({
       kind: z.literal('refused'),
