@@ -12,7 +12,7 @@ export const essentialNames: Readonly<Record<string, readonly string[]>> = {
   lmdb: ['lmdb'],
   http: ['joinHttp'],
   nestjs: ['VerdictModule', 'InjectVerdict'],
-  testing: ['startInProcess', 'crashTest'],
+  testing: ['startInProcess', 'rehearse', 'crashTest'],
   telemetry: ['startTelemetry'],
 }
 

@@ -3,6 +3,7 @@ import { connectCallPassing } from '@verdict/client/internal'
 import { type Coordinator, groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
 import type { ServeOptions, Serving } from '@verdict/participant'
 import { provideCallPassing } from '@verdict/participant/internal'
+import { sharedValue } from '@verdict/protocol/internal'
 import type { ReplicaId } from '@verdict/raft'
 import { envText, natsVariables, setProcessDefaults, systemClock, systemRandom, type World } from '@verdict/runtime'
 import type { TestedParticipant } from './crash-kit/example.ts'
@@ -12,6 +13,14 @@ import { memoryStore } from './memory-store.ts'
 import { dropStaleCalls, rollBackStaleBranches, testGroupRandom } from './stale-test-branches.ts'
 
 provideCallPassing(connectCallPassing)
+
+/** The world of an in-process Verdict. */
+export interface InProcessWorld extends World {
+  readonly bus: MemoryBus
+}
+
+/** The worlds that have been started and not stopped, the latest last. */
+export const runningWorlds: Set<InProcessWorld> = sharedValue('in-process worlds', () => new Set())
 
 /** The options of `startInProcess`. */
 export interface InProcessOptions {
@@ -102,7 +111,7 @@ function surrounding(alone: InProcess, { group, namespace }: InProcessOptions): 
 }
 
 async function startAlone(options: InProcessOptions): Promise<InProcess> {
-  const world: World = { clock: systemClock, random: systemRandom, bus: new MemoryBus() }
+  const world: InProcessWorld = { clock: systemClock, random: systemRandom, bus: new MemoryBus() }
   const replica = 'only' as ReplicaId
   const manifest = makeManifest(options.group ?? 'main', [replica], testGroupRandom())
   const coordinator = await startCoordinator({
@@ -115,7 +124,9 @@ async function startAlone(options: InProcessOptions): Promise<InProcess> {
     settings: { rememberStores: false },
     ...(options.namespace !== undefined && { namespace: options.namespace }),
   })
+  runningWorlds.add(world)
   const stop = async (): Promise<void> => {
+    runningWorlds.delete(world)
     await coordinator.stop()
     await world.bus.close()
   }

@@ -21,6 +21,15 @@ export {
   type SequentialObject,
 } from './linearizability.ts'
 export { type MemoryResource, memoryDatabase, memoryResource } from './memory-resource.ts'
+export type { Rehearsal, SceneResult } from './rehearsal/options.ts'
+export { rehearse } from './rehearsal/rehearse.ts'
+export {
+  RehearsalError,
+  type RehearsalFault,
+  type RehearsalLine,
+  RehearsalReport,
+  type SceneName,
+} from './rehearsal/report.ts'
 export {
   type Loss,
   SimulatedDatabase,

@@ -15,6 +15,9 @@ const maxIntervalMs = 2 ** 31 - 1
 
 const maxPayloadBytes = 1024 * 1024 // the default of NATS servers, so that tests have the same limit
 
+/** Receives each published message in place of the subscribers. `deliver` sends bytes to the message's subject, and may be called later or several times. */
+export type Interceptor = (payload: Uint8Array, deliver: (payload: Uint8Array) => void) => void
+
 interface Interest {
   readonly tokens: readonly string[]
   readonly queue: string | undefined
@@ -32,6 +35,7 @@ export class MemoryBus implements Bus {
   /** An open bus keeps the process alive, as an open connection does. */
   readonly #alive = timers.setInterval(() => undefined, maxIntervalMs)
   #departing: (() => void)[] = []
+  #interceptor: Interceptor | undefined
   #turn = 0
   #isClosed = false
 
@@ -40,11 +44,24 @@ export class MemoryBus implements Bus {
     if (this.#isClosed) return
     const bytes = new Uint8Array(payload) // the publisher may reuse its buffer
     const reportNoResponders = onNoResponders && AsyncResource.bind(onNoResponders)
-    this.#later(() => {
-      const reached = this.#receivers(subject)
-      if (reached.length === 0) reportNoResponders?.()
-      for (const { handler } of reached) handler({ subject, payload: bytes.slice(), replyTo })
-    })
+    const deliver = (delivered: Uint8Array): void =>
+      this.#later(() => {
+        const reached = this.#receivers(subject)
+        if (reached.length === 0) reportNoResponders?.()
+        for (const { handler } of reached) handler({ subject, payload: delivered.slice(), replyTo })
+      })
+    if (this.#interceptor === undefined) deliver(bytes)
+    else this.#interceptor(bytes, deliver)
+  }
+
+  /** Passes all messages through an interceptor, until the result is disposed of. */
+  intercept(interceptor: Interceptor): Disposable {
+    this.#interceptor = interceptor
+    return {
+      [Symbol.dispose]: () => {
+        this.#interceptor = undefined
+      },
+    }
   }
 
   subscribe(subject: string, handler: (message: BusMessage) => void, { queue }: SubscribeOptions = {}): Subscription {

@@ -1,3 +1,4 @@
+import { failureMessage, reportLine } from '../finding.ts'
 import { causes, type Fault, type FaultKind } from './fault.ts'
 
 /** One crash point, and the fault that was found there. */
@@ -40,9 +41,7 @@ export class CrashReport {
   }
 
   #show({ point, fault }: CrashLine): string {
-    if (fault === undefined) return `  ok        ${point}`
-    const mark = this.#accepted.has(fault.kind) ? 'accepted' : 'WRONG'
-    return `  ${mark.padEnd(8)}  ${point}: ${fault.sentence}`
+    return reportLine(point, fault, fault !== undefined && this.#accepted.has(fault.kind))
   }
 }
 
@@ -55,10 +54,7 @@ export class CrashTestError extends Error {
   readonly report: CrashReport
 
   constructor(report: CrashReport) {
-    const messages = report.faults.map(({ sentence, remedy, seen }) =>
-      [sentence, `  ${remedy}`, ...(seen === undefined ? [] : [`  Seen: ${seen}`])].join('\n'),
-    )
-    super([...messages, '', report.toString()].join('\n'))
+    super(failureMessage(report.faults, report.toString()))
     this.report = report
   }
 }

@@ -1,0 +1,73 @@
+import type { Finding } from '../finding.ts'
+
+function finding(sentence: string, ...causes: readonly string[]): Finding {
+  return { sentence, remedy: ['Usual causes:', ...causes.map((cause) => `- ${cause}`)].join('\n') }
+}
+
+const sharedQueue =
+  'A queue, a limiter or a batching client that all requests share runs the work of one transaction in the context of another. Wrap each job in AsyncResource.bind, or use tx.fetch. Batch only within one request.'
+
+const incompleteReset = '`reset` does not restore everything, such as a cache or a list of recorded events.'
+
+/** Everything that `rehearse` can report. */
+export const findings = {
+  noTransaction: finding(
+    '`run` resolved without committing a transaction that writes, so there is nothing to rehearse.',
+    'The code does not call verdict.transaction or verdict.join, or `run` does not await it.',
+    'The application refused the work, and `run` did not throw. Make `run` throw for an error status.',
+    'The client is connected to NATS or to another in-process Verdict. Call startInProcess() before the application connects, and unset VERDICT_NATS_URL.',
+    "The transaction's pool belongs to no participant that this process serves, and its requests go to no service in joinHttp.",
+  ),
+  runFails: finding(
+    '`run` failed by itself, although no other run was under way.',
+    '`reset` does not create the data that this run needs. It receives the numbers of the runs, which differ in each scene.',
+    'A service that the run calls is not served in this process.',
+    'An earlier abort has left something behind, such as a lock outside the database.',
+  ),
+  abortIsHidden: finding(
+    '`run` resolved although its transaction aborted.',
+    '`run` does not look at the response. Make it throw for an error status.',
+    'The application catches the error of the transaction, or responds before the commit. Its users would see a success that did not happen.',
+  ),
+  retryFails: finding(
+    'After an abort, the same run failed when it was repeated.',
+    'A cache or a lock outside the database still marks the request as seen. Set the mark in afterCommit, or keep it in a table.',
+    'A row of the first attempt was written outside the transaction, and now violates a unique key.',
+  ),
+  noneCommits: finding('No run succeeded when several overlapped, although none was made to abort.', sharedQueue),
+  lostCall: finding(
+    'Verdict refused a call, because it was made in the context of a transaction that did not wait for it.',
+    sharedQueue,
+    'The code does not await a call or a request.',
+  ),
+  hangs: finding(
+    'A run, or the work that it left behind, did not end in time.',
+    'A mutex or a queue slot is released only after a commit, and never after an abort. Use a row lock instead.',
+    'The runs need more time than `timeoutMs`.',
+  ),
+  wrongAfterCommit: finding(
+    '`check` failed after an ordinary commit.',
+    '`check` expects something other than what `run` does. `committed` has the numbers that `run` received.',
+    incompleteReset,
+    'Work that is not awaited takes longer than `settleMs`.',
+  ),
+  wrongAfterAbort: finding(
+    '`check` failed after a transaction that aborted when its callback had already returned.',
+    'An event, a message or a request to another system is sent before the commit. Send it in afterCommit, or with tx.after.',
+    'A cache is filled before the commit. Fill it in afterCommit.',
+    'A write uses a pool that no participant has, or a request goes to a service that is not in joinHttp.',
+    incompleteReset,
+  ),
+  wrongAfterRetry: finding(
+    '`check` failed after a transaction that aborted and was then repeated.',
+    'An idempotency cache replays the response of the aborted attempt. Store the response in afterCommit, or in a table.',
+    'A model object or a cache still has the values of the aborted attempt. Load the object inside the callback.',
+    'Both attempts sent an event or a request. Send it in afterCommit, or with tx.after.',
+  ),
+  wrongAfterOverlap: finding(
+    '`check` failed after transactions that overlapped.',
+    'The code checks a value without locking it. Use select … for update, a conditional update or a unique key.',
+    'A mutex or a lock in Redis is released before the commit. Lock a row instead.',
+    sharedQueue,
+  ),
+} as const satisfies Record<string, Finding>

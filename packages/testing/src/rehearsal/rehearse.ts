@@ -1,0 +1,58 @@
+import { type InProcessWorld, runningWorlds } from '../in-process.ts'
+import { findings } from './findings.ts'
+import { type Rehearsal, readRehearsal } from './options.ts'
+import { type RehearsalLine, RehearsalReport } from './report.ts'
+import { scenes } from './scenes.ts'
+import { SceneFailure, Stage } from './stage.ts'
+
+const rehearsing = new WeakSet<InProcessWorld>()
+
+/**
+ * Tests application code at the moments that one ordinary test never meets: an abort after the callback has returned, a retry, and transactions that overlap.
+ * It finds events that are sent too early, caches, mutexes, shared queues and checks without a lock. The services must run in this process, with
+ * `startInProcess`. See docs/guides/testing.md#testing-aborts-retries-and-overlapping-transactions.
+ *
+ * ```ts
+ * const report = await rehearse({
+ *   reset: () => seedDatabases(),
+ *   run: (n) => placeOrder({ customer: n, sku: 'mug' }),
+ *   check: async ({ committed }) => expect(await customersWithOrders()).toEqual(committed),
+ * })
+ * report.assert()
+ * ```
+ * @throws TypeError for a wrong option, Error if no in-process Verdict is running or it is in another rehearsal, and what `reset` throws
+ * @since 0.5
+ */
+export async function rehearse<T>(rehearsal: Rehearsal<T>): Promise<RehearsalReport> {
+  const options = readRehearsal(rehearsal)
+  const world = [...runningWorlds].at(-1)
+  if (world === undefined)
+    throw new Error(
+      'rehearse found no in-process Verdict. Await startInProcess() first, before your services call connect or serve.',
+    )
+  if (rehearsing.has(world))
+    throw new Error('Another rehearsal is still using the in-process Verdict. Await each rehearse before the next.')
+  rehearsing.add(world)
+  try {
+    return new RehearsalReport(await playScenes(new Stage(world, options)))
+  } finally {
+    rehearsing.delete(world)
+  }
+}
+
+async function playScenes<T>(stage: Stage<T>): Promise<readonly RehearsalLine[]> {
+  const lines: RehearsalLine[] = []
+  for (const [scene, play] of scenes) {
+    try {
+      await play(stage)
+      lines.push({ scene })
+    } catch (error) {
+      if (!(error instanceof SceneFailure)) throw error
+      const { finding, seen, cause } = error
+      lines.push({ scene, fault: { scene, ...finding, seen, ...(cause !== undefined && { cause }) } })
+      // After these faults, `committed` would be wrong or old runs would still be writing.
+      if (scene === 'commit' || finding === findings.abortIsHidden || finding === findings.hangs) break
+    }
+  }
+  return lines
+}

@@ -1,0 +1,87 @@
+import { failureMessage, reportLine } from '../finding.ts'
+
+/**
+ * The scenes of `rehearse`: docs/guides/testing.md#testing-aborts-retries-and-overlapping-transactions.
+ * @since 0.5
+ */
+export type SceneName = 'commit' | 'abort' | 'retry' | 'overlap'
+
+/**
+ * A fault that `rehearse` found in one scene.
+ * @since 0.5
+ */
+export interface RehearsalFault {
+  readonly scene: SceneName
+  /** What went wrong. */
+  readonly sentence: string
+  /** The usual causes, and what to do about each. */
+  readonly remedy: string
+  /** What the runs did, and the message of the error. */
+  readonly seen: string
+  /** What `check` or `run` threw, if anything. */
+  readonly cause?: unknown
+}
+
+/**
+ * One scene, and the fault that was found in it.
+ * @since 0.5
+ */
+export interface RehearsalLine {
+  readonly scene: SceneName
+  readonly fault?: RehearsalFault
+}
+
+const descriptions: Readonly<Record<SceneName, string>> = {
+  commit: 'one run commits',
+  abort: 'one run aborts after its callback has returned',
+  retry: 'one run aborts, and its retry commits',
+  overlap: 'several runs overlap, and some abort',
+}
+
+/**
+ * The result of `rehearse`.
+ * @since 0.5
+ */
+export class RehearsalReport {
+  /** The scenes that ran. A fault that would spoil the later scenes ends the rehearsal. */
+  readonly lines: readonly RehearsalLine[]
+  /** The faults that were found, at most one for each scene. Empty if the code passed. */
+  readonly faults: readonly RehearsalFault[]
+
+  constructor(lines: readonly RehearsalLine[]) {
+    this.lines = lines
+    this.faults = lines.flatMap(({ fault }) => fault ?? [])
+  }
+
+  /**
+   * Throws if a scene has failed. The message names each such scene and its usual causes.
+   * @throws RehearsalError
+   */
+  assert(): void {
+    if (this.faults.length > 0) throw new RehearsalError(this)
+  }
+
+  /** One line for each scene. */
+  toString(): string {
+    const total = Object.keys(descriptions).length
+    const title = `rehearse: ${this.lines.length} of ${total} scenes ran, ${this.faults.length} of them with a finding`
+    const lines = this.lines.map(({ scene, fault }) => reportLine(`${scene} (${descriptions[scene]})`, fault))
+    return [title, ...lines].join('\n')
+  }
+}
+
+/**
+ * The error that `assert()` of a `RehearsalReport` throws. Its `cause` is that of the first fault, so a test runner shows the assertion that failed.
+ * @since 0.5
+ */
+export class RehearsalError extends Error {
+  override readonly name = 'RehearsalError'
+  readonly report: RehearsalReport
+
+  constructor(report: RehearsalReport) {
+    const cause = report.faults[0]?.cause
+    const findings = report.faults.map((fault) => ({ ...fault, sentence: `Scene '${fault.scene}': ${fault.sentence}` }))
+    super(failureMessage(findings, report.toString()), cause === undefined ? undefined : { cause })
+    this.report = report
+  }
+}

@@ -1,0 +1,99 @@
+import { describeError, type Reason, reasonCodes } from '@verdict/protocol'
+import { findings } from './findings.ts'
+import { type ChooseAbort, Gate } from './gate.ts'
+import type { SceneName } from './report.ts'
+import { type RunResult, SceneFailure, type Stage } from './stage.ts'
+
+/** No retry policy repeats a transaction with this reason. */
+const finalAbort: Reason = { code: 'rehearsal', message: 'rehearse has aborted the transaction.', retryable: false }
+
+/** Every retry policy repeats a transaction with this reason. */
+const conflict: Reason = {
+  code: reasonCodes.notSerializable,
+  message: 'rehearse has aborted the transaction, as a conflict with another transaction would.',
+  retryable: true,
+}
+
+/** How often overlapping runs may all fail before that is a finding. Lock timeouts can cause it once, on a machine that stalls. */
+const maxRoundsWithoutCommit = 3
+
+/** Verdict's refusals of a call that its transaction does not wait for. They have no code of their own, and HTTP clients wrap them. */
+const lostCall = /callback had already ended, so|callback returned, but .+ was still running/
+
+/** The scenes in the order in which they run. Each throws `SceneFailure`. */
+export const scenes: readonly (readonly [SceneName, <T>(stage: Stage<T>) => Promise<void>])[] = [
+  ['commit', commit],
+  ['abort', abort],
+  ['retry', retry],
+  ['overlap', overlap],
+]
+
+/** Shows that the three functions fit together, so that a fault in a later scene is one of the application. */
+async function commit<T>(stage: Stage<T>): Promise<void> {
+  const gate = new Gate(() => undefined, false)
+  const results = await stage.play(await stage.reset(1), gate)
+  if (!hasResolved(results)) throw new SceneFailure(findings.runFails, results)
+  if (!hasCommitted(gate)) throw new SceneFailure(findings.noTransaction, results)
+  await stage.check(results, findings.wrongAfterCommit)
+}
+
+async function abort<T>(stage: Stage<T>): Promise<void> {
+  await stage.check(await playAborted(stage, await stage.reset(1), finalAbort), findings.wrongAfterAbort)
+}
+
+/** The application may repeat the transaction itself. Otherwise the run is repeated, as by a user who tries again. */
+async function retry<T>(stage: Stage<T>): Promise<void> {
+  const runs = await stage.reset(1)
+  const first = await playAborted(stage, runs, conflict)
+  const results = hasResolved(first) ? first : await stage.play(runs, new Gate(() => undefined, false))
+  if (!hasResolved(results)) throw new SceneFailure(findings.retryFails, results)
+  await stage.check(results, findings.wrongAfterRetry)
+}
+
+/**
+ * In the first round nothing aborts, so that as many runs as possible pass a check without a lock. In the other two rounds, any two of four neighbours have
+ * different outcomes at least once, which shows work that has gone to the wrong transaction.
+ */
+async function overlap<T>(stage: Stage<T>): Promise<void> {
+  const round = async (aborts: (position: number) => boolean): Promise<readonly RunResult<T>[]> => {
+    let position = 0
+    const gate = new Gate(({ isLate }) => (!isLate && aborts(position++) ? finalAbort : undefined), true)
+    const results = await stage.play(await stage.reset(stage.overlapping), gate)
+    await stage.check(results, findings.wrongAfterOverlap)
+    // The data is right then, but only because the transactions happened to end soon after their calls.
+    if (results.some((result) => result.status === 'rejected' && lostCall.test(describeError(result.reason))))
+      throw new SceneFailure(findings.lostCall, results)
+    return results
+  }
+  for (let rounds = 1; ; rounds += 1) {
+    const results = await round(() => false)
+    if (hasResolved(results)) break
+    if (rounds === maxRoundsWithoutCommit) throw new SceneFailure(findings.noneCommits, results)
+  }
+  await round((position) => position % 2 === 0)
+  await round((position) => position % 4 === 1 || position % 4 === 2)
+}
+
+/** Plays one run, whose first transaction aborts. An independent transaction that the callback begins in `outside` is left alone. */
+async function playAborted<T>(
+  stage: Stage<T>,
+  runs: readonly number[],
+  reason: Reason,
+): Promise<readonly RunResult<T>[]> {
+  const choose: ChooseAbort = (_, earlier) =>
+    earlier.every(({ hasReturned, fate }) => hasReturned && fate !== reason) ? reason : undefined
+  const gate = new Gate(choose, false)
+  const results = await stage.play(runs, gate)
+  if (!gate.transactions.some(({ fate }) => fate === reason))
+    throw new SceneFailure(hasResolved(results) ? findings.noTransaction : findings.runFails, results)
+  if (hasResolved(results) && !hasCommitted(gate)) throw new SceneFailure(findings.abortIsHidden, results)
+  return results
+}
+
+function hasResolved(results: readonly RunResult<unknown>[]): boolean {
+  return results.some(({ status }) => status === 'fulfilled')
+}
+
+function hasCommitted({ transactions }: Gate): boolean {
+  return transactions.some(({ hasWritten, outcome }) => hasWritten && outcome === 'committed')
+}

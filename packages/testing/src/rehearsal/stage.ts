@@ -1,0 +1,148 @@
+import { describeError } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
+import type { Finding } from '../finding.ts'
+import { idle } from '../idle.ts'
+import type { InProcessWorld } from '../in-process.ts'
+import { findings } from './findings.ts'
+import type { Gate } from './gate.ts'
+import type { Rehearsal } from './options.ts'
+
+/** The end of one call of `run`. */
+export type RunResult<T> = { readonly n: number; readonly tookMs: number } & PromiseSettledResult<T>
+
+/** Ends a scene with a finding. */
+export class SceneFailure extends Error {
+  readonly finding: Finding
+  /** What the runs did. */
+  readonly seen: string
+
+  constructor(finding: Finding, results: readonly RunResult<unknown>[], thrown?: { readonly error: unknown }) {
+    const cause = thrown === undefined ? results.find((result) => result.status === 'rejected')?.reason : thrown.error
+    super(finding.sentence, { cause })
+    this.finding = finding
+    const ends = results.map((result) =>
+      result.status === 'fulfilled'
+        ? `Run ${result.n} resolved.`
+        : `Run ${result.n} rejected with ${describeError(result.reason)}`,
+    )
+    this.seen = [...(thrown === undefined ? [] : [describeError(thrown.error)]), ...ends].join('\n      ')
+  }
+}
+
+/** How often the state of the gate is examined while it holds messages. */
+const pollMs = 4
+
+/**
+ * The limits of the silence after which runs count as blocked by something that Verdict cannot see, such as a queue. The upper limit is far below the lock
+ * timeout. A silence that is too short can hide a fault, but cannot fail correct code.
+ */
+const [minSilenceMs, maxSilenceMs] = [50, 300]
+
+/** Messages are held for at most this part of the transactions' budget, and for at most `maxHoldMs`. */
+const maxShareOfBudget = 1 / 3
+
+const maxHoldMs = 5_000
+
+/** The pause before each `check`, in which work that is not awaited usually shows its effect. */
+const checkPauseMs = 25
+
+/** Calls the user's functions for the scenes of one rehearsal. */
+export class Stage<T> {
+  readonly #world: InProcessWorld
+  readonly #options: Required<Rehearsal<T>>
+  #lastRun = 0
+  /** The duration of the latest run that had the stage to itself. */
+  #aloneMs = 0
+
+  constructor(world: InProcessWorld, options: Required<Rehearsal<T>>) {
+    this.#world = world
+    this.#options = options
+  }
+
+  get overlapping(): number {
+    return this.#options.overlapping
+  }
+
+  /** Resets the data for this many new runs, and returns their numbers. */
+  async reset(count: number): Promise<readonly number[]> {
+    const runs = Array.from({ length: count }, () => ++this.#lastRun)
+    await idle(this.#world)
+    await this.#options.reset({ runs: [...runs] })
+    await idle(this.#world)
+    return runs
+  }
+
+  /**
+   * Starts the runs together, and resolves when they have ended and their outcomes are applied.
+   * @throws SceneFailure if they do not end
+   */
+  async play(runs: readonly number[], gate: Gate): Promise<readonly RunResult<T>[]> {
+    const results: RunResult<T>[] = []
+    const interception = this.#world.bus.intercept(gate.intercept)
+    const startMs = timers.nowMs()
+    try {
+      for (const n of runs) void this.#run(n).then((result) => results.push(result))
+      while (results.length < runs.length) {
+        const elapsedMs = timers.nowMs() - startMs
+        if (elapsedMs > this.#options.timeoutMs) {
+          const error = `${runs.length - results.length} of ${runs.length} runs had not ended after ${this.#options.timeoutMs} ms.`
+          throw new SceneFailure(findings.hangs, results, { error: new Error(error) })
+        }
+        if (elapsedMs > Math.min(maxHoldMs, gate.budgetMs * maxShareOfBudget)) gate.open()
+        else if (gate.blocked + results.length >= runs.length || this.#isSilent(gate)) gate.advance()
+        await pause(pollMs)
+      }
+    } finally {
+      gate.open()
+      interception[Symbol.dispose]()
+    }
+    if (runs.length === 1) this.#aloneMs = results[0]?.tookMs ?? 0
+    await this.#idle(results)
+    return results.toSorted((one, other) => one.n - other.n)
+  }
+
+  /**
+   * Calls `check` until it passes, or until `settleMs` are over.
+   * @throws SceneFailure with this finding
+   */
+  async check(results: readonly RunResult<T>[], finding: Finding): Promise<void> {
+    const resolved = results.filter((result) => result.status === 'fulfilled')
+    const endMs = timers.nowMs() + this.#options.settleMs
+    for (let pauseMs = checkPauseMs; ; pauseMs *= 2) {
+      await pause(Math.max(checkPauseMs, Math.min(pauseMs, endMs - timers.nowMs())))
+      await this.#idle(results)
+      const isLast = timers.nowMs() >= endMs
+      try {
+        const committed = resolved.map(({ n }) => n)
+        const verdict = await this.#options.check({ committed, values: resolved.map(({ value }) => value) })
+        // A check that was written as a condition must not pass unnoticed.
+        if (verdict === false) throw new Error('`check` returned false.')
+        return
+      } catch (error) {
+        if (isLast) throw new SceneFailure(finding, results, { error })
+      }
+    }
+  }
+
+  async #run(n: number): Promise<RunResult<T>> {
+    const startMs = timers.nowMs()
+    const [result] = await Promise.allSettled([(async () => await this.#options.run(n))()])
+    return { ...result, n, tookMs: timers.nowMs() - startMs }
+  }
+
+  #isSilent({ movedAtMs }: Gate): boolean {
+    const silenceMs = Math.min(maxSilenceMs, minSilenceMs + this.overlapping * this.#aloneMs)
+    return timers.nowMs() - movedAtMs > silenceMs
+  }
+
+  async #idle(results: readonly RunResult<T>[]): Promise<void> {
+    await idle(this.#world).catch((error: unknown) => {
+      throw new SceneFailure(findings.hangs, results, { error })
+    })
+  }
+}
+
+/** Uses the real timers, also in a test that has faked them. */
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => timers.setTimeout(resolve, ms))
+}

@@ -1,0 +1,283 @@
+import { AsyncResource } from 'node:async_hooks'
+import { createTRPCClient, httpBatchLink, httpLink } from '@trpc/client'
+import { initTRPC } from '@trpc/server'
+import { createExpressMiddleware } from '@trpc/server/adapters/express'
+import { afterCommit, type TransactionOptions } from '@verdict/client'
+import { type Rehearsal, rehearse, type SceneName } from '@verdict/testing'
+import async from 'async'
+import { Mutex } from 'async-mutex'
+import Bottleneck from 'bottleneck'
+import DataLoader from 'dataloader'
+import type { RequestHandler } from 'express'
+import fastq from 'fastq'
+import pLimit from 'p-limit-3'
+import pQueue6 from 'p-queue-6'
+import PQueue8 from 'p-queue-8'
+import { afterAll, describe, expect, test } from 'vitest'
+import { post, startShop } from './shop.ts'
+
+// Each fault that Verdict cannot see is rehearsed twice: as users write it, and with the remedy of the manual.
+
+/** How often each correct service is rehearsed. Set `REHEARSALS=200` to look for false alarms. */
+const repeats = Number(process.env['REHEARSALS'] ?? 1)
+const timeout = 180_000 * repeats
+
+const shop = await startShop()
+afterAll(() => shop[Symbol.asyncDispose]())
+const { verdict, orders, stock, ledger } = shop
+
+type Step = (customer: number) => Promise<unknown>
+
+let routes = 0
+
+/** Adds a route to `stock`, and returns a client for it. */
+function route(...handlers: RequestHandler[]): Step {
+  const path = `/route${++routes}`
+  stock.app.post(path, ...handlers)
+  return (customer) => post(stock.url + path, { customer }, { 'idempotency-key': `order-${customer}` })
+}
+
+const addReservation: RequestHandler = async ({ body }, response) => {
+  await stock.add(body.customer)
+  response.status(201).json({})
+}
+const reserve = route(addReservation)
+const lookUp = route((_, response) => void response.json({}))
+
+/** Stores an order and reserves its item, and expects both for exactly the runs that committed. */
+function ordering(step: Step, options: TransactionOptions = {}, checkMore: Rehearsal['check'] = () => {}): Rehearsal {
+  return {
+    reset: () => shop.reset(),
+    run: (n) =>
+      verdict.join(async () => {
+        await orders.add(n)
+        await step(n)
+      }, options),
+    async check(result) {
+      expect(await orders.customers()).toEqual(result.committed)
+      expect(await stock.customers()).toEqual(result.committed)
+      await checkMore(result)
+    },
+  }
+}
+
+async function expectFaults(rehearsal: Rehearsal, scenes: readonly SceneName[], cause: string): Promise<void> {
+  const report = await rehearse({ ...rehearsal, settleMs: 0 })
+  expect(report.faults.map(({ scene }) => scene)).toEqual(scenes)
+  expect(() => report.assert()).toThrow(cause)
+}
+
+async function expectNoFault(create: () => Rehearsal): Promise<void> {
+  for (let count = 0; count < repeats; count += 1) {
+    const report = await rehearse(create())
+    report.assert()
+    expect(report.lines).toHaveLength(4)
+  }
+}
+
+type Job = () => Promise<unknown>
+const runJob = (job: Job): Promise<unknown> => job()
+
+const queues: Readonly<Record<string, () => (job: Job) => Promise<unknown>>> = {
+  'p-limit 3': () => pLimit(1),
+  'p-queue 6': () => {
+    const queue = new pQueue6.default({ concurrency: 1 })
+    return (job) => queue.add(job)
+  },
+  'p-queue 8': () => {
+    const queue = new PQueue8({ concurrency: 1 })
+    return (job) => queue.add(job)
+  },
+  bottleneck: () => {
+    const limiter = new Bottleneck({ maxConcurrent: 1 })
+    return (job) => limiter.schedule(job)
+  },
+  fastq: () => {
+    const queue = fastq.promise(runJob, 1)
+    return (job) => queue.push(job)
+  },
+  'async.queue': () => {
+    const queue = async.queue<Job>(async.asyncify(runJob), 1)
+    return (job) => queue.pushAsync(job)
+  },
+}
+
+describe.for(Object.entries(queues))('a shared queue of %s', ([, createQueue]) => {
+  test('fails the scene with overlapping runs', async () => {
+    const enqueue = createQueue()
+    await expectFaults(
+      ordering((n) => enqueue(() => reserve(n))),
+      ['overlap'],
+      'AsyncResource.bind',
+    )
+  })
+
+  test('fails the scene with overlapping runs if the callback continues after its request', async () => {
+    const enqueue = createQueue()
+    await expectFaults(
+      ordering((n) => enqueue(() => reserve(n)).then(() => lookUp(n))),
+      ['overlap'],
+      'AsyncResource.bind',
+    )
+  })
+
+  test('passes if each job is wrapped in AsyncResource.bind', { timeout }, async () => {
+    const enqueue = createQueue()
+    await expectNoFault(() => ordering((n) => enqueue(AsyncResource.bind(() => reserve(n)))))
+  })
+})
+
+test('a shared queue is found even if it makes only some runs fail, and the data is right', async () => {
+  const limit = pLimit(3)
+  await expectFaults(
+    ordering((n) => limit(() => reserve(n))),
+    ['overlap'],
+    'a transaction that did not wait for it',
+  )
+})
+
+describe('tRPC', () => {
+  const trpc = initTRPC.create()
+  const router = trpc.router({ reserve: trpc.procedure.input(Number).mutation(({ input }) => stock.add(input)) })
+  stock.app.use('/trpc', createExpressMiddleware({ router }))
+  const url = `${stock.url}/trpc`
+
+  test('fails the scene with overlapping runs if a shared client has httpBatchLink', async () => {
+    const client = createTRPCClient<typeof router>({ links: [httpBatchLink({ url })] })
+    await expectFaults(ordering(client.reserve.mutate), ['overlap'], 'batching client')
+  })
+
+  test('passes with httpLink', { timeout }, async () => {
+    const client = createTRPCClient<typeof router>({ links: [httpLink({ url })] })
+    await expectNoFault(() => ordering(client.reserve.mutate))
+  })
+})
+
+describe('a DataLoader', () => {
+  stock.app.post('/batch', async ({ body }, response) => {
+    for (const customer of body.customers) await stock.add(customer)
+    response.sendStatus(201)
+  })
+  const createLoader = (): DataLoader<number, number> =>
+    new DataLoader((customers) => post(`${stock.url}/batch`, { customers }).then(() => customers), { cache: false })
+  const loading = (loader: () => DataLoader<number, number>): Rehearsal => ({
+    ...ordering(reserve),
+    run: (n) =>
+      verdict.join(async () => {
+        await loader().load(n)
+        await orders.add(n)
+      }),
+  })
+
+  test('fails the scene with overlapping runs if all requests share it', async () => {
+    const shared = createLoader()
+    await expectFaults(
+      loading(() => shared),
+      ['overlap'],
+      'batching client',
+    )
+  })
+
+  test('passes if each request has its own', { timeout }, () => expectNoFault(() => loading(createLoader)))
+})
+
+describe('a route that sells the last two items', () => {
+  const sell = async (customer: number): Promise<number> => {
+    if ((await stock.customers()).length >= 2) return 409
+    await stock.add(customer)
+    return 201
+  }
+  const selling = (guarded: (customer: number) => Promise<number>): Rehearsal =>
+    ordering(
+      route(async ({ body }, response) => void response.sendStatus(await guarded(body.customer))),
+      {},
+      ({ committed }) => expect(committed.length).toBeLessThanOrEqual(2),
+    )
+
+  test('fails the scene with overlapping runs if its check has no lock', () =>
+    expectFaults(selling(sell), ['overlap'], 'without locking it'))
+
+  test('fails the scene with overlapping runs if a mutex guards its check', async () => {
+    const mutex = new Mutex()
+    await expectFaults(
+      selling((customer) => mutex.runExclusive(() => sell(customer))),
+      ['overlap'],
+      'A mutex',
+    )
+  })
+
+  test('passes with a row lock, although runs wait for each other and some are refused', { timeout }, async () => {
+    const locking = selling(async (customer) => {
+      await stock.pool.query('select from shelf where id = 1 for update')
+      return await sell(customer)
+    })
+    await expectNoFault(() => locking)
+  })
+})
+
+describe.for([{}, { retry: 'contention' }] as const)(
+  'an idempotency cache, whose caller has the options %o',
+  (options) => {
+    function caching(when: (store: () => void) => void): Rehearsal {
+      const answered = new Map<string | undefined, unknown>()
+      const replay: RequestHandler = (request, response, next) => {
+        const key = request.get('idempotency-key')
+        if (answered.has(key)) return void response.status(201).json(answered.get(key))
+        const json = response.json.bind(response)
+        response.json = (body) => {
+          when(() => answered.set(key, body))
+          return json(body)
+        }
+        next()
+      }
+      return ordering(route(replay, addReservation), options)
+    }
+
+    test('fails the scene with a retry', () =>
+      expectFaults(
+        caching((store) => store()),
+        ['retry'],
+        'An idempotency cache',
+      ))
+
+    test('passes if it is filled in afterCommit', { timeout }, () => expectNoFault(() => caching(afterCommit)))
+  },
+)
+
+describe('an event of the last service in a chain', () => {
+  function announcing(when: (send: () => void) => void): Rehearsal {
+    const events: number[] = []
+    const path = `/route${++routes}`
+    ledger.app.post(path, async ({ body }, response) => {
+      await ledger.add(body.customer)
+      when(() => events.push(body.customer))
+      response.sendStatus(201)
+    })
+    const book: RequestHandler = ({ body }, _, next) => post(ledger.url + path, body).then(() => next())
+    return {
+      ...ordering(route(book, addReservation), {}, async ({ committed }) => {
+        expect(await ledger.customers()).toEqual(committed)
+        expect(events.toSorted((one, other) => one - other)).toEqual(committed)
+      }),
+      reset: () => shop.reset().then(() => events.splice(0)),
+    }
+  }
+
+  test('fails all scenes with an abort if it is sent before the commit', () =>
+    expectFaults(
+      announcing((send) => send()),
+      ['abort', 'retry', 'overlap'],
+      'is sent before the commit',
+    ))
+
+  test('passes if it is sent in afterCommit', { timeout }, () => expectNoFault(() => announcing(afterCommit)))
+})
+
+test('runs that reach the application over the network pass', { timeout }, async () => {
+  const direct = ordering(reserve)
+  orders.app.post('/orders', async ({ body }, response) => {
+    const [{ status }] = await Promise.allSettled([direct.run(body.customer)])
+    response.sendStatus(status === 'fulfilled' ? 201 : 409)
+  })
+  await expectNoFault(() => ({ ...direct, run: (customer) => post(`${orders.url}/orders`, { customer }) }))
+})

@@ -1,0 +1,83 @@
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { connect, type Verdict } from '@verdict/client'
+import { joinHttp } from '@verdict/http'
+import { defineParticipant } from '@verdict/participant'
+import { postgres } from '@verdict/postgres'
+import { startInProcess } from '@verdict/testing'
+import express, { type Express } from 'express'
+import pg from 'pg'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+
+/** A service with its own database, and an application to which tests add routes. */
+export interface Service {
+  readonly pool: pg.Pool
+  readonly app: Express
+  readonly url: string
+  /** Adds a row for this customer. */
+  add(customer: number): Promise<void>
+  /** Returns the customers of all rows, in ascending order. */
+  customers(): Promise<number[]>
+}
+
+/** Three services in this process. `orders` begins the transactions. */
+export interface Shop extends AsyncDisposable {
+  readonly verdict: Verdict
+  readonly orders: Service
+  readonly stock: Service
+  readonly ledger: Service
+  reset(): Promise<void>
+}
+
+export async function startShop(): Promise<Shop> {
+  await using running = new AsyncDisposableStack()
+  const server = running.adopt(await startPostgres(), (started) => started.stop())
+  const root = running.adopt(new pg.Pool({ connectionString: server.url }), (pool) => pool.end())
+  running.use(await startInProcess({ participants: {} }))
+  const start = async (name: string): Promise<Service> => {
+    await root.query(`create database ${name}`)
+    const pool = new pg.Pool({ connectionString: new URL(`/${name}`, server.url).href })
+    running.defer(() => pool.end())
+    await pool.query('create table entries (customer int); create table shelf as select 1 as id')
+    const app = express().use(express.json({ strict: false }))
+    const resource = postgres(pool, { strict: true })
+    running.use(await defineParticipant({ name, resource, http: app, callers: ['orders', 'stock'] }).serve())
+    const listening = running.use(app.listen(0, '127.0.0.1'))
+    await once(listening, 'listening')
+    return {
+      pool,
+      app,
+      url: `http://127.0.0.1:${(listening.address() as AddressInfo).port}`,
+      add: async (customer) => void (await pool.query('insert into entries values ($1)', [customer])),
+      customers: async () =>
+        (await pool.query<{ customer: number }>('select customer from entries order by 1')).rows.map(
+          ({ customer }) => customer,
+        ),
+    }
+  }
+  const [orders, stock, ledger] = [await start('orders'), await start('stock'), await start('ledger')]
+  joinHttp({ stock: stock.url, ledger: ledger.url }, { strict: true })
+  const verdict = running.use(await connect({ owner: 'orders' }))
+  const started = running.move()
+  return {
+    verdict,
+    orders,
+    stock,
+    ledger,
+    async reset() {
+      for (const { pool } of [orders, stock, ledger]) await pool.query('delete from entries')
+    },
+    [Symbol.asyncDispose]: () => started.disposeAsync(),
+  }
+}
+
+/** Sends a JSON body, and throws for an error status. */
+export async function post(url: string, body: object, headers: object = {}, send = fetch): Promise<void> {
+  const response = await send(url, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headers },
+    body: JSON.stringify(body),
+  })
+  await response.text()
+  if (!response.ok) throw new Error(`The response has the status ${response.status}.`)
+}
