@@ -86,15 +86,17 @@ const missing = (driver, entry) => `try { require('${driver}') } catch (cause) {
 const drivers = { mysql2: 'verdict/mysql', pg: 'verdict/postgres', undici: 'verdict/http' }
 
 const peerChecks = 'chunks/optional-peers'
+const beforeUndici = 'chunks/earlier-dispatcher'
 
 /** Returns the checks that run before a file loads anything, for faults whose own errors would not name the cause. */
 function before({ isEntry, name, fileName, imports }) {
   if (name === 'bin' || name === peerChecks) return '' // the command checks Node in its own way
   const peers = Object.keys(manifest.peerDependenciesMeta).filter((peer) => imports.map(packageOf).includes(peer))
-  const checks = `./${posix.relative(posix.dirname(fileName), peerChecks)}.cjs`
+  const pathOf = (chunk) => `./${posix.relative(posix.dirname(fileName), chunk)}.cjs`
   return [
     ...(isEntry ? [oldNode] : []),
-    ...(peers.length > 0 ? [`require('${checks}').checkPeers(${JSON.stringify(peers)})`] : []),
+    ...(peers.length > 0 ? [`require('${pathOf(peerChecks)}').checkPeers(${JSON.stringify(peers)})`] : []),
+    ...(peers.includes('undici') ? [`require('${pathOf(beforeUndici)}')`] : []),
     ...peers.filter((peer) => peer in drivers).map((driver) => missing(driver, drivers[driver])),
   ].join(';\n')
 }
@@ -142,6 +144,7 @@ export default [
     input: {
       ...entries,
       bin: join(dirname(folder), 'cli/src/main.ts'),
+      [beforeUndici]: join(dirname(folder), 'http/src/earlier-dispatcher.ts'),
       [peerChecks]: join(folder, 'optional-peers.ts'),
     },
     transform: { target: 'node22' },

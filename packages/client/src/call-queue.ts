@@ -24,6 +24,8 @@ import {
   type LocalBranch,
   type RelayResult,
   type SendCall,
+  type StrictHttp,
+  strictHttpToSend,
 } from '@verdict/protocol/internal'
 import { OwnBranches } from './context/own-branches.ts'
 import { type CallOutcome, otherRun } from './core/answer.ts'
@@ -55,6 +57,8 @@ export interface QueuedCall {
   readonly begun?: Promise<unknown>
   /** In a relayed call, the participant whose operation has asked for it. */
   readonly caller?: ParticipantName | undefined
+  /** In a relayed call, the strict mode of that operation. */
+  readonly strictHttp?: StrictHttp | undefined
   /** Set if the result is passed on: then the value is not decoded, and this function gets the HTTP response of a refusal. */
   readonly onResponse?: (response: Payload | undefined) => void
 }
@@ -110,13 +114,18 @@ export class CallQueue {
    * Makes a call whose result is passed on without being decoded: an HTTP request, or a relayed call. It is an ordinary call otherwise, so its failure
    * aborts the transaction whatever the receiver of the result does (rule C4). Never rejects.
    */
-  async sendEncoded(participant: ParticipantName, encoded: Operation, caller?: ParticipantName): Promise<RelayResult> {
+  async sendEncoded(
+    participant: ParticipantName,
+    encoded: Operation,
+    caller?: ParticipantName,
+    strictHttp?: StrictHttp,
+  ): Promise<RelayResult> {
     let response: Payload | undefined
     const onResponse = (bytes: Payload | undefined): void => {
       response = bytes
     }
     try {
-      const value = await this.#callInTurn({ participant, name: encoded.name, encoded, caller, onResponse })
+      const value = await this.#callInTurn({ participant, name: encoded.name, encoded, caller, strictHttp, onResponse })
       return { kind: 'value', value: value as Payload }
     } catch (error) {
       const reason = cutReason(this.#state.branches.rollbackReason ?? reasonOf(error))
@@ -242,7 +251,8 @@ export class CallQueue {
     const { participant } = call
     const own = this.own.at(participant)
     const relay = own === undefined ? this.#relayFor(participant) : this.#relayInOwnBranch(participant)
-    const origin = { caller: call.caller, metadata: state.plan.metadata, relay }
+    const strictHttp = call.strictHttp ?? strictHttpToSend()
+    const origin = { caller: call.caller, metadata: state.plan.metadata, relay, strictHttp }
     const decodes = call.onResponse === undefined
     if (call.caller !== undefined) noteRelayed(state.branches, call.caller, participant, operation.name)
     // A savepoint of the callback would undo this call, but not the work of the operation that relies on it.
@@ -278,20 +288,20 @@ export class CallQueue {
 
   /** Returns the function that makes the calls of a participant's operation. */
   #relayFor(caller: ParticipantName): SendCall {
-    return (called, operation) => this.sendEncoded(called, operation, caller)
+    return (called, operation, strictHttp) => this.sendEncoded(called, operation, caller, strictHttp)
   }
 
   /** An operation in the caller's own branch is undone with a savepoint of the callback, but the calls that it makes are not. */
   #relayInOwnBranch(caller: ParticipantName): SendCall {
     const state = this.#state
     const inCallback = AsyncLocalStorage.snapshot()
-    return (called, operation) => {
+    return (called, operation, strictHttp) => {
       inCallback(() =>
         state.callbacks.noteCall(() => {
           state.forbiddenCommit ??= calledInSavepoint(`the call of ${called}.${operation.name}`)
         }),
       )
-      return this.sendEncoded(called, operation, caller)
+      return this.sendEncoded(called, operation, caller, strictHttp)
     }
   }
 

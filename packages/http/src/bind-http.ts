@@ -1,3 +1,4 @@
+import './earlier-dispatcher.ts' // this is the first file of the package that loads undici
 import http from 'node:http'
 import https from 'node:https'
 import { faultInOptions, type OptionNames } from '@verdict/protocol'

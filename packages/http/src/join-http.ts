@@ -1,11 +1,10 @@
 import http from 'node:http'
 import https from 'node:https'
 import { faultInOptions, kindOf, type OptionNames } from '@verdict/protocol'
-import { joinedHttp, warnOfHttpRequests } from '@verdict/protocol/internal'
-import { guardNodeRequests, joinAgent } from './node-http.ts'
-import { guardHttp2Requests } from './node-http2.ts'
-import { declarations, declareServices, readBaseUrl } from './services.ts'
-import { guardUndiciRequests, joinGlobalDispatcher } from './undici.ts'
+import { declarations, guardRequests, joinedHttp, warnOfHttpRequests } from '@verdict/protocol/internal'
+import { joinAgent } from './node-http.ts'
+import { declareServices, readBaseUrl } from './services.ts'
+import { joinGlobalDispatcher } from './undici.ts'
 
 /**
  * The options of `joinHttp`. They apply to the whole process, and stay as they are if a later call omits them.
@@ -13,12 +12,14 @@ import { guardUndiciRequests, joinGlobalDispatcher } from './undici.ts'
  */
 export interface JoinHttpOptions {
   /**
-   * Also refuses requests to origins that are not declared, unless their method only reads, as `GET` does. The transaction then aborts.
+   * Also refuses requests to origins that are not declared, unless their method only reads, as `GET` does. The transaction then aborts. This also
+   * holds in every service that the transaction reaches from here. Code that has outlived its transaction can send no writing request to a declared service.
    * @default false: such a request is sent, with a warning
    */
   readonly strict?: boolean
   /**
-   * Origins that `strict` does not refuse, such as a search engine that takes its queries by `POST`.
+   * Origins that `strict` does not refuse, such as a search engine that takes its queries by `POST`. The first 100 also apply in the services that the
+   * transaction reaches from here, unless they are strict themselves.
    * @default none
    */
   readonly allow?: readonly (string | URL)[]
@@ -47,11 +48,8 @@ export function joinHttp(
   joinAgent(http.globalAgent)
   joinAgent(https.globalAgent)
   joinGlobalDispatcher()
-  if (joinedHttp.isActive) return
   joinedHttp.isActive = true
-  guardNodeRequests()
-  guardHttp2Requests()
-  guardUndiciRequests()
+  guardRequests()
   warnOfHttpRequests()
 }
 

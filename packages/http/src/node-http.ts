@@ -1,34 +1,37 @@
-import { AsyncResource } from 'node:async_hooks'
-import { subscribe } from 'node:diagnostics_channel'
 import { Agent, type ClientRequest, type RequestOptions } from 'node:http'
-import type { Socket } from 'node:net'
 import { kindOf } from '@verdict/protocol'
 import {
   type Binding,
   checkBinding,
-  inContextOf,
-  isJoined,
+  currentCalls,
+  isDeclared,
   MemorySocket,
-  markJoined,
+  mayBeInTransaction,
+  originOf,
+  realOrigins,
   setContextOf,
   sharedValue,
+  takeOver,
+  urlsOf,
 } from '@verdict/protocol/internal'
-import { checkNetworkRequest, mayBeInTransaction, socketFor, urlsOf } from './route-request.ts'
-import { declarations } from './services.ts'
-
-/** Node does not document this method, but proxy agents depend on it. If Node stops calling it, `guardNodeRequests` refuses the requests. */
-interface AddsRequests {
-  addRequest(request: ClientRequest, options: RequestOptions, ...others: unknown[]): void
-}
+import {
+  type AddsRequests,
+  delegatesToOverrides,
+  interceptBelowOverrides,
+  isPassingOverrides,
+  passOverrides,
+} from './agent-overrides.ts'
+import { socketFor } from './route-request.ts'
 
 const joinedAgents = sharedValue('joined agents', () => new WeakSet<object>())
 
-/** Where the requests go that a joined agent has left to the network. */
-const realOrigins = sharedValue('origins of requests', () => new WeakMap<object, string>())
+const delegated =
+  'A request has an agent that chooses among other agents, so it would take part without what those add, such as cookies. Pass the inner agents to your HTTP client instead, each wrapped in joinAgent(…).'
 
 /**
  * Lets the requests of a custom agent take part in transactions: `axios.create({ httpAgent: joinAgent(new Agent({ keepAlive: true })) })`. It changes
- * the agent and returns it. Requests outside a transaction, and requests to origins that `joinHttp` has not declared, use the agent as before.
+ * the agent and returns it. Requests outside a transaction, and requests to origins that `joinHttp` has not declared, use the agent as before. If the agent
+ * overrides `addRequest`, as a cookie agent does, that code also runs for requests that take part. Code that opens connections does not.
  * @throws TypeError if it is not an agent of `node:http` or `node:https`
  * @since 0.4
  */
@@ -38,16 +41,24 @@ export function joinAgent<A extends Agent>(agent: A): A {
     throw new TypeError(`joinAgent was given ${kindOf(agent)}: expected an agent of node:http or node:https.`)
   if (joinedAgents.has(agent)) return agent
   joinedAgents.add(agent)
+  const isOverridden = interceptBelowOverrides(agent)
   const joining: AddsRequests = {
     addRequest(request, options, ...others) {
-      if (!mayBeInTransaction()) return addRequest.call(this, request, options, ...others)
+      const proceed = (): void => addRequest.call(this, request, options, ...others)
+      if (!mayBeInTransaction() || isPassingOverrides(request)) return proceed()
       const origin = originOf(request, options.port)
-      const found = socketFor(urlsOf(request.path, origin, originInHeader(request)))
+      const [url] = urlsOf(request.path, origin)
+      const refusal =
+        url && isDeclared(url) && delegatesToOverrides(agent) ? currentCalls()?.fail(delegated) : undefined
+      const found = refusal ?? socketFor(url)
       if (found === undefined) {
         realOrigins.set(request, origin)
-        return addRequest.call(this, request, options, ...others)
+        return proceed()
       }
-      giveSocket(request, options, found)
+      const give = (): void => giveSocket(request, options, found)
+      if (found instanceof Error || !isOverridden) return give()
+      takeOver(request)
+      passOverrides(request, proceed, give)
     },
   }
   return Object.assign(agent, joining)
@@ -74,57 +85,4 @@ function giveSocket(request: ClientRequest, options: RequestOptions, found: Memo
   const single = Object.assign(new Agent(), { createConnection: () => socket }) as unknown as AddsRequests
   single.addRequest(request, options)
   if (found instanceof Error) request.destroy(found)
-}
-
-function originOf({ protocol, host }: ClientRequest, port: RequestOptions['port']): string {
-  return `${protocol}//${host.includes(':') ? `[${host}]` : host}:${port}`
-}
-
-function originInHeader(request: ClientRequest): string {
-  return `${request.protocol}//${String(request.getHeader('host'))}`
-}
-
-/** Returns the declared origins on the host to which a request connects. A request does not show its port. */
-function originsOnHost(request: ClientRequest): string[] {
-  const real = URL.parse(originOf(request, 1))?.hostname
-  return declarations.services.map(({ origin }) => origin).filter((origin) => new URL(origin).hostname === real)
-}
-
-/** Marks a request that does not use the network. The transaction reports its errors too, so they must not end the process if it has no listener. */
-function takeOver(request: ClientRequest): void {
-  markJoined(request)
-  request.on('error', () => undefined)
-}
-
-/** Stops the requests of `node:http` that must not use the network. */
-export function guardNodeRequests(): void {
-  subscribe('http.client.request.created', (message) => {
-    const { request } = message as { readonly request: ClientRequest }
-    inContextOf(request, () => {
-      if (!isJoined(request) && mayBeInTransaction()) guard(request)
-    })
-  })
-}
-
-function guard(request: ClientRequest): void {
-  const named = originInHeader(request)
-  const check = (...origins: readonly string[]): void => {
-    const remedy = 'It has a custom agent. Wrap that agent in joinAgent(…) from verdict/http.'
-    const error = checkNetworkRequest(request.method, urlsOf(request.path, named, ...origins), remedy)
-    if (error === undefined) return
-    takeOver(request)
-    request.destroy(error)
-  }
-  const known = realOrigins.get(request)
-  const possible = known === undefined ? originsOnHost(request) : [known]
-  // If the `Host` header names another host or is missing, each declared port of the real host is possible.
-  const isNamed = known === undefined && possible.some((one) => new URL(one).hostname === URL.parse(named)?.hostname)
-  check(...(isNamed ? [] : possible))
-  if (!isNamed) return
-  // The header may also name a wrong port. The socket shows the real one before anything is written to it.
-  const checkPort = AsyncResource.bind((socket: Socket) => check(originOf(request, socket.remotePort)))
-  request.once('socket', (socket) => {
-    if (socket.connecting) socket.prependOnceListener('connect', () => checkPort(socket))
-    else checkPort(socket)
-  })
 }

@@ -26,6 +26,7 @@ export class RequestSocket extends MemorySocket {
   #length = 0
   #head: RequestHead | undefined
   #stage: 'writing' | 'sent' | 'ended' = 'writing'
+  #endsOnRead = false
 
   /** @throws an error if the running code can make no more calls */
   constructor(calls: OutgoingCalls, participant: ParticipantName) {
@@ -35,6 +36,16 @@ export class RequestSocket extends MemorySocket {
     const send = calls.begin(participant, `a request to ${participant}`)
     // A body may be written from another asynchronous context.
     this.#send = AsyncResource.bind((args: Payload) => send({ name: httpOperation, args }))
+  }
+
+  /** The stream ends only when the client asks for more than the response. Some versions of undici end the process if it ends while their parser is paused. */
+  override read(size?: number): unknown {
+    const chunk: unknown = super.read(size)
+    if (chunk === null && size !== 0 && this.#endsOnRead && this.readableLength === 0) {
+      this.#endsOnRead = false
+      this.push(null)
+    }
+    return chunk
   }
 
   override _write(chunk: Buffer, _: BufferEncoding, done: (error?: Error) => void): void {
@@ -89,7 +100,8 @@ export class RequestSocket extends MemorySocket {
     const response = result.kind === 'value' ? result.value : result.response
     if (response !== undefined) {
       this.push(response)
-      this.push(null)
+      if (this.readableFlowing) this.push(null)
+      else this.#endsOnRead = true
     } else if (result.kind === 'refused') {
       this.destroy(Object.assign(new Error(result.reason.message), { code: result.reason.code }))
     }

@@ -1,17 +1,5 @@
-import { kindOf, type ParticipantName, participantName } from '@verdict/protocol'
-import { sharedValue } from '@verdict/protocol/internal'
-
-/** A base URL of a service. */
-interface Declared {
-  readonly participant: ParticipantName
-  readonly origin: string
-  /** The path of the base URL, without a final slash. */
-  readonly prefix: string
-}
-
-/** What all calls of `joinHttp` in this process have declared. */
-export const declarations: { services: readonly Declared[]; isStrict: boolean; allowed: ReadonlySet<string> } =
-  sharedValue('HTTP services', () => ({ services: [], isStrict: false, allowed: new Set() }))
+import { kindOf, participantName } from '@verdict/protocol'
+import { type DeclaredUrl, declarations } from '@verdict/protocol/internal'
 
 /**
  * Reads a base URL. A message never shows it, because it may contain a password.
@@ -30,7 +18,7 @@ export function readBaseUrl(what: string, value: unknown): URL {
  */
 export function declareServices(services: object): void {
   const added = Object.entries(services).flatMap(([name, urls]: [string, unknown]) =>
-    [urls].flat().map((value): Declared => {
+    [urls].flat().map((value): DeclaredUrl => {
       const { origin, pathname } = readBaseUrl(`The URL of ${name} in joinHttp`, value)
       return { participant: participantName(name), origin, prefix: pathname.replace(/\/+$/, '') }
     }),
@@ -44,15 +32,4 @@ export function declareServices(services: object): void {
       )
   }
   declarations.services = all.toSorted((a, b) => b.prefix.length - a.prefix.length)
-}
-
-/** Whether a service is declared at the origin of this URL, with any path. */
-export function isDeclared({ origin }: URL): boolean {
-  return declarations.services.some((one) => one.origin === origin)
-}
-
-/** Returns the service whose base URL is the longest start of this URL. */
-export function serviceAt({ origin, pathname }: URL): ParticipantName | undefined {
-  return declarations.services.find((one) => one.origin === origin && `${pathname}/`.startsWith(`${one.prefix}/`))
-    ?.participant
 }

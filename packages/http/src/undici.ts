@@ -1,26 +1,63 @@
-import { subscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
 import { kindOf } from '@verdict/protocol'
 import {
   type Binding,
   checkBinding,
-  isJoined,
+  currentBinding,
+  currentCalls,
+  isDeclared,
   type MemorySocket,
-  markJoined,
   sharedValue,
+  urlsOf,
   whileJoining,
 } from '@verdict/protocol/internal'
-import { Client, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici'
-import { checkNetworkRequest, mayBeInTransaction, socketFor, urlsOf } from './route-request.ts'
+import { Client, Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici'
+import { customInterceptorsOf, type Interceptor, withoutRecording } from './custom-interceptors.ts'
+import { legacyKey, restoreEarlierDispatcher } from './earlier-dispatcher.ts'
+import { socketFor } from './route-request.ts'
 
 const joinedDispatchers = sharedValue('joined dispatchers', () => new WeakSet<object>())
 
-/** Takes the requests that take part away from a dispatcher. */
-const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (options, handler) => {
-  if (!mayBeInTransaction()) return dispatch(options, handler)
-  const found = socketFor(urlsOf(options.path, originOf(options) ?? ''))
-  return found === undefined ? dispatch(options, handler) : dispatchTo(found, options, handler)
+/** The interceptors of bound dispatchers. Joining such a dispatcher again would give its requests to the surrounding transaction. */
+const binders = sharedValue('binding interceptors', () => new WeakSet<object>())
+
+/** Undici 8 replaces the dispatcher of Node's `fetch` when it is loaded, and with it a proxy that `NODE_USE_ENV_PROXY` has set up. That is undone here. */
+let fetchDispatcher = restoreEarlierDispatcher()
+
+type Dispatch = Dispatcher['dispatch']
+
+function urlOf(options: Dispatcher.DispatchOptions): URL | undefined {
+  return urlsOf(options.path, originOf(options) ?? '')[0]
 }
+
+/** Returns the URL of a request that must take part or be refused. */
+function declaredUrlOf(options: Dispatcher.DispatchOptions): URL | undefined {
+  const url = currentCalls() && urlOf(options)
+  return url && isDeclared(url) ? url : undefined
+}
+
+/** Returns the interceptor that takes the requests that take part away from a dispatcher. They still pass its custom interceptors (rule H1). */
+function joining(custom: readonly Interceptor[]): Interceptor {
+  return (dispatch) => (options, handler) => {
+    const url = declaredUrlOf(options)
+    if (url === undefined) return dispatch(options, handler)
+    const binding = currentBinding() // an interceptor may continue in another context
+    const send: Dispatch = (changed, inner) =>
+      binding.enter(() => {
+        // An interceptor that has only replaced the origin has looked up the service's address.
+        const target = declaredUrlOf(changed) ?? (changed.path === options.path ? url : undefined)
+        const found = (custom.length > 0 ? checkBinding(binding) : undefined) ?? socketFor(target)
+        return dispatchTo(found ?? binding.calls?.fail(leftService) ?? new Error(leftService), changed, inner)
+      })
+    if (custom.length === 0) return send(options, handler)
+    return Object.assign(new Dispatcher(), { dispatch: send })
+      .compose([...custom])
+      .dispatch(options, handler)
+  }
+}
+
+const leftService =
+  'An interceptor has sent a request for a declared service to another URL. Compose that interceptor onto the result of joinDispatcher(…).'
 
 function originOf({ origin }: Dispatcher.DispatchOptions): string | undefined {
   return URL.parse(String(origin))?.origin
@@ -47,8 +84,8 @@ function dispatchTo(found: MemorySocket | Error, ...[options, handler]: Paramete
 
 /**
  * Returns a dispatcher of undici whose requests take part in transactions: `fetch(url, { dispatcher: joinDispatcher(new Agent({ … })) })`. Requests
- * outside a transaction, and requests to origins that `joinHttp` has not declared, use the given dispatcher. Compose your own interceptors onto the result,
- * because a request that takes part skips those of the given dispatcher. The exception is the DNS interceptor, which hides the declared name.
+ * outside a transaction, and requests to origins that `joinHttp` has not declared, use the given dispatcher. A request that takes part passes the
+ * custom interceptors that were composed onto it after `verdict/http` was loaded, and skips undici's own, such as `dns`, `retry` and `cache`.
  * With a `Pool` or `Client`, pass `origin` in each request.
  * @throws TypeError if it is not a dispatcher
  * @since 0.4
@@ -58,69 +95,31 @@ export function joinDispatcher(dispatcher: Dispatcher): Dispatcher {
     throw new TypeError(
       `joinDispatcher was given ${kindOf(dispatcher)}: expected a dispatcher of undici, such as an Agent.`,
     )
-  if (joinedDispatchers.has(dispatcher)) return dispatcher
-  const joined = dispatcher.compose(interceptor)
+  const custom = customInterceptorsOf(dispatcher)
+  if (joinedDispatchers.has(dispatcher) || custom.some((one) => binders.has(one))) return dispatcher
+  const joined = dispatcher.compose(withoutRecording(joining(custom)))
   joinedDispatchers.add(joined)
   return joined
 }
 
 /** Returns a dispatcher whose requests belong to the binding (rule H8). It shares the connections of the given one. */
 export function bindDispatcher(binding: Binding, dispatcher: Dispatcher): Dispatcher {
-  const bound = joinDispatcher(dispatcher).compose((dispatch) => (options, handler) => {
+  const binder: Interceptor = (dispatch) => (options, handler) => {
     const error = checkBinding(binding)
     return binding.enter(() => (error ? dispatchTo(error, options, handler) : dispatch(options, handler)))
-  })
-  joinedDispatchers.add(bound)
-  return bound
+  }
+  binders.add(binder)
+  return joinDispatcher(dispatcher).compose(binder)
 }
 
 /** Lets the requests of `fetch` and of undici's own functions take part. */
 export function joinGlobalDispatcher(): void {
+  const kept = Reflect.get(globalThis, legacyKey) === fetchDispatcher ? fetchDispatcher : undefined
   setGlobalDispatcher(joinDispatcher(getGlobalDispatcher()))
-}
-
-/** What undici's diagnostics channels show of a request. */
-interface AnnouncedRequest {
-  readonly origin: string | URL
-  /** The `Host` header, if the caller has set it. */
-  readonly host?: string | null
-  readonly method: string
-  readonly path: string
-  /** Fails the request, so that it is never written. Before undici 8, `onError` does that. */
-  readonly onResponseError?: (error: Error) => void
-  readonly onError?: (error: Error) => void
-}
-
-/** The DNS interceptor replaces the name in the origin with an address, and keeps it in the `Host` header, in some versions without the port. */
-function originsOf({ origin, host }: AnnouncedRequest): string[] {
-  const url = URL.parse(String(origin))
-  if (url === null) return []
-  const real = url.origin
-  if (host) url.host = host
-  return [real, url.origin]
-}
-
-/**
- * Stops the requests of any copy of undici that must not use the network. The methods that fail a request are not documented. Without them, its socket is
- * destroyed before its headers are written. That alone would not be enough, because undici 6 does not announce the headers of HTTP/2.
- */
-export function guardUndiciRequests(): void {
-  const refused = new WeakMap<object, Error>()
-  subscribe('undici:request:create', (message) => {
-    const { request } = message as { readonly request: AnnouncedRequest }
-    if (isJoined(request) || !mayBeInTransaction()) return
-    const remedy =
-      'It has a custom dispatcher, or the global one was replaced after joinHttp. Wrap that dispatcher in joinDispatcher(…) from verdict/http.'
-    const error = checkNetworkRequest(request.method, urlsOf(request.path, ...originsOf(request)), remedy)
-    if (error === undefined) return
-    markJoined(request)
-    refused.set(request, error)
-    const fail = request.onResponseError ?? request.onError
-    fail?.call(request, error)
-  })
-  subscribe('undici:client:sendHeaders', (message) => {
-    const { request, socket } = message as { readonly request: object; readonly socket: Socket }
-    const error = refused.get(request)
-    if (error !== undefined) socket.destroy(error)
-  })
+  if (kept === undefined) return
+  // The two dispatchers have different kinds of handlers. Undici has just installed its adapter.
+  const adapter: Dispatcher = Reflect.get(globalThis, legacyKey)
+  const dispatch: Dispatch = (options, handler) => (declaredUrlOf(options) ? adapter : kept).dispatch(options, handler)
+  fetchDispatcher = new Proxy(kept, { get: (_, key) => (key === 'dispatch' ? dispatch : Reflect.get(kept, key)) })
+  Reflect.set(globalThis, legacyKey, fetchDispatcher)
 }

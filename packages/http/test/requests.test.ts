@@ -1,5 +1,6 @@
 /** The caller's side: which requests take part, which are refused, and which use the network. Real servers count what the network brings them. */
-import { channel } from 'node:diagnostics_channel'
+import { execFile } from 'node:child_process'
+import { channel, subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import http, { Agent, type RequestListener } from 'node:http'
 import http2 from 'node:http2'
@@ -8,6 +9,7 @@ import net from 'node:net'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { context, createContextKey } from '@opentelemetry/api'
 import { afterCommit, connect, outside } from '@verdict/client'
 import { currentSession, defineParticipant } from '@verdict/participant'
@@ -15,8 +17,8 @@ import { currentCalls, maxHttpBytes } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import axios from 'axios'
 import * as undici from 'undici'
-import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { type BoundHttp, bindHttp, joinAgent, joinDispatcher, joinHttp } from '../src/index.ts'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { type BoundHttp, bindHttp, type JoinHttpOptions, joinAgent, joinDispatcher, joinHttp } from '../src/index.ts'
 import { isFromNetwork, listen, reasonOf, send, trustedCertificate } from './network.ts'
 
 type Work = () => Promise<unknown>
@@ -48,8 +50,17 @@ const stockRoutes: RequestListener = (request, response) => {
     .table.add(`${row}`, 1)
     .then(() => {
       if (request.url === '/slow') slow.resolve(() => response.end())
+      else if (request.url === '/token') response.end(request.headers['x-token'])
+      else if (request.url === '/long') response.end(Buffer.alloc(200_000))
+      else if (request.url === '/unframed') endUnframed(response)
       else response.end(request.url === '/large' ? Buffer.alloc(maxHttpBytes) : 'branch')
     })
+}
+
+/** Sends a response whose end only the end of the connection shows. */
+function endUnframed(response: http.ServerResponse): void {
+  for (const name of ['content-length', 'transfer-encoding']) response.removeHeader(name)
+  response.end('unframed')
 }
 
 const stockServer = http.createServer(stockRoutes)
@@ -177,6 +188,12 @@ const resolving = (made: undici.Dispatcher): undici.Dispatcher =>
       lookup: (_, __, done) => done(null, [{ address: '127.0.0.1', family: 4, ttl: 10_000 }]),
     }),
   )
+
+/** Runs a program of this folder from source, and returns its output. */
+async function runProgram(file: string, env: Readonly<Record<string, string>>): Promise<string> {
+  const args = ['--conditions=@verdict/source', `${import.meta.dirname}/${file}`]
+  return (await promisify(execFile)(process.execPath, args, { env })).stdout
+}
 
 const throughProxy = { proxy: { protocol: 'http', host: '127.0.0.1', port: portOf(proxy) } }
 
@@ -538,12 +555,252 @@ describe('the cause of a refused request is logged once, although the caller of 
   })
 })
 
+describe('a request goes where its URL says, with what its agent adds (H1)', () => {
+  type AddRequest = (this: Agent, request: http.ClientRequest, options: object) => void
+  const addToBase: AddRequest = function (...args) {
+    Reflect.get(Agent.prototype, 'addRequest').apply(this, args)
+  }
+  /** Returns an agent whose class adds a token to each request, and then passes the request on. */
+  function tokenAgent(passOn: AddRequest = addToBase): Agent {
+    class TokenAgent extends Agent {
+      readonly #token = 'secret'
+      addRequest(request: http.ClientRequest, options: object): void {
+        passOn.call(this, request.setHeader('x-token', this.#token), options)
+      }
+    }
+    return agent(new TokenAgent())
+  }
+  const changing =
+    (change: Partial<undici.Dispatcher.DispatchOptions>): undici.Dispatcher.DispatcherComposeInterceptor =>
+    (dispatch) =>
+    (options, handler) => {
+      void outside(() => setImmediate().then(() => dispatch({ ...options, ...change }, handler)))
+      return true
+    }
+  const withToken = changing({ headers: { 'x-token': 'secret' } })
+  const tokenBy = async (made: undici.Dispatcher): Promise<string> =>
+    (await made.request({ origin: stock, path: '/token', method: 'GET' })).body.text()
+  const tokenWith = (made: Agent): Promise<string> => send(`${stock}/token`, { agent: joinAgent(made) })
+
+  test.each<[string, () => Promise<string>]>([
+    ['an agent that overrides addRequest', () => tokenWith(tokenAgent())],
+    [
+      'an override that continues later',
+      () => tokenWith(tokenAgent((...args) => void setImmediate().then(() => addToBase.apply(new Agent(), args)))),
+    ],
+    [
+      'an override that uses a joined agent',
+      () =>
+        tokenWith(tokenAgent((...args) => Reflect.get(http.globalAgent, 'addRequest').apply(http.globalAgent, args))),
+    ],
+    [
+      'an override that connects by itself',
+      () => tokenWith(tokenAgent((request) => request.onSocket(net.connect(portOf(stock), '127.0.0.1')))),
+    ],
+    [
+      'a custom interceptor',
+      () => tokenBy(joinDispatcher(resolving(dispatcher(new undici.Agent()).compose(withToken)))),
+    ],
+    [
+      'an interceptor on a joined dispatcher',
+      () => tokenBy(bindHttp({ dispatcher: undici.getGlobalDispatcher().compose(withToken) }).dispatcher),
+    ],
+  ])('keeps the header that is added by %s', async (_, request) => {
+    expect(await verdict.join(request)).toBe('secret')
+    expect([arrived, await written()]).toEqual([0, 1])
+  })
+
+  test('an agent with overrides opens no connection for a request that takes part', async () => {
+    const made = tokenAgent()
+    using connects = vi.spyOn(made, 'createConnection')
+    await verdict.join(() => tokenWith(made))
+    expect(connects).not.toHaveBeenCalled()
+    expect(await tokenWith(made)).toBe('network')
+  })
+
+  test('is refused if its agent would choose an inner agent with overrides', async () => {
+    const outer = Object.assign(agent(new Agent()), { inner: tokenAgent() })
+    expect(await abortOf(() => tokenWith(outer))).toMatch('an agent that chooses among other agents')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test("skips undici's own interceptors, which could share a response among transactions", async () => {
+    const shared = joinDispatcher(dispatcher(new undici.Agent()).compose(undici.interceptors.deduplicate()))
+    await Promise.all([1, 2].map(() => verdict.join(() => tokenBy(shared))))
+    expect(await written()).toBe(2)
+  })
+
+  test('is refused if an interceptor sends it to another URL', async () => {
+    const made = joinDispatcher(
+      dispatcher(new undici.Agent()).compose(changing({ origin: undeclared, path: '/other' })),
+    )
+    expect(await abortOf(() => postBy(made))).toMatch('An interceptor has sent a request')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test('is refused if only its Host header names a declared service', async () => {
+    const headers = { host: new URL(stock).host }
+    for (const request of [() => send(undeclared, { headers }), () => undici.request(undeclared, { headers })])
+      expect(await abortOf(request)).toMatch('Its Host header names that service, but its URL does not')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test('does not pass strict mode because its Host header names an allowed origin', async () => {
+    joinHttp({}, { strict: true, allow: [proxy] })
+    expect(await abortOf(() => send(undeclared, { headers: { host: new URL(proxy).host } }))).toMatch(
+      'joinHttp is strict',
+    )
+    expect(arrived).toBe(0)
+  })
+})
+
+describe('the socket of a request', () => {
+  test('does not end while its client has paused, which some versions of undici do not survive', async () => {
+    let socket: net.Socket | undefined
+    const note = (message: unknown): void => {
+      ;({ socket } = message as { socket: net.Socket })
+    }
+    subscribe('undici:client:sendHeaders', note)
+    onTestFinished(() => void unsubscribe('undici:client:sendHeaders', note))
+    const { body } = await verdict.join(() => undici.request(`${stock}/long`))
+    await inProcess.idle()
+    expect([socket?.readableEnded, socket?.destroyed]).toEqual([false, false])
+    expect((await body.bytes()).length).toBe(200_000)
+  })
+
+  test('ends after a response that has no length', async () => {
+    const both = (): Promise<string[]> => Promise.all([post(`${stock}/unframed`), send(`${stock}/unframed`)])
+    expect(await verdict.join(both)).toEqual(['unframed', 'unframed'])
+  })
+})
+
+describe('strict mode travels with the transaction (H9)', () => {
+  const stockCaller = defineParticipant({
+    name: 'relay',
+    resource: memoryResource({}),
+    callers: ['shop', 'orders'],
+    operations: { run: () => last() },
+  })
+  let last: Work
+  beforeAll(async () => void cleanup.use(await stockCaller.serve({ onEvent: ignore })))
+
+  /** All services share this process, so each one sets its options when its turn comes. */
+  async function abortInChain(
+    shop: JoinHttpOptions,
+    middle: JoinHttpOptions,
+    end: JoinHttpOptions,
+  ): Promise<string | undefined> {
+    const use = (options: JoinHttpOptions): void => joinHttp({}, { strict: false, allow: [], ...options })
+    last = () => {
+      use(end)
+      return post(undeclared).catch(ignore)
+    }
+    use(shop)
+    return await abortOf(async () => {
+      use(middle)
+      const called = currentCalls()?.on('relay')['run']?.(undefined)
+      use({}) // the owner must not add its own mode to the relayed call
+      await called
+    }, 'a route')
+  }
+  const strict = { strict: true }
+  const allowing = { allow: [undeclared] }
+
+  test.each<[string, JoinHttpOptions, JoinHttpOptions, JoinHttpOptions]>([
+    ['the owner is strict', strict, {}, {}],
+    ['a service in the middle is strict', {}, strict, {}],
+    ['the last service is strict, and only the owner allows the origin', { ...strict, ...allowing }, {}, strict],
+  ])('refuses a writing request at the end of a chain if %s', async (_, ...options) => {
+    expect(await abortInChain(...options)).toMatch(`A POST request to ${undeclared} would commit independently`)
+    expect(arrived).toBe(0)
+  })
+
+  test.each<[string, JoinHttpOptions, JoinHttpOptions, JoinHttpOptions]>([
+    ['no service is strict', {}, {}, {}],
+    ['the owner allows the origin', { ...strict, ...allowing }, {}, {}],
+    ['a service in the middle allows the origin', strict, allowing, {}],
+    ['the last service allows the origin', strict, {}, allowing],
+  ])('lets the request pass if %s', async (_, ...options) => {
+    expect(await abortInChain(...options)).toBeUndefined()
+    expect(arrived).toBe(1)
+  })
+
+  test('sends a call although more origins are allowed than a message can hold', async () => {
+    const allow = Array.from({ length: 101 }, (_, n) => `http://127.0.0.1:${n + 1}`)
+    expect(await abortInChain({ strict: true, allow: [undeclared, ...allow] }, {}, {})).toBeUndefined()
+  })
+
+  test('reaches a process that has never loaded verdict/http', async () => {
+    const printed = await runProgram('strict-participant.ts', { TARGET: undeclared })
+    expect(JSON.parse(printed)).toEqual(
+      Array(2).fill(expect.stringContaining('strict in a service that calls this one')),
+    )
+    expect(arrived).toBe(0)
+  })
+})
+
+describe('code that has outlived its committed transaction (H10)', () => {
+  /** Returns what the code gives, or the message of its error. */
+  async function afterwards(code: Work, place: Place = 'the callback'): Promise<unknown> {
+    const committed = Promise.withResolvers<void>()
+    let result: Promise<unknown> | undefined
+    const start = async (): Promise<void> => {
+      result = committed.promise
+        .then(code)
+        .catch((error: Error) => (error.cause instanceof Error ? error.cause : error).message)
+    }
+    expect(await abortOf(start, place)).toBeUndefined()
+    await inProcess.idle()
+    committed.resolve()
+    return await result
+  }
+
+  test.each(['the callback', 'tx.local', 'an operation'] as const)(
+    'cannot write to a declared service in strict mode: %s',
+    async (place) => {
+      joinHttp({}, { strict: true })
+      for (const request of [() => post(stock), () => send(stock), () => send(stock, { agent: false })])
+        expect(await afterwards(request, place)).toMatch('whose transaction had already ended')
+      expect([arrived, await written()]).toEqual([0, 0])
+    },
+  )
+
+  test('can read, write to other origins as a logger does, and use outside() and afterCommit', async () => {
+    joinHttp({}, { strict: true })
+    const requests: Work[] = [
+      () => post(stock, { method: 'GET' }),
+      () => post(undeclared),
+      () => outside(() => post(stock)),
+      () => new Promise((resolve) => afterCommit(() => resolve(post(stock)))),
+    ]
+    for (const request of requests) expect(await afterwards(request)).toBe('network')
+  })
+
+  test('can write if a deferred call has started it', async () => {
+    joinHttp({}, { strict: true })
+    const ended = Promise.withResolvers<void>()
+    let late: Promise<string> | undefined
+    work = async () => {
+      late = ended.promise.then(() => post(stock))
+    }
+    await verdict.transaction((tx) => tx.after<typeof orders>('orders').run(undefined))
+    await inProcess.idle()
+    ended.resolve()
+    expect(await late).toBe('network')
+  })
+
+  test('uses the network without strict mode', async () => {
+    expect(await afterwards(() => post(stock))).toBe('network')
+  })
+})
+
 describe('a bound client (H8)', () => {
   const clients = Object.entries<(bound: BoundHttp, url?: string) => Promise<string>>({
     fetch: async (bound, url = stock) => (await bound.fetch(url, { method: 'POST' })).text(),
     httpAgent: async ({ httpAgent }, url = stock) => (await axios.post(url, {}, { httpAgent, proxy: false })).data,
     httpsAgent: ({ httpAgent, httpsAgent }, url) => send(url ?? secureStock, { agent: url ? httpAgent : httpsAgent }),
     dispatcher: (bound, url) => postBy(bound.dispatcher, url),
+    'a dispatcher that is joined again': (bound, url) => postBy(joinDispatcher(resolving(bound.dispatcher)), url),
   })
 
   /** Runs code in another transaction, as a shared queue does, and checks that this transaction could have committed. Then it aborts. */
@@ -607,7 +864,7 @@ describe('a bound client (H8)', () => {
     const both = (bound = bindHttp({ httpAgent, dispatcher: pool })): Promise<string[]> =>
       outside(() => Promise.all([send(stock, { agent: bound.httpAgent }), postBy(bound.dispatcher)]))
     expect(await both()).toEqual(['network', 'network'])
-    expect([httpAgent.totalSocketCount, pool.stats.connected]).toEqual([1, 1])
+    expect([Reflect.get(httpAgent, 'totalSocketCount'), pool.stats.connected]).toEqual([1, 1])
     expect(await verdict.join(() => both())).toEqual(['branch', 'branch'])
   })
 
@@ -674,6 +931,16 @@ describe('strict mode', () => {
 })
 
 describe('joinHttp', () => {
+  test('keeps the proxy of NODE_USE_ENV_PROXY for the requests of fetch that do not take part', async () => {
+    const tunnel = http.createServer((_, response) => response.end('proxy'))
+    tunnel.on('connect', (_, socket) => {
+      socket.write('HTTP/1.1 200 OK\r\n\r\n')
+      tunnel.emit('connection', socket)
+    })
+    const env = { TARGET: undeclared, NODE_USE_ENV_PROXY: '1', HTTP_PROXY: await listen(cleanup, tunnel) }
+    expect(JSON.parse(await runProgram('proxied-client.ts', env))).toEqual(['proxy', 'proxy', 'branch', 'proxy'])
+  })
+
   test('replaces the URLs of a service that is declared again, and keeps the others', async () => {
     const before = [undici.getGlobalDispatcher(), Reflect.get(http.globalAgent, 'addRequest')]
     joinHttp({ stock: undeclared })

@@ -351,6 +351,7 @@ const inDoubt = fc.array(
   { maxLength: 2 },
 )
 
+const strictModes = fc.record({ allow: fc.array(labels, { maxLength: 3 }) })
 const callFields = {
   type: of('call'),
   id: ids,
@@ -388,6 +389,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       relays: isTrue,
       via: fc.record({ caller: participants, operation: labels }),
       metadata: payloads,
+      strictHttp: strictModes,
     }),
   ),
   relayed: fc.record({
@@ -426,8 +428,10 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
             operation: labels,
             args: payloads,
             trace: traces,
+            strictHttp: strictModes,
           },
           'trace',
+          'strictHttp',
         ),
       ),
     },

@@ -110,7 +110,7 @@ export const relayMutants: readonly ProtocolMutant[] = [
     rule: 'C7',
     fault: 'relay: a relayed call reaches its branch as a call of the owner',
     package: 'participant',
-    code: '...(via && { caller: via.caller }), ',
+    code: '...(via && { caller: via.caller }),',
     replacement: '',
     caughtBy: ofInbound('with its own operation, its caller and the metadata (C7)'),
   },

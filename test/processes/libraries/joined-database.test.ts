@@ -425,6 +425,25 @@ test('TypeORM still requires a transaction for a lock outside of branches, and s
   expect(await notes()).toBe('a c')
 })
 
+test('a query after a transaction that committed without any work causes a warning, unlike one after other transactions', async () => {
+  using warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  async function saveAfter(work: () => unknown, text: string): Promise<void> {
+    const committed = Promise.withResolvers<void>()
+    let late: Promise<unknown> | undefined
+    await client.join(async () => {
+      await work()
+      late = committed.promise.then(() => save(text))
+    })
+    committed.resolve()
+    await late
+  }
+  await saveAfter(() => save('a'), 'b')
+  expect(warnings).not.toHaveBeenCalled()
+  await saveAfter(() => undefined, 'c')
+  expect(warnings.mock.calls).toEqual([[expect.stringContaining('without any work'), { code: 'VERDICT_LATE_QUERY' }]])
+  expect(await notes()).toBe('a b c')
+})
+
 test('a save that the callback did not await does not end the process', async () => {
   const program = join(import.meta.dirname, 'programs/forgotten-save.ts')
   const run = promisify(execFile)(process.execPath, ['--conditions=@verdict/source', program, urlOf('reports')])

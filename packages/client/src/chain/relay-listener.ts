@@ -53,8 +53,8 @@ export class RelayListener {
       this.#notify(opening, { type: 'relayed', id, token: opening.token, n, k: effect.k, result: effect.result })
   }
 
-  async #relay({ k, called, operation: name, args, trace }: RelayRequest): Promise<void> {
-    const result = await this.#inTrace(trace, () => this.#call.relay(called, { name, args }))
+  async #relay({ k, called, operation: name, args, trace, strictHttp }: RelayRequest): Promise<void> {
+    const result = await this.#inTrace(trace, () => this.#call.relay(called, { name, args }, strictHttp))
     for (const effect of relayEnded(this.#relays, k, result)) this.#perform(effect)
   }
 

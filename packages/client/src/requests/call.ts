@@ -128,7 +128,7 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
   const { id, nonce, branch, n, operation, begunAtMs, endsAtMs, signal, costs } = call
   const { participant, opening, here } = branch
   const { copies, subject } = copiedRequest(context, participant, endsAtMs)
-  const { caller, metadata, relay } = call.origin
+  const { caller, metadata, relay, strictHttp } = call.origin
   const relays = new RelayListener(context, { ...call, relay })
   // A first call gets a holder when it relays.
   const holder = (): InstanceId | undefined => branch.opening?.instance ?? here
@@ -152,6 +152,7 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
       relays: true,
       ...(caller && { via: { caller, operation: operation.name } }),
       ...(metadata && { metadata }),
+      ...(strictHttp && { strictHttp }),
     }),
     from: (by) => by.kind === 'participant' && by.participant === participant,
     read: (answer) => {

@@ -16,10 +16,13 @@ import {
   type After,
   calledInSavepoint,
   callsTo,
+  guardRequests,
   maxRelaysPerCall,
   type On,
   type OutgoingCalls,
   type RelayResult,
+  type StrictHttp,
+  strictHttpToSend,
   surviveRejectionsOf,
 } from '@verdict/protocol/internal'
 import { type OperationRun, UnawaitedWorkError } from '../context/operation-run.ts'
@@ -43,6 +46,7 @@ const withoutRelay =
 /** The calls that one run of an operation makes to other participants. If one cannot be made, the branch ends even if the error is caught (rule C6). */
 export class NestedCalls implements OutgoingCalls {
   readonly after: After
+  readonly strictHttp: StrictHttp | undefined
   /** The first call that could not be made. It explains a later error that has no reason. */
   failure: ChainError | undefined
   readonly #scope: OperationRun
@@ -59,6 +63,8 @@ export class NestedCalls implements OutgoingCalls {
     this.#run = run
     this.after = after
     this.#onLate = onLate
+    this.strictHttp = run.origin?.strictHttp
+    if (this.strictHttp !== undefined) guardRequests()
   }
 
   readonly on: On = (participant) =>
@@ -77,7 +83,7 @@ export class NestedCalls implements OutgoingCalls {
     const end = this.track(what)
     branch.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
     return async (operation) => {
-      const result = await relay(called, operation)
+      const result = await relay(called, operation, strictHttpToSend(this.strictHttp))
       end()
       // The transaction reports the failure, whose cause may be in another service. It must not end this process if no code handles it.
       if (result.kind === 'refused' && result.response === undefined) surviveRejectionsOf(this.#scope)

@@ -15,11 +15,18 @@ export class RelaySender {
     this.#activeTrace = activeTrace
   }
 
-  readonly send: SendCall = (called, { name, args }) =>
+  readonly send: SendCall = (called, { name, args }, strictHttp) =>
     new Promise((resolve) => {
       this.#last += 1
       this.#waiting.set(this.#last, resolve)
-      this.#request({ k: this.#last, called, operation: name, args, ...this.#activeTrace() })
+      this.#request({
+        k: this.#last,
+        called,
+        operation: name,
+        args,
+        ...(strictHttp && { strictHttp }),
+        ...this.#activeTrace(),
+      })
     })
 
   resume(k: number, result: RelayResult): void {

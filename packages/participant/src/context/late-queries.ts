@@ -82,6 +82,7 @@ export function checkOwnConnections(resource: Resource<object>): undefined {
   const refusal = refuseInOtherVersion('A database')
   if (refusal !== undefined) throw new NoSessionError(refusal)
   const outcome = currentUnit()?.outcome
+  if (outcome === 'committed') warnIfNothingWasAwaited()
   if (outcome === undefined || outcome === 'committed') return
   const message = leftRunning(outcome)
   if (!resource.isStrict) {
@@ -93,6 +94,16 @@ export function checkOwnConnections(resource: Resource<object>): undefined {
   if (operation instanceof OperationRun) operation.stray(message)
   else transaction?.refuse(message)
   throw new NoSessionError(message)
+}
+
+/** After a commit, a query may be that of a timer. But if the transaction has done nothing, its callback has probably only started the work. */
+function warnIfNothingWasAwaited(): void {
+  const { operation, transaction } = currentContext()
+  if (operation !== undefined || transaction?.isEmpty !== true) return
+  warnOnce(
+    'A transaction committed without any work, and code that its callback left running now uses the database outside of it. Await that code in the callback. A middleware such as verdict.join(() => next()) does not wait for the route, so use verdict.join in the route. If the code is independent, start it in outside(() => …).',
+    { code: 'VERDICT_LATE_QUERY' },
+  )
 }
 
 const dangers: Readonly<Record<Exclude<WorkOutcome, 'committed'>, string>> = {

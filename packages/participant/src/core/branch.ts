@@ -438,8 +438,13 @@ export function hasEnded({ stage }: Branch): boolean {
 
 /** Converts a message into the call of a branch. */
 export function arrivedCall(call: Call, replyTo: ReplyAddress): ArrivedCall {
-  const { n, operation: name, args, leftMs, ageMs, via, metadata, relays } = call
-  const origin = { ...(via && { caller: via.caller }), ...(metadata && { metadata }), ...(relays && { relays }) }
+  const { n, operation: name, args, leftMs, ageMs, via, metadata, relays, strictHttp } = call
+  const origin = {
+    ...(via && { caller: via.caller }),
+    ...(metadata && { metadata }),
+    ...(relays && { relays }),
+    ...(strictHttp && { strictHttp }),
+  }
   return { n, operation: { name, args, ...origin }, leftMs, ageMs, replyTo }
 }
 

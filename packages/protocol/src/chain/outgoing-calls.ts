@@ -2,17 +2,19 @@ import type { RelayResult } from '../messages/relay.ts'
 import type { Operation } from '../model/branch-list.ts'
 import type { ParticipantName } from '../model/names.ts'
 import type { Payload } from '../model/payload.ts'
+import type { StrictHttp } from '../model/strict-http.ts'
 import type { After } from '../outbox/after.ts'
 import type { On } from './calls.ts'
 
 /** Makes a call in the transaction, without decoding its arguments or its value. Never rejects. */
-export type SendCall = (called: ParticipantName, operation: Operation) => Promise<RelayResult>
+export type SendCall = (called: ParticipantName, operation: Operation, strictHttp?: StrictHttp) => Promise<RelayResult>
 
 /** Where a call comes from. */
 export interface CallOrigin {
   /** The participant whose operation has made the call. Undefined if the owner of the transaction has made it. */
   readonly caller?: ParticipantName | undefined
   readonly metadata?: Payload | undefined
+  readonly strictHttp?: StrictHttp | undefined
   /** Sends the calls that the operation makes to other participants. Undefined if the owner does not relay them. */
   readonly relay?: SendCall | undefined
 }
@@ -21,6 +23,8 @@ export interface CallOrigin {
 export interface OutgoingCalls {
   readonly on: On
   readonly after: After
+  /** The strict mode that the operation has received with its call (rule H9). */
+  readonly strictHttp?: StrictHttp | undefined
   /**
    * Begins a call whose operation is known later, and returns the function that sends it. Until the call has a result it counts as not awaited, so
    * the transaction aborts if the operation or callback returns. The transaction also aborts if a savepoint around the call is rolled back.

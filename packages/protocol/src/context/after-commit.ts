@@ -31,7 +31,7 @@ export function afterCommit(work: () => unknown): void {
         'afterCommit was called by code that an aborted or doubtful transaction left running, and the callback runs as it does outside of transactions. Await that code, or start it in outside(() => …) if it does not depend on the outcome.',
         { code: 'VERDICT_AFTER_COMMIT' },
       )
-    void runReported(work, warnOfFailure)
+    void runReported(currentUnit()?.outcome === 'committed' ? () => outside(work) : work, warnOfFailure)
     return
   }
   warnIfDetached()

@@ -14,6 +14,7 @@ import {
 import { type Payload, payload, payloadOrHttp } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
 import { ageMs, type Kind, label, leftMs, type MessageSchema, objectOf, refuse, wholeNumber } from '../model/schema.ts'
+import { type StrictHttp, strictHttp } from '../model/strict-http.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 import { checkArguments, type RelayRequest, relayRequest } from './relay.ts'
 
@@ -49,6 +50,11 @@ export interface Call {
    * @since 0.4
    */
   readonly metadata?: Payload
+  /**
+   * Present if the operation must send no writing HTTP request over the network, except to the origins in `allow` (rule H9).
+   * @since 0.5
+   */
+  readonly strictHttp?: StrictHttp
 }
 
 export const call: MessageSchema<Call> = objectOf<Call>()({
@@ -65,6 +71,7 @@ export const call: MessageSchema<Call> = objectOf<Call>()({
   relays: z.exactOptional(z.boolean()),
   via: z.exactOptional(objectOf<NonNullable<Call['via']>>()({ caller: participant, operation: label() })),
   metadata: z.exactOptional(payload),
+  strictHttp: z.exactOptional(strictHttp),
 }).superRefine((message, context) => {
   checkArguments(context, (message.via ?? message).operation, message.args)
   if ((message.n === 1) === (message.token === undefined)) return

@@ -5,6 +5,7 @@ import { type ParticipantName, participant, type Token, token } from '../model/n
 import { type Payload, payloadOrHttp } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
 import { type Kind, label, type MessageSchema, objectOf, refuse, wholeNumber } from '../model/schema.ts'
+import { type StrictHttp, strictHttp } from '../model/strict-http.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 
 /** The name under which a relayed call is sent. Releases before 0.4 refuse it as unknown. Otherwise they would take it for a call of the owner. */
@@ -37,6 +38,11 @@ export interface RelayRequest {
   readonly operation: string
   readonly args: Payload
   readonly trace?: TraceContext
+  /**
+   * The `strictHttp` for the relayed call. Without it, the owner sends its own.
+   * @since 0.5
+   */
+  readonly strictHttp?: StrictHttp
 }
 
 export const relayRequest: MessageSchema<RelayRequest> = objectOf<RelayRequest>()({
@@ -47,6 +53,7 @@ export const relayRequest: MessageSchema<RelayRequest> = objectOf<RelayRequest>(
   operation: label(),
   args: payloadOrHttp,
   trace: z.exactOptional(trace),
+  strictHttp: z.exactOptional(strictHttp),
 }).superRefine(({ operation, args }, context) => checkArguments(context, operation, args))
 
 /** The result of a call, as the called participant has encoded it. */

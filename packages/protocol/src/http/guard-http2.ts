@@ -1,12 +1,13 @@
-import { type ClientHttp2Session, connect } from 'node:http2'
+import type { ClientHttp2Session } from 'node:http2'
 import { PassThrough } from 'node:stream'
-import { checkNetworkRequest, mayBeInTransaction, urlsOf } from './route-request.ts'
+import { checkNetworkRequest, mayBeInTransaction, urlsOf } from './network-requests.ts'
 
 /**
  * Makes `session.request` of `node:http2` throw for a request that must not use the network. A diagnostics channel cannot do this: Node 22.13 has none for
  * HTTP/2, and later versions announce a request when its headers can no longer be stopped.
  */
 export function guardHttp2Requests(): void {
+  const { connect } = process.getBuiltinModule('node:http2') // most processes never need it
   // Node does not export the class of sessions. This session has no connection.
   const sample = connect('http://localhost', { createConnection: () => new PassThrough() })
   const prototype: { request: (this: ClientHttp2Session, ...args: unknown[]) => unknown } =

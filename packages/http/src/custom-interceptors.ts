@@ -1,0 +1,42 @@
+import { sharedValue } from '@verdict/protocol/internal'
+import { Dispatcher, interceptors } from 'undici'
+
+// A dispatcher does not show its interceptors, so they are recorded while they are composed.
+
+export type Interceptor = Dispatcher.DispatcherComposeInterceptor
+
+const records = sharedValue('interceptors', () => ({
+  byDispatcher: new WeakMap<object, readonly Interceptor[]>(),
+  /** The prototypes whose `compose` records, and the interceptors that it leaves out. */
+  known: new WeakSet<object>(),
+}))
+
+/** Returns the custom interceptors of a dispatcher in the order of `compose`. They may add something to a request, such as a token. */
+export function customInterceptorsOf(dispatcher: Dispatcher): readonly Interceptor[] {
+  return records.byDispatcher.get(dispatcher) ?? []
+}
+
+/** Marks an interceptor as one that is not custom. */
+export function withoutRecording(interceptor: Interceptor): Interceptor {
+  records.known.add(interceptor)
+  return interceptor
+}
+
+/** Undici's own interceptors add nothing to a request, and `cache` and `deduplicate` would share a response among transactions. Each is a closure of its factory. */
+function isCustom(interceptor: unknown): interceptor is Interceptor {
+  if (typeof interceptor !== 'function' || records.known.has(interceptor)) return false
+  return !Object.values(interceptors).some((factory) => String(factory).includes(String(interceptor)))
+}
+
+function recordInterceptors(prototype: { compose: (this: Dispatcher, ...args: never[]) => Dispatcher }): void {
+  if (records.known.has(prototype)) return
+  records.known.add(prototype)
+  const { compose } = prototype
+  prototype.compose = function (...args) {
+    const composed = compose.apply(this, args)
+    records.byDispatcher.set(composed, [...customInterceptorsOf(this), ...args.flat().filter(isCustom)])
+    return composed
+  }
+}
+
+recordInterceptors(Dispatcher.prototype)

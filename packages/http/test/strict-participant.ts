@@ -1,0 +1,27 @@
+// Prints why the writing requests of an operation abort a strict transaction, in a process without `joinHttp`. `requests.test.ts` runs it.
+import { connect } from '@verdict/client'
+import { defineParticipant } from '@verdict/participant'
+import { declarations } from '@verdict/protocol/internal'
+import { memoryResource, startInProcess } from '@verdict/testing'
+import { reasonOf, send } from './network.ts'
+
+const url = String(process.env['TARGET'])
+await startInProcess()
+const stock = defineParticipant({
+  name: 'stock',
+  resource: memoryResource({}),
+  operations: {
+    async reserve(client: string) {
+      declarations.isStrict = false // only the owner was strict
+      await (client === 'fetch' ? fetch(url, { method: 'POST' }) : send(url)).catch(() => undefined)
+    },
+  },
+})
+await stock.serve({ onEvent: () => undefined })
+const verdict = await connect({ owner: 'shop' })
+const messages: unknown[] = []
+for (const client of ['fetch', 'node:http']) {
+  declarations.isStrict = true
+  messages.push((await reasonOf(verdict.transaction((tx) => tx.on<typeof stock>('stock').reserve(client))))?.message)
+}
+process.stdout.write(JSON.stringify(messages), () => process.exit())

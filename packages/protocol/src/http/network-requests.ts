@@ -1,0 +1,82 @@
+import { context, createContextKey } from '@opentelemetry/api'
+import type { OutgoingCalls } from '../chain/outgoing-calls.ts'
+import { currentCalls, currentContext, currentUnit } from '../context/current.ts'
+import { hasOtherVersions, refuseInOtherVersion } from '../context/other-versions.ts'
+import { declarations, isDeclared, serviceAt } from './declarations.ts'
+
+// Decides whether a request may use the network. `urls` are those that it may be meant for, since a request names its destination in several places.
+
+/** False for most requests of a process, which then need no further look. */
+export function mayBeInTransaction(): boolean {
+  return currentUnit() !== undefined || hasOtherVersions()
+}
+
+/**
+ * Checks a request that is about to use the network. In a transaction, one to a declared origin is refused (rule H4), and in strict mode so is every
+ * other one that may write.
+ * @param remedy says how the request's client can take part
+ * @returns the error with which the request must be stopped
+ */
+export function checkNetworkRequest(method: string, urls: readonly URL[], remedy: string): Error | undefined {
+  const calls = currentCalls()
+  if (calls === undefined) {
+    const url = urls.find(isDeclared)
+    if (url === undefined) return undefined
+    const refusal = refuseInOtherVersion('joinHttp')
+    return refusal === undefined ? checkLeftBehind(method, url) : new Error(refusal)
+  }
+  const declared = urls.find(serviceAt) ?? urls.find(isDeclared)
+  if (declared !== undefined)
+    return calls.fail(
+      `A request to ${serviceAt(declared) ?? declared.origin} would have used the network, and committed independently of the transaction. ${remedy}`,
+    )
+  if (!isForbiddenWrite(method, urls, calls)) return undefined
+  const advice = declarations.isStrict
+    ? '. Declare the service in joinHttp, send the request after the commit with tx.after'
+    : ' in a service that calls this one. Declare the origin with joinHttp in this service, send the request in afterCommit or in a deferred call'
+  return calls.fail(
+    `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would commit independently of the transaction, and joinHttp is strict${advice}, or add the origin to the allow option if its requests only read.`,
+  )
+}
+
+/** In strict mode, code that has outlived its transaction cannot write to a declared service, because its author may rely on that transaction (rule H10). */
+function checkLeftBehind(method: string, url: URL): Error | undefined {
+  const { operation, transaction } = currentContext()
+  const calls = operation?.isDeferred ? undefined : (operation ?? transaction)?.calls
+  const isStrict = declarations.isStrict || calls?.strictHttp !== undefined
+  if (!isStrict || !mayWrite(method)) return undefined
+  return calls?.fail(
+    `A ${method} request to ${serviceAt(url) ?? url.origin} was made by code whose transaction had already ended, and joinHttp is strict. Await the request inside the transaction. A middleware such as verdict.join(() => next()) does not wait for the route, so use verdict.join in the route. If the request is independent, make it in afterCommit or in outside(() => …).`,
+  )
+}
+
+/** The remedy for a request that is declared only by its `Host` header. That header may be passed on from another request, or be the only right name. */
+export const hostRemedy =
+  'Its Host header names that service, but its URL does not. Remove the header, or declare the origin of the URL in joinHttp if it is that service.'
+
+/** CONNECT only opens the tunnel of another request, which is checked itself. */
+const readingMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'QUERY', 'CONNECT'])
+
+/** The key with which the exporters of OpenTelemetry mark their own requests. They start in the context of whichever span has ended. */
+const exporting = createContextKey('OpenTelemetry SDK Context Key SUPPRESS_TRACING')
+
+/** The exports of OpenTelemetry do not count. */
+function mayWrite(method: string): boolean {
+  return !readingMethods.has(method.toUpperCase()) && context.active().getValue(exporting) !== true
+}
+
+/** The `allow` of a caller does not loosen the strict mode of this process (rule H9). */
+function isForbiddenWrite(method: string, urls: readonly URL[], { strictHttp }: OutgoingCalls): boolean {
+  const inherited = declarations.isStrict ? [] : strictHttp?.allow
+  if (inherited === undefined || !mayWrite(method)) return false
+  const { phase } = currentContext()
+  // Later requests are usually those of a logger or another batching client, whose timer happened to start in the transaction.
+  if (phase !== 'running' && phase !== 'draining') return false
+  return !urls.some(({ origin }) => declarations.allowed.has(origin) || inherited.includes(origin))
+}
+
+/** Returns the valid URLs that these origins give with a path. The path itself is a URL in a request to a proxy. */
+export function urlsOf(path: string, ...origins: readonly string[]): URL[] {
+  const texts = /^https?:/i.test(path) ? [path] : origins.map((origin) => origin + (path.startsWith('/') ? path : ''))
+  return texts.flatMap((text) => URL.parse(text) ?? [])
+}
