@@ -9,16 +9,16 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'C4: a relayed call that the owner cannot send is blamed on the callback',
     package: 'client',
-    code: 'if (call.caller !== undefined) setRollbackOnly(this.#state.branches, notRelayed(call, error))',
+    code: 'if (call.caller !== undefined) this.#state.setRollbackOnly(notRelayed(call, error))',
     replacement: '',
     caughtBy: caught('nested-calls', 'names its caller if it exceeds a limit of the transaction'),
   },
   {
     fault: 'C4: a transaction commits after an operation has caught the refusal of its call',
     package: 'client',
-    code: '        setRollbackOnly(state.branches, this.#causeOf(result.reason, participant))\n        call.onResponse?.(result.response)',
+    code: '        state.setRollbackOnly(this.#causeOf(result.reason, participant))\n        call.onResponse?.(result.response)',
     replacement:
-      "        if (call.caller !== undefined) return encodePayload(undefined, 'Nothing')\n        setRollbackOnly(state.branches, result.reason)",
+      "        if (call.caller !== undefined) return encodePayload(undefined, 'Nothing')\n        state.setRollbackOnly(result.reason)",
     caughtBy: caught('nested-calls', 'aborts the transaction although the operation catches the error'),
   },
   {

@@ -61,6 +61,20 @@ export const httpMutants: readonly Mutant[] = [
     ),
   },
   {
+    fault: 'R5: a callback that keeps running after a failure keeps its locks',
+    package: 'client',
+    code: '!this.branches.sealed) this.onFailure?.()',
+    replacement: 'false) this.onFailure?.()',
+    caughtBy: routes('releases the other branches while the callback keeps running'),
+  },
+  {
+    fault: 'R5: tx.local loses the error of code that has outlived its branch',
+    package: 'client',
+    code: 'if (this.#isReleased) await Promise.race',
+    replacement: 'if (false) await Promise.race',
+    caughtBy: routes('releases the branch of tx.local a moment later, and its code still ends with its own error'),
+  },
+  {
     fault: 'H1: a Fastify application serves before its hooks are in place',
     package: 'participant',
     code: 'return starting.has(server)',
@@ -189,7 +203,7 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H5: a statement after the response runs',
     package: 'participant',
-    code: 'run?.hasReturned || (run?.hasEnded && isRunning(run.id))',
+    code: 'run?.hasReturned || run?.hasEndedFirst || (run?.hasEnded && isRunning(run.id))',
     replacement: 'false',
     caughtBy: routes('a statement after the response is refused, and aborts the transaction (H5)'),
   },

@@ -29,14 +29,7 @@ import {
 } from '@verdict/protocol/internal'
 import { OwnBranches } from './context/own-branches.ts'
 import { type CallOutcome, otherRun } from './core/answer.ts'
-import {
-  type BranchReport,
-  beginCall,
-  noteAnswer,
-  noteRelayed,
-  type Opening,
-  setRollbackOnly,
-} from './core/enlisted-branches.ts'
+import { type BranchReport, beginCall, noteAnswer, noteRelayed, type Opening } from './core/enlisted-branches.ts'
 import { ClientError } from './core/errors.ts'
 import { budgetOf } from './core/options.ts'
 import { callInBranch, callOperation, type Invocation } from './requests/call.ts'
@@ -89,6 +82,7 @@ export class CallQueue {
   readonly #pendingCalls = new Map<ParticipantName, PendingCall>()
   readonly #waits = new Set<WaitEdge>()
   #enqueuedTasks = 0
+  #callsInOwnBranches = 0
 
   constructor(state: TransactionState) {
     this.#state = state
@@ -160,6 +154,16 @@ export class CallQueue {
     }
   }
 
+  /** Whether a call to this participant has no reply yet. */
+  isCalling(participant: ParticipantName): boolean {
+    return this.#pendingCalls.has(participant)
+  }
+
+  /** Whether an operation is running in one of the caller's own branches. */
+  get isCallingOwnBranch(): boolean {
+    return this.#callsInOwnBranches > 0
+  }
+
   /** Returns the abort reason for a pending call whose reply arrived but could not be decoded, if there is one. */
   undecodableReply(): Reason | undefined {
     const reasons = [...this.#pendingCalls].map(([participant, { sinceMs }]) =>
@@ -218,7 +222,7 @@ export class CallQueue {
       return await outsideOperations(() => this.#callNow(call, operation))
     } catch (error) {
       this.#state.context.instrumentation.metrics.refused(error)
-      if (call.caller !== undefined) setRollbackOnly(this.#state.branches, notRelayed(call, error))
+      if (call.caller !== undefined) this.#state.setRollbackOnly(notRelayed(call, error))
       throw this.#state.fail(error)
     } finally {
       if (edge !== undefined) this.#waits.delete(edge)
@@ -235,7 +239,7 @@ export class CallQueue {
       )
     if (leadsToWaiter(edge.target)) {
       if (isRelayed) {
-        setRollbackOnly(this.#state.branches, cycle(edge))
+        this.#state.setRollbackOnly(cycle(edge))
         this.#state.checkNotAborted()
       }
       throw new ClientError(
@@ -264,7 +268,11 @@ export class CallQueue {
     const runIn = (branch: LocalBranch): ReturnType<typeof callInBranch> => {
       const run = (): ReturnType<typeof callInBranch> =>
         callInBranch(state.context, state.plan.id, participant, branch, { operation, origin, decodes })
-      return call.rolledBack === undefined ? run() : branch.callbacks.runInSavepoint(call.rolledBack, run)
+      this.#callsInOwnBranches += 1
+      const running = call.rolledBack === undefined ? run() : branch.callbacks.runInSavepoint(call.rolledBack, run)
+      return running.finally(() => {
+        this.#callsInOwnBranches -= 1
+      })
     }
     const result =
       own === undefined
@@ -276,10 +284,10 @@ export class CallQueue {
         return result.value
       case 'busy':
         state.hasFoundOtherAttempt = true
-        setRollbackOnly(state.branches, { ...otherRun, participant })
+        state.setRollbackOnly({ ...otherRun, participant })
         break
       case 'failed':
-        setRollbackOnly(state.branches, this.#causeOf(result.reason, participant))
+        state.setRollbackOnly(this.#causeOf(result.reason, participant))
         call.onResponse?.(result.response)
     }
     const reason = state.branches.rollbackReason ?? otherRun

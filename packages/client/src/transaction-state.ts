@@ -59,6 +59,8 @@ export class TransactionState {
   forbiddenCommit: string | undefined = undefined
   /** The latest lock conflict that a route has met behind a successful status. */
   conflict: Reason | undefined = undefined
+  /** Called at the first failure, if the callback is still running. */
+  onFailure: (() => void) | undefined = undefined
   readonly context: ClientContext
   readonly plan: TransactionPlan
   readonly nonce: Nonce
@@ -75,6 +77,13 @@ export class TransactionState {
     this.plan = plan
     this.nonce = makeToken(context.world.random.bytes(12))
     this.interrupted.promise.catch(() => undefined)
+  }
+
+  /** Makes the transaction roll back. The first reason is kept. */
+  setRollbackOnly(reason: Reason): void {
+    const isFirst = this.branches.rollbackReason === undefined
+    setRollbackOnly(this.branches, reason)
+    if (isFirst && this.phase === 'running' && !this.branches.sealed) this.onFailure?.()
   }
 
   /** @throws TransactionAborted if something has failed, although the callback continues */
@@ -95,7 +104,7 @@ export class TransactionState {
     startStackAtCaller(error)
     if (error instanceof ClientError && error.code === 'transaction-over')
       process.emitWarning(`${this.plan.id}: ${error.message}`, { code: 'VERDICT_LOST_CALL' })
-    setRollbackOnly(this.branches, reasonOf(error))
+    this.setRollbackOnly(reasonOf(error))
     return error
   }
 

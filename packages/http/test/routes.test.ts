@@ -115,6 +115,52 @@ describe('the status of a response (H2)', () => {
   })
 })
 
+describe('the first failure (R5)', () => {
+  /** Serves a participant whose operation `lock` holds a row. `waitForRow` resolves once no other transaction has that row. */
+  async function serveLedger() {
+    const store = memoryResource({})
+    const ledger = defineParticipant({
+      name: 'ledger',
+      resource: store,
+      operations: { lock: (_: undefined, { table }) => table.add('row', 1) },
+    })
+    const serving = await ledger.serve({ onEvent: () => undefined })
+    onTestFinished(() => serving.stop())
+    await serve((_, response) => void response.writeHead(503).end())
+    const waitForRow = () => outside(() => verdict.transaction((tx) => tx.on<typeof ledger>('ledger').lock()))
+    return { ledger, store, waitForRow }
+  }
+
+  test('releases the other branches while the callback keeps running', async () => {
+    const { ledger, store, waitForRow } = await serveLedger()
+    const transaction = verdict.transaction(async (tx) => {
+      await tx.on<typeof ledger>('ledger').lock()
+      await send(url)
+      await waitForRow()
+    })
+    expect(await reasonOf(transaction)).toMatchObject({ participant: name })
+    expect(store.value('row')).toBe(1)
+  })
+
+  test('releases the branch of tx.local a moment later, and its code still ends with its own error', async () => {
+    const { ledger, store, waitForRow } = await serveLedger()
+    const own = new Error('The retries have failed.')
+    const transaction = verdict.transaction((tx) =>
+      tx.local(ledger, async ({ table }) => {
+        await table.add('row', 10)
+        await send(url)
+        await setImmediate()
+        await table.add('failures', 1)
+        await waitForRow()
+        await expect(table.add('failures', 1)).rejects.toThrow()
+        throw own
+      }),
+    )
+    await expect(transaction).rejects.toMatchObject({ cause: own, reason: { participant: name } })
+    expect([store.value('row'), store.value('failures')]).toEqual([1, undefined])
+  })
+})
+
 describe('the routes option', () => {
   const routes = ['POST /items', 'PUT /items/:id/count', '* /public/*', 'GET /a.b']
 

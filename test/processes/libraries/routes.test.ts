@@ -234,6 +234,19 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       expect([attempts, await database.takeChanges(), memory.value(key)]).toEqual([2, ['cell 0 = 3'], undefined])
     })
 
+    test("the first failure releases the caller's branch while its transaction waits, which still ends with its own error", async () => {
+      const own = new Error('The retries have failed.')
+      const retrying = (): Promise<unknown> =>
+        pool.transaction(async (inner) => {
+          await add(inner)
+          await inRoute('other', () => Promise.reject(new Error('down'))).catch(() => note(inner, 1))
+          await outside(() => database.execute('update cell set v = v + 10 where id = 0')) // waits for the lock
+          throw own
+        })
+      await expect(client.join(retrying)).rejects.toBe(own)
+      expect(await database.takeChanges()).toEqual(['cell 0 = 11'])
+    })
+
     test("a route that the owner reaches inside its library's transaction sees its writes, without waiting for it", async () => {
       const differences = watchDifferences()
       const back = (code: () => unknown): Promise<unknown> => inRoute('other', () => inRoute('shop', code))
@@ -305,6 +318,25 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       expect(await reasonOf(() => request(intended))).toMatchObject({ code: 'client-aborted' })
       const retried = (): Promise<void> => request().finally(() => outside(holder.release))
       await client.transaction(retried, { retry: 'contention' })
+    })
+
+    test('the first failure releases all branches, and later queries of the callback reach neither them nor the pool', async () => {
+      const fail = (): Promise<unknown> =>
+        inRoute('other', () => Promise.reject(new Error('down'))).catch(() => undefined)
+      const waitForLock = (): Promise<unknown> =>
+        outside(() => database.execute('update cell set v = v + 10 where id = 0'))
+      const lockers: Code<Transaction>[] = [() => add(pool), () => inRoute('shop', () => add(pool))]
+      for (const lock of lockers) {
+        let later: unknown
+        const reason = await reasonOf(async (tx) => {
+          await lock(tx)
+          await fail()
+          await waitForLock()
+          later = await note(pool, 1).catch((error: unknown) => error)
+        })
+        expect([reason, later]).toMatchObject([{ participant: 'other' }, { code: 'transaction-aborted' }])
+        expect(await database.takeChanges()).toEqual(['cell 0 = 11'])
+      }
     })
 
     test("a guard's counter in outside survives the error response that undoes the route's writes", async () => {

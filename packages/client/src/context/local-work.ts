@@ -17,6 +17,9 @@ export class LocalBranches {
   readonly #calls: CallQueue
   /** The branches in which `tx.local` has run code. */
   readonly #usedByLocal = new Map<ParticipantName, LocalBranch>()
+  /** The `tx.local` callbacks that have no result yet. */
+  readonly #running = new Set<LocalWork>()
+  #isReleased = false
 
   constructor(state: TransactionState, calls: CallQueue) {
     this.#state = state
@@ -52,6 +55,12 @@ export class LocalBranches {
     }
   }
 
+  /** Rolls back the branches in which `tx.local` is still running code, because the transaction has failed. */
+  release(): void {
+    this.#isReleased = true
+    for (const work of this.#running) work.giveUp()
+  }
+
   /**
    * Implements `tx.local`.
    * @param extend adds the transaction's members to the context that the callback receives
@@ -63,17 +72,22 @@ export class LocalBranches {
   ): Promise<T> {
     let returned: { readonly value: T } | undefined
     let thrown: { readonly error: unknown } | undefined
+    let ended: PromiseWithResolvers<void> | undefined
     const accepted = this.#accept(participant, work, async (context) => {
       const branch = currentContext().operation?.branch
       if (branch !== undefined) this.#usedByLocal.set(participantName(participant.name), branch)
       extend(context)
+      ended = Promise.withResolvers()
       try {
         returned = { value: await work(context) }
       } catch (error) {
         thrown = { error }
         throw error
+      } finally {
+        ended.resolve()
       }
     })
+    this.#running.add(accepted)
     const name = participantName(participant.name)
     // If the participant's pool also joins the transaction callback, both must work in one branch.
     const ambient = this.#state.context.ambientInstance(name)
@@ -86,8 +100,12 @@ export class LocalBranches {
         here: accepted.instance,
       })
     } catch (error) {
+      // The code has outlived its branch, and its caller still gets its result.
+      if (this.#isReleased) await Promise.race([ended?.promise, this.#state.interrupted.promise])
+      if (this.#isReleased && returned !== undefined) return returned.value
       throw thrown === undefined ? error : thrown.error // `tx.local` rethrows the error of its callback
     } finally {
+      this.#running.delete(accepted)
       accepted.giveUp()
     }
     if (returned === undefined) throw new Error(`Broken invariant: ${name} has replied without running the callback.`)

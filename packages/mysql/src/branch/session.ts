@@ -336,6 +336,8 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
     while (this.#preparing) await this.#preparing.promise
     const statement = classify(filledText(this.#connection.client, call))
     const { text } = statement
+    // The branch has been rolled back. An error here would replace the one that the code is handling.
+    if (this.#ended && client && transactionCommand(text)?.kind === 'roll back') return done
     let checked: CheckedCall
     try {
       this.#refuseIfUnfit(text)

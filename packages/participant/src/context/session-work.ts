@@ -39,7 +39,7 @@ export class SessionWork {
     const requester = requestingOperation()
     const run = requester?.id === this.#id ? requester : undefined
     // The branch of a failed operation stays open if it belongs to the transaction callback. It is rolled back in the end, so a request made now would be lost.
-    if (run?.hasReturned || (run?.hasEnded && isRunning(run.id))) {
+    if (run?.hasReturned || run?.hasEndedFirst || (run?.hasEnded && isRunning(run.id))) {
       if (this.#pendingRequests.size > 1) this.#pendingRequests.delete(request) // one refuses the branch, and a timer would add more without end
       return markHandled(run.intercept(what, () => run.rejectLateRequest(what)))
     }

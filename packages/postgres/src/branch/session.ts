@@ -39,7 +39,7 @@ import {
   setsTransaction,
   transactionCommand,
 } from './statement.ts'
-import { Subtransactions } from './subtransactions.ts'
+import { done, Subtransactions } from './subtransactions.ts'
 
 /**
  * Runs SQL inside the local transaction of the branch, with the same interface as `pg`.
@@ -423,6 +423,9 @@ export class BranchSession implements Sql, ClientSession {
       process.nextTick(() => handleError?.call(statement, error))
       throw error
     }
+    // The branch has been rolled back. An error here would replace the one that the code is handling.
+    if (this.#ended && client && transactionCommand(text) === 'ROLLBACK' && !hasSeveralStatements(text))
+      return done('ROLLBACK')
     this.#refuseIfEnded(text)
     const unknown = unknownOption(statement)
     if (unknown !== undefined) {

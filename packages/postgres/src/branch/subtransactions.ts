@@ -43,7 +43,7 @@ export interface OuterTransaction {
 }
 
 /** PostgreSQL's result of a command without rows. */
-const done = (command: string): QueryResult<object> =>
+export const done = (command: string): QueryResult<object> =>
   Object.assign({ rows: [], rowCount: null, command }, { fields: [] })
 
 /**
