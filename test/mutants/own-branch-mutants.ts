@@ -68,7 +68,7 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a lock that the callback waited for in vain is not retried',
     package: 'client',
-    code: 'thrown?.reason ?? this.#calls.own.explain(error) ?? reasonOf(error)',
+    code: 'thrown?.reason ?? this.#calls.own.explain(error) ?? this.#reasonOfOwn(error)',
     replacement: 'thrown?.reason ?? reasonOf(error)',
     caughtBy: caught('a lock timeout in the transaction callback is reported as in an operation, and retried'),
   },

@@ -303,7 +303,7 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
 
     test('a lock conflict behind a status of 200 is the reason if the caller then fails unexpectedly', async () => {
       const holder = await holdLocks(() => add(pool))
-      const lock = (): Promise<unknown> => pool.query('select v from cell where id = 0 for update nowait')
+      const lock = async (): Promise<unknown> => await pool.query('select v from cell where id = 0 for update nowait')
       const request = async (error = new Error('GraphQL errors')): Promise<void> => {
         if ((await inRoute('shop', () => lock().catch(() => 'errors'))) === 'errors') throw error
       }
@@ -316,7 +316,11 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       )
       const intended = Object.assign(new Error('The seat is taken.'), { status: 409 })
       expect(await reasonOf(() => request(intended))).toMatchObject({ code: 'client-aborted' })
-      const retried = (): Promise<void> => request().finally(() => outside(holder.release))
+      const retried = (): Promise<void> =>
+        request().catch(async (error: unknown) => {
+          await outside(holder.release)
+          throw error
+        })
       await client.transaction(retried, { retry: 'contention' })
     })
 
