@@ -96,6 +96,14 @@ export interface RelayFaultRates {
   readonly instanceDiesAtRelay: number
   /** That the owner dies after it has sent the result of a relay. */
   readonly ownerDiesAtResult: number
+  /** That an HTTP request, a reminder of it or a question for offers is lost. */
+  readonly requestLost: number
+  /** That such a message arrives after later ones. */
+  readonly requestLate: number
+  /** That an instance is killed or paused just after it has received an HTTP request. */
+  readonly instanceFailsAtRequest: number
+  /** That the instances of a service are restarted all the time, one after another. */
+  readonly rollingRestart: number
 }
 
 /** Faults that are aimed at the reports, queries and victims of deadlock detection. All are probabilities for each such message. */

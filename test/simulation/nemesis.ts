@@ -182,13 +182,13 @@ export class Nemesis {
         for (const replica of replicas) this.kill(replica, 'power cut')
         return
       case 'replicaPause':
-        this.#pause(random.pick(replicas))
+        this.pause(random.pick(replicas))
         return
       case 'instanceCrash':
         this.kill(random.pick(random.pick(banks).instances))
         return
       case 'instancePause':
-        this.#pause(random.pick(random.pick(banks).instances))
+        this.pause(random.pick(random.pick(banks).instances))
         return
       case 'instanceRenewed': {
         const bank = random.pick(banks)
@@ -205,7 +205,7 @@ export class Nemesis {
         this.kill(random.pick(clients).process)
         return
       case 'clientPause':
-        this.#pause(random.pick(clients).process)
+        this.pause(random.pick(clients).process)
         return
       case 'partition':
         this.#partition()
@@ -259,7 +259,7 @@ export class Nemesis {
     simulation.plan(absenceMs, () => bank.comeBack())
   }
 
-  #pause(process: SimulatedProcess): void {
+  pause(process: SimulatedProcess): void {
     if (!process.running || process.paused) return
     process.pause()
     this.#later(() => process.running && process.paused && process.resume())

@@ -4,7 +4,8 @@
  */
 import { parseArgs } from 'node:util'
 import { chainStates } from './chains/chain-coverage.ts'
-import { runChainHistory } from './chains/chain-history.ts'
+import { runChainHistory, runHttpHistory } from './chains/chain-history.ts'
+import { httpStates } from './chains/http-coverage.ts'
 import { addReached, coverageReport, unknown } from './coverage-report.ts'
 import { deadlockStates } from './deadlocks/deadlock-checker.ts'
 import { runDeadlockHistory } from './deadlocks/deadlock-history.ts'
@@ -26,6 +27,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
              --transcript NAME  the scenario of test/protocol/transcripts whose name begins so, instead of a seed
   --with N=V set a fault's rate, or a value of the workload or the size (fault-rates.ts, clients.ts, system.ts)
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
+  --with http=1  run histories of HTTP requests instead; further --with set the rates of their faults
   --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults
   --with snapshots=1  run histories of snapshots instead; further --with set the rates of their faults
 `
@@ -33,6 +35,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
 /** The separate kinds of histories, by the name that selects them. */
 const kinds = [
   { name: 'chains', run: runChainHistory, states: chainStates },
+  { name: 'http', run: runHttpHistory, states: httpStates },
   { name: 'deadlocks', run: runDeadlockHistory, states: deadlockStates },
   { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },
 ]

@@ -17,7 +17,7 @@ test('a request without a NATS permission fails with that, even if it was sent a
     world,
     subjects(namespace()),
     ownerName('shop'),
-    { onAnswer: nothing, onLateAnswer: nothing },
+    { onAnswer: nothing, onOffer: nothing, onLateAnswer: nothing },
     instrumentation as never,
   )
   const pending = request<object>(world, inbox, {

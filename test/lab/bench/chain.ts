@@ -3,9 +3,11 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { connect, isTransactionAborted, type Transaction, type Verdict } from '@verdict/client'
 import { joinHttp } from '@verdict/http'
+import { offerMs } from '@verdict/protocol/internal'
 import { z } from 'zod'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { Service } from '../../../infra/shop/service-process.ts'
@@ -17,12 +19,14 @@ import { CpuTimes } from './machine.ts'
 import { median, spreadOf, textOf } from './median.ts'
 import { startGroup } from './system.ts'
 
-const usage = `npm run bench:chain -- [--short] [--only latency|bodies|bursts] [--rounds 7] [--transactions 200] [--warm-up 1000] [--seconds 5] [--bursts 1,4]
+const usage = `npm run bench:chain -- [--short] [--only latency|choice|bodies|bursts] [--rounds 7] [--transactions 200] [--warm-up 1000] [--seconds 5] [--bursts 1,4]
 
 Starts NATS, three replicas, and the services a, b and c, each with a PostgreSQL server. Every call changes one row. Linux only.
 
 latency  compares the chain owner -> a -> b -> c with the same three calls made by the owner, as operations and as HTTP requests. The four kinds take
          turns, --transactions times in each of --rounds rounds, after --warm-up turns. It exits with 1 if a median ratio is above 1.3.
+choice   compares an HTTP request that has to ask for an instance first, because all offers have lapsed, with one that has a fresh offer. It takes
+         3 samples for each of --rounds. Under steady load every request has a fresh offer, as in latency.
 bodies   sends bodies of 1 to 500 KiB along the chain and back, for --seconds in each measurement, and also measures small transactions beside them.
 bursts   runs so many transactions at once, in each of which a sends 32 parallel requests of 500 KiB to b.
 
@@ -53,7 +57,7 @@ const burstKiB = 500
 const count = z.coerce.number<string>().int().min(1)
 const parsed = z
   .object({
-    only: z.enum(['latency', 'bodies', 'bursts']).optional(),
+    only: z.enum(['latency', 'choice', 'bodies', 'bursts']).optional(),
     rounds: count.default(values.short ? 3 : 7),
     transactions: count.default(values.short ? 40 : 200),
     'warm-up': count.default(values.short ? 100 : 1_000),
@@ -87,6 +91,7 @@ async function bench(options: Options): Promise<void> {
   const [before, startedMs] = [CpuTimes.read(), performance.now()]
   const { only } = options
   if (only === undefined || only === 'latency') await measureLatency(chain, options)
+  if (only === undefined || only === 'choice') await measureChoice(chain, 3 * options.rounds)
   if (only === undefined || only === 'bodies') await measureBodies(chain, options.seconds * 1_000)
   if (only === undefined || only === 'bursts') for (const width of options.bursts) await measureBurst(chain, width)
   const after = CpuTimes.read()
@@ -196,6 +201,31 @@ async function measureLatency(chain: Chain, options: Options): Promise<void> {
     const { cents } = await postgresStore.readBooks(url)
     if (cents !== expected) throw new Error(`A database has ${cents} cents instead of ${expected}.`)
   }
+}
+
+async function measureChoice(chain: Chain, samples: number): Promise<void> {
+  const body = randomBytes(100)
+  const requestMs = async (name: string): Promise<number> => {
+    const { value } = await chain.verdict.transaction(async () => {
+      const startedMs = performance.now()
+      await post(chain, name, 0, body)
+      return performance.now() - startedMs
+    })
+    return value
+  }
+  const [lapsed, fresh]: [number[], number[]] = [[], []]
+  while (lapsed.length < samples) {
+    await sleep(offerMs + 100)
+    // The pause also slows the next work down. These transactions wake all processes, and bring no offer of a.
+    await requestMs('b')
+    await chain.verdict.transaction((tx) => tx.on<Link>('a').write(nextAccount()))
+    lapsed.push(await requestMs('a'))
+    fresh.push(await requestMs('a'))
+  }
+  const [lapsedMs, freshMs] = [median(lapsed), median(fresh)]
+  console.log(
+    `HTTP, one request: with a fresh offer ${freshMs.toFixed(2)} ms, after asking for one ${lapsedMs.toFixed(2)} ms, difference ${(lapsedMs - freshMs).toFixed(2)} ms`,
+  )
 }
 
 async function measureBodies(chain: Chain, measureMs: number): Promise<void> {

@@ -10,6 +10,7 @@ import { oneWriterMutants } from './one-writer-mutants.ts'
 import { outcomeMutants } from './outcome-mutants.ts'
 import { passedCallMutants } from './passed-call-mutants.ts'
 import { relayMutants } from './relay-mutants.ts'
+import { requestMutants } from './request-mutants.ts'
 import { resourceMutants } from './resource-mutants.ts'
 import { restoringMutants } from './restoring-mutants.ts'
 import type { ProtocolMutant } from './rule.ts'
@@ -34,4 +35,5 @@ export const protocolMutants: readonly ProtocolMutant[] = [
   ...restoringMutants,
   ...coordinationMutants,
   ...relayMutants,
+  ...requestMutants,
 ]

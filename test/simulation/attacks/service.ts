@@ -20,6 +20,7 @@ import { afterCommit } from '@verdict/protocol/internal'
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import { SimulatedDatabase, type SimulatedSession, simulatedResource } from '@verdict/testing'
 import { z } from 'zod'
+import { routeTo } from '../chains/http-route.ts'
 import { disablePreparing } from './unprepared-resource.ts'
 
 /** What each service starts with under each of its keys. */
@@ -42,6 +43,8 @@ export interface ServiceOptions {
   readonly tick?: (instance: number) => string | undefined
   /** An instance whose connections to the database have gone silent: it opens no branch, ever. */
   readonly silentStore?: number
+  /** Whether it has an HTTP route, which adds an amount and then keeps its lock for `ms`. */
+  readonly hasRoute?: boolean
   /** Changes the resource of each instance before it is served. */
   readonly adapt?: (resource: ReturnType<typeof simulatedResource>) => void
 }
@@ -137,7 +140,7 @@ export class Service {
       try {
         const note = (what: string): number => this.executed.push(`${name} ${what}`)
         const cron = this.#options.tick?.(Number(name.slice(this.name.length + 1)))
-        const participant = defineService(this.name, resource, note, world, cron)
+        const participant = defineService(this.name, resource, note, world, cron, this.#options.hasRoute)
         this.serving.set(
           name,
           await participant.serve({ world, onEvent: () => undefined, ...(settings && { settings }) }),
@@ -163,6 +166,7 @@ function defineService(
   note: (operation: string) => void,
   { clock, name: instance }: Pick<SimulatedWorld, 'clock' | 'name'>,
   cron?: string,
+  hasRoute = false,
 ) {
   const operations = {
     add: operation({
@@ -287,7 +291,11 @@ function defineService(
       },
     }),
   }
-  return defineParticipant({ name, resource, operations, ...(cron !== undefined && { schedules: { tick: cron } }) })
+  const addSlowly = async (...args: Parameters<typeof operations.addSlowly.run>) =>
+    await operations.addSlowly.run(...args)
+  const route = hasRoute && { ...routeTo(addSlowly), callers: ['teller'] }
+  const schedules = cron !== undefined && { schedules: { tick: cron } }
+  return defineParticipant({ name, resource, operations, ...route, ...schedules })
 }
 
 /** What clients know of a service. */

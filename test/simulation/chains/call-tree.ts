@@ -26,6 +26,8 @@ export interface PlannedCall extends Caller {
   readonly defersTo: string | undefined
   /** Whether it is the callback of `tx.local` instead of an operation. */
   readonly isLocal: boolean
+  /** Whether it is an HTTP request to a route instead of a call of an operation. */
+  readonly isHttp: boolean
 }
 
 /** One transaction. */
@@ -51,6 +53,7 @@ export interface TreeMix {
   readonly reversed: number
   readonly refusing: number
   readonly unawaited: number
+  readonly http: number
 }
 
 /** How many relays an instance sends at once (`relayWindow`). */
@@ -74,6 +77,7 @@ const plainCall = {
   isAwaited: true,
   defersTo: undefined,
   isLocal: false,
+  isHttp: false,
 } as const
 
 /** Most mixes lack most of the features that abort a tree, because an abort hides what the rest of the tree does. */
@@ -90,6 +94,7 @@ export function drawTreeMix(random: SeededRandom): TreeMix {
     reversed: random.pick([0, 0, 0.5]),
     refusing: random.pick([0, 0, 0, 0, 0.15]),
     unawaited: random.pick([0, 0, 0, 0, 0.2]),
+    http: 0,
   }
 }
 
@@ -140,6 +145,7 @@ export function drawTree(
     refuses: random.chance(mix.refusing),
     isAwaited: !random.chance(mix.unawaited),
     defersTo: random.chance(mix.deferring) ? random.pick(services) : undefined,
+    isHttp: mix.http > 0 && random.chance(mix.http),
   })
   const drawOwn = (): PlannedCall => {
     const call = { ...drawPlainCall(owner, owner, `${key}.own`), isLocal: random.chance(0.5) }

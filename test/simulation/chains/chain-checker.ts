@@ -99,6 +99,7 @@ export class ChainChecker {
   /** An operation begins. All copies of a call must come from the same copy of its caller, also in a tree that aborts (rule C2). */
   begin(call: PlannedCall, madeBy: number, world: SimulatedWorld): Run {
     const { key } = call
+    if (call.isHttp && this.hasRun(key)) this.#fail(`the HTTP request ${key} runs a second time (rule H11)`)
     const first = this.#makers.get(key) ?? madeBy
     if (first !== madeBy) this.#fail(`${key} was called for two copies of its caller, the runs ${first} and ${madeBy}`)
     this.#makers.set(key, first)
@@ -264,6 +265,8 @@ function possibleReasons(tree: CallTree): string[] {
   return [
     ...(hasCycle(tree) || mayCross(tree) ? [reasonCodes.nestedCall] : []),
     ...(calls.some(({ refuses }) => refuses) ? [refusalCode] : []),
+    ...(calls.some(({ refuses, isHttp }) => refuses && isHttp) ? [reasonCodes.operationFailed] : []),
+    ...(tree.calls.some(({ isAwaited, isHttp }) => !isAwaited && isHttp) ? [reasonCodes.clientAborted] : []),
     ...(leavesCallOpen ? [reasonCodes.operationFailed] : []),
     ...(calls.some(({ usesSharedRow }) => usesSharedRow) ? [reasonCodes.lockTimeout, reasonCodes.deadlock] : []),
   ]
@@ -274,6 +277,6 @@ function describeTree(tree: CallTree): string {
   const describeCalls = ({ calls, isParallel }: PlannedCall | CallTree): string =>
     calls.length === 0 ? '' : `(${calls.map(describeCall).join(isParallel ? ' | ' : ', ')})`
   const describeCall = (call: PlannedCall): string =>
-    `${call.isLocal ? 'local ' : ''}${call.isAwaited ? '' : 'unawaited '}${call.refuses ? 'refusing ' : ''}${call.to}${describeCalls(call)}`
+    `${call.isLocal ? 'local ' : ''}${call.isHttp ? 'http ' : ''}${call.isAwaited ? '' : 'unawaited '}${call.refuses ? 'refusing ' : ''}${call.to}${describeCalls(call)}`
   return `${tree.key}: ${tree.own === undefined ? '' : `own ${describeCall(tree.own)}, then `}${describeCalls(tree)}`
 }

@@ -32,6 +32,39 @@ const maxMildLosses = 3
 const mildBudgetMs = 30_000
 
 /**
+ * Draws a history in which most calls are HTTP requests. Its instances fail more often, and forget ended branches sooner. A mild history also has rolling
+ * restarts, which must not abort a tree.
+ */
+export function drawHttpConfig(random: SeededRandom, given: Overrides = []): ChainConfig {
+  const config = drawChainConfig(random, given)
+  const { size, workload, roles, rates, isMild } = config
+  const own = random.fork('http')
+  const some = (most: number): number => (own.chance(0.5) ? own.between(0, most) : 0)
+  const faults = isMild
+    ? { rollingRestart: 1 }
+    : {
+        requestLost: some(0.3),
+        requestLate: some(0.3),
+        answerLost: some(0.2),
+        instanceFailsAtRequest: some(0.3),
+        rollingRestart: some(1),
+        // The replayer would deliver a request for which NATS has reported no responders, and no bus does that.
+        echo: rates.instanceMoves > 0 ? 0 : rates.echo,
+      }
+  const mix = { ...workload.mix, http: own.pick([0.5, 1]), pausing: own.pick([0, 0.3]), wide: 0 }
+  // An owner that runs in an instance would die with each restart.
+  const owners = isMild && { tellers: size.clients, servingOwners: 0 }
+  const settings = isMild ? { drainMs: 2 * mildBudgetMs } : { maxNotes: own.pick([1, 10_000]) }
+  return {
+    ...config,
+    size: { ...size, instances: own.pick([2, 2, 3]) },
+    workload: { ...workload, ...owners, mix: isMild ? { ...mix, http: 1 } : mix, treesPerOwner: own.integer(2, 4) },
+    roles: { ...roles, participant: { ...roles.participant, ...settings } },
+    rates: { ...rates, ...faults, ...Object.fromEntries(given) },
+  }
+}
+
+/**
  * A history with given rates is never mild.
  * @throws Error when a given value is not the rate of a fault
  */
@@ -92,6 +125,10 @@ function drawRates(random: SeededRandom, isMild: boolean): Rates {
     relayLate: some(0.3, 0.4),
     instanceDiesAtRelay: some(0.2, 0.3),
     ownerDiesAtResult: some(0.2, 0.15),
+    requestLost: 0,
+    requestLate: 0,
+    instanceFailsAtRequest: 0,
+    rollingRestart: 0,
   }
   const none = {
     ...stormy,

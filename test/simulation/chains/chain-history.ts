@@ -7,13 +7,25 @@ import { Invariants } from '../invariants.ts'
 import { Nemesis } from '../nemesis.ts'
 import { System } from '../system.ts'
 import { ChainChecker, releasedWithinMs } from './chain-checker.ts'
-import { drawChainConfig } from './chain-config.ts'
+import { drawChainConfig, drawHttpConfig } from './chain-config.ts'
 import { ChainCoverage } from './chain-coverage.ts'
 import { ChainWorkload } from './chain-workload.ts'
+import { HttpCoverage } from './http-coverage.ts'
+import { injectHttpFaults } from './http-faults.ts'
 import { injectRelayFaults, lateMs } from './relay-faults.ts'
 
 /** How long an idle system runs on, so that late messages arrive and the checks that follow an abort run. */
 const afterglowMs = Math.max(lateMs[1], releasedWithinMs)
+
+interface HistoryOptions {
+  readonly print?: (line: string) => void
+  readonly given?: Overrides
+}
+
+/** Runs a history of call trees in which most calls are HTTP requests. */
+export function runHttpHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
+  return runChainHistory(seed, { ...options, hasHttp: true })
+}
 
 /**
  * Runs random call trees through one history that the seed decides. Checks the invariants of all histories, and those of `ChainChecker`.
@@ -21,17 +33,17 @@ const afterglowMs = Math.max(lateMs[1], releasedWithinMs)
  */
 export async function runChainHistory(
   seed: number,
-  options: { readonly print?: (line: string) => void; readonly given?: Overrides } = {},
+  options: HistoryOptions & { readonly hasHttp?: boolean } = {},
 ): Promise<History> {
   localInstances.clear() // simulated processes that were killed have left theirs
   const trace = { describe: describePayload, ...(options.print && { print: options.print }) }
   const simulation = new Simulation({ seed, trace })
-  const config = drawChainConfig(simulation.random.fork('chains'), options.given)
+  const config = (options.hasHttp ? drawHttpConfig : drawChainConfig)(simulation.random.fork('chains'), options.given)
   const { size, workload, roles, rates, isMild } = config
   const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined, rates.relayLost > 0)
   const system = new System(simulation, size, new ChainWorkload(simulation, checker, workload), roles)
   checker.banks = system.banks
-  const coverage = new ChainCoverage(system)
+  const coverage = options.hasHttp ? new HttpCoverage(system) : new ChainCoverage(system)
   const invariants = new Invariants(system)
   simulation.afterEachStep(() => {
     checker.step()
@@ -43,6 +55,7 @@ export async function runChainHistory(
   await simulation.runUntil(() => checker.trees.size > 0, { withinMs: restWithinMs })
   nemesis.start()
   injectRelayFaults(system, nemesis, rates, config.maxLosses)
+  if (options.hasHttp) injectHttpFaults(system, nemesis, rates)
   const isDone = (): boolean => system.clients.every((client) => client.isDone)
   let isOver = false
   simulation.plan(config.faultPeriodMs, () => {

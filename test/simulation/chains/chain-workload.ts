@@ -17,6 +17,7 @@ import {
   type TreeMix,
 } from './call-tree.ts'
 import type { ChainChecker, Run, TreeResult } from './chain-checker.ts'
+import { post, routeTo } from './http-route.ts'
 import { runRow, sharedRow, tallyRow } from './rows.ts'
 
 /** The input of a call. Its plan stays in the test, which keeps messages small. */
@@ -79,7 +80,14 @@ export class ChainWorkload implements CustomWorkload {
       await this.#perform(call, run, context, world)
       return run.number
     }
-    const participant = defineParticipant({ name, resource, callers, operations: { step, count: counting('made') } })
+    const operations = { step, count: counting('made') }
+    const participant = defineParticipant({
+      name,
+      resource,
+      callers,
+      operations,
+      ...(this.#options.mix.http > 0 && routeTo(step)),
+    })
     const serving = await participant.serve(options)
     void customer.exit(() => this.#runTrees(world, participant))
     return serving
@@ -182,9 +190,9 @@ export class ChainWorkload implements CustomWorkload {
 
   async #makeCalls({ calls, isParallel, catches }: Caller, run: Run, on: Context['on']): Promise<void> {
     const make = async (call: PlannedCall): Promise<void> => {
-      const made = on<Service>(call.to)
-        .step({ key: call.key, madeBy: run.number })
-        .then((value) => this.#checker.received(run, call, value))
+      const input = { key: call.key, madeBy: run.number }
+      const sent = call.isHttp ? post(call.to, input) : on<Service>(call.to).step(input)
+      const made = sent.then((value) => this.#checker.received(run, call, value))
       if (!call.isAwaited) made.catch(() => undefined)
       else await (catches ? made.catch(() => this.#checker.caught(run)) : made)
     }

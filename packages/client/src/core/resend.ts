@@ -9,6 +9,17 @@ export interface ResendTiming {
   readonly unreachableTimeoutMs: number
 }
 
+/**
+ * A call may wait for locks for seconds, so a missing reply does not mean that it is lost. A participant that restarts is back before
+ * `unreachableTimeoutMs`.
+ */
+export const firstCallTiming: ResendTiming = {
+  resendMs: 400,
+  maxResendMs: 5_000,
+  unreachableMs: 100,
+  unreachableTimeoutMs: 4_000,
+}
+
 /** The timing of a request that only its receivers can answer: the client waits for them, however long none is connected. */
 export function persistentTiming(resendMs: number, maxResendMs = 2_000): ResendTiming {
   return { resendMs, maxResendMs, unreachableMs: 50, unreachableTimeoutMs: Infinity }
@@ -19,6 +30,9 @@ export function persistentTiming(resendMs: number, maxResendMs = 2_000): ResendT
  * of a second.
  */
 export const goneAfterMs = 1_000
+
+/** An instance that is gone does not come back, and other branches of this transaction block others meanwhile: so the time-out is short. */
+export const laterCallTiming: ResendTiming = { ...firstCallTiming, unreachableTimeoutMs: goneAfterMs }
 
 /** How long the reply to a brief request may take. */
 const atOnceMs = 200

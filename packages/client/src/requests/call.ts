@@ -1,9 +1,9 @@
 import {
   type Answer,
+  type Call,
   type CallResult,
   decodePayload,
   deferOperation,
-  encodePayload,
   type InstanceId,
   maxPayloadBytes,
   type Nonce,
@@ -25,33 +25,18 @@ import {
   nearName,
   type SendCall,
   viaOperation,
+  withoutArguments,
 } from '@verdict/protocol/internal'
 import { RelayListener } from '../chain/relay-listener.ts'
 import type { CallOutcome, LocalOutcome } from '../core/answer.ts'
 import type { CostCounter } from '../core/cost.ts'
 import type { BranchReport, OpenedBranch, Opening } from '../core/enlisted-branches.ts'
 import { budgetOf } from '../core/options.ts'
-import { goneAfterMs, type ResendTiming } from '../core/resend.ts'
+import { firstCallTiming, laterCallTiming } from '../core/resend.ts'
 import { copiedRequest, isOfOneCopy } from './copied-request.ts'
 import type { ClientContext } from './group.ts'
 import { type ReplyMeaning, type RequestResult, request, wholeMs } from './request.ts'
-
-/**
- * A call may wait for locks for seconds, so a missing reply does not mean that it is lost. A participant that restarts is back before
- * `unreachableTimeoutMs`.
- */
-const firstCallTiming: ResendTiming = {
-  resendMs: 400,
-  maxResendMs: 5_000,
-  unreachableMs: 100,
-  unreachableTimeoutMs: 4_000,
-}
-
-/** An instance that is gone does not come back, and other branches of this transaction block others meanwhile: so the time-out is short. */
-export const laterCallTiming: ResendTiming = { ...firstCallTiming, unreachableTimeoutMs: goneAfterMs }
-
-/** Instances that have a copy of the call have its arguments. */
-const withoutArguments = encodePayload(undefined, 'Nothing')
+import { requestOnce } from './single-request.ts'
 
 /** An operation to run, and where its call comes from. */
 export interface Invocation {
@@ -91,7 +76,7 @@ export interface CallRequest extends Invocation {
 
 /**
  * Calls one operation. The first call goes to any instance, later ones to the instance that holds the branch. The request is sent again with the same
- * nonce and number until there is a reply, so the call takes effect once (rule R5).
+ * nonce and number until there is a reply, so the call takes effect once (rule R5). An HTTP request also runs only once (rule H11).
  */
 export async function callOperation(context: ClientContext, call: CallRequest): Promise<CallOutcome> {
   const { id, branch, operation } = call
@@ -127,9 +112,32 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
   const { world, inbox, subjects, owner } = context
   const { id, nonce, branch, n, operation, begunAtMs, endsAtMs, signal, costs } = call
   const { participant, opening, here } = branch
-  const { copies, subject } = copiedRequest(context, participant, endsAtMs)
   const { caller, metadata, relay, strictHttp } = call.origin
   const relays = new RelayListener(context, { ...call, relay })
+  const message = (args: Payload, nowMs: number): Call => ({
+    type: 'call',
+    id,
+    nonce,
+    n,
+    operation: caller === undefined ? operation.name : viaOperation,
+    args,
+    leftMs: wholeMs(endsAtMs - nowMs),
+    ageMs: wholeMs(nowMs - begunAtMs),
+    ...(opening && { token: opening.token }),
+    relays: true,
+    ...(caller && { via: { caller, operation: operation.name } }),
+    ...(metadata && { metadata }),
+    ...(strictHttp && { strictHttp }),
+  })
+  const read = (answer: Answer): ReplyMeaning<CallOutcome> => {
+    const taken = relays.read(answer) ?? readResult(answer, call)
+    if (taken !== undefined) context.silentLimit.noteReply(participant)
+    if (taken?.kind === 'answer' && taken.value.kind === 'value')
+      call.onOpening(taken.value.opening, taken.value.report)
+    return taken
+  }
+  if (n === 1 && operation.name === httpOperation) return await requestOnce(context, call, { message, read })
+  const { copies, subject } = copiedRequest(context, participant, endsAtMs)
   // A first call gets a holder when it relays.
   const holder = (): InstanceId | undefined => branch.opening?.instance ?? here
   const isAsking = (): boolean => copies.isAsking && holder() === undefined
@@ -139,26 +147,12 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
       return instance === undefined ? subject(sending) : subjects.call(participant, instance, owner)
     },
     isBrief: isAsking,
-    message: ({ nowMs }) => ({
-      type: 'call',
-      id,
-      nonce,
-      n,
-      operation: caller === undefined ? operation.name : viaOperation,
-      args: isAsking() ? withoutArguments : operation.args,
-      leftMs: wholeMs(endsAtMs - nowMs),
-      ageMs: wholeMs(nowMs - begunAtMs),
-      ...(opening && { token: opening.token }),
-      relays: true,
-      ...(caller && { via: { caller, operation: operation.name } }),
-      ...(metadata && { metadata }),
-      ...(strictHttp && { strictHttp }),
-    }),
+    // Instances that have a copy of the call have its arguments.
+    message: ({ nowMs }) => message(isAsking() ? withoutArguments : operation.args, nowMs),
     from: (by) => by.kind === 'participant' && by.participant === participant,
     read: (answer) => {
       if (copies.sent > 1) branch.hasCopies = true
-      const taken = relays.read(answer) ?? readResult(answer, call)
-      if (taken !== undefined) context.silentLimit.noteReply(participant)
+      const taken = read(answer)
       if (answer.type === 'result' && taken?.kind === 'noted') noteIdle(copies, answer.instance)
       if (
         answer.type === 'result' &&
@@ -168,8 +162,6 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
         isOfOneCopy(copies, answer)
       )
         return taken.kind === 'answer' ? { kind: 'again' } : taken
-      if (taken?.kind === 'answer' && taken.value.kind === 'value')
-        call.onOpening(taken.value.opening, taken.value.report)
       return taken
     },
     // The participant has stored this reply, and would send the same one again: the value is lost.

@@ -13,7 +13,7 @@ import type { OpenedBranch, Opening } from '../core/enlisted-branches.ts'
 import { TransactionAborted } from '../core/errors.ts'
 import { budgetOf, cancelled } from '../core/options.ts'
 import type { BranchEnd } from '../core/read-only-branches.ts'
-import { laterCallTiming } from './call.ts'
+import { laterCallTiming } from '../core/resend.ts'
 import type { ClientContext } from './group.ts'
 import { type NoReply, type RequestResult, request } from './request.ts'
 

@@ -24,6 +24,7 @@ import type { LocalInstance } from '@verdict/protocol/internal'
 import type { Timer, World } from '@verdict/runtime'
 import { pause } from '../abort-signal.ts'
 import { ClientError } from '../core/errors.ts'
+import type { Offers } from '../core/instance-choice.ts'
 import { persistentTiming } from '../core/resend.ts'
 import type { ActivityReporter } from '../health/activity-reporter.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
@@ -68,6 +69,8 @@ export interface ClientContext {
   readonly silentLimit: SilentParticipantLimit
   /** The instance of each participant that replied to the last one-phase commit. Its id tells a participant which store that instance has. */
   readonly decidedBy: Map<ParticipantName, InstanceId>
+  /** For each participant that the client sends HTTP requests to, the instances that have offered to take them. */
+  readonly offers: Map<ParticipantName, Offers>
   /** Participants that have replied to a call, to recognise a misspelt one. */
   readonly knownParticipants: Set<ParticipantName>
   readonly instrumentation: Instrumentation

@@ -6,6 +6,7 @@ import {
   encodePacket,
   foreignMessage,
   type InboxToken,
+  type InstanceId,
   LogThrottle,
   makeToken,
   type OwnerName,
@@ -39,7 +40,9 @@ export interface AnswerCounters {
 export interface AnswerListeners {
   /** Called with each reply to an open request. */
   readonly onAnswer: (answerer: Answerer, message: Answer) => void
-  /** Called with each reply to a request that has ended. */
+  /** Called when an instance offers to take a call, whether or not the request is still open. */
+  readonly onOffer: (answerer: Answerer, instance: InstanceId) => void
+  /** Called with each other reply to a request that has ended. */
   readonly onLateAnswer: (answerer: Answerer, message: Answer) => void
 }
 
@@ -105,10 +108,15 @@ export class Inbox {
         'maxOpenRequests',
       )
     }
+    const request = this.#nextRequest()
+    this.#waiting.set(request, receiver)
+    this.#instrumentation.requestOpened(request)
+    return request
+  }
+
+  #nextRequest(): number {
     do this.#last = this.#last === maxRequestNumber ? 1 : this.#last + 1
     while (this.#waiting.has(this.#last))
-    this.#waiting.set(this.#last, receiver)
-    this.#instrumentation.requestOpened(this.#last)
     return this.#last
   }
 
@@ -127,6 +135,11 @@ export class Inbox {
   /** Sends a `hello` whose reply is ignored. It has a reply subject, because a leader rejects a request without one. */
   greet(subject: string, message: Extract<Request, { type: 'hello' }>): void {
     this.#bus.publish(subject, encodePacket({ request: 0, message }), { replyTo: this.#subject })
+  }
+
+  /** Sends a question without waiting for its replies, which go to `onOffer`. */
+  askForOffers(subject: string, message: Request): void {
+    this.#bus.publish(subject, encodePacket({ request: this.#nextRequest(), message }), { replyTo: this.#subject })
   }
 
   /** Ends a request: replies that still arrive are late. */
@@ -158,6 +171,10 @@ export class Inbox {
     if (request === 0 && message.type === 'stayed') return
     if (request === 0 && message.type === 'welcome') return // the reply to `greet`
     const receiver = this.#waiting.get(request)
+    if (message.type === 'result' && message.result.kind === 'free') {
+      this.#listeners.onOffer(answerer, message.instance)
+      if (receiver === undefined) return
+    }
     if (receiver === undefined) {
       this.counters.late += 1
       this.#listeners.onLateAnswer(answerer, message)

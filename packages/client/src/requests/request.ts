@@ -40,6 +40,8 @@ export interface RequestSpec<T> {
   /** Whether the request went to this sender. Replies of others are ignored (rule R15). */
   readonly from: (answerer: Answerer) => boolean
   readonly read: (message: Answer, answerer: Answerer) => ReplyMeaning<T>
+  /** Called for each attempt that had no responders. An `answer` ends the request. */
+  readonly readNoResponders?: (() => ReplyMeaning<T>) | undefined
   /** Whether to give up after a reply that cannot be read, and would be repeated as it is, or after a missing NATS permission. */
   readonly answersOnce?: boolean
   /** Whether the request is about an outcome. Then it is sent once more after the process was suspended, although its deadline has passed. */
@@ -96,7 +98,11 @@ export function request<T>({ clock, random }: World, inbox: Inbox, spec: Request
     onUnreadable: (answerer, reason) => {
       if (answersOnce && from(answerer)) complete({ kind: 'gaveUp', why: 'no-answer', unusableReply: reason })
     },
-    onNoResponders: () => advance({ kind: 'unreachable' }),
+    onNoResponders: () => {
+      const taken = spec.readNoResponders?.()
+      if (taken?.kind === 'answer') complete({ kind: 'answered', value: taken.value })
+      else advance({ kind: 'unreachable' })
+    },
     onReconnected: () => advance({ kind: 'reconnected' }),
     onRefused: ({ message: why }, isFirst) => {
       // If a permission is taken away later, an earlier attempt may have been delivered.

@@ -26,6 +26,13 @@ export const expired: Reason = {
   retryable: true,
 }
 
+export const requestForgotten: Reason = {
+  code: reasonCodes.unknownBranch,
+  message:
+    'An HTTP request or its response was lost. The route may have run, so it does not run again. Run the transaction again.',
+  retryable: true,
+}
+
 export const notOpened: Reason = {
   code: reasonCodes.resourceRefused,
   message: 'The resource could not open a branch. See the log of the service for the cause, and try again later.',

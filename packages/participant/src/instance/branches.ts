@@ -13,7 +13,13 @@ import {
   type Token,
   type TransactionId,
 } from '@verdict/protocol'
-import type { LocalBranch } from '@verdict/protocol/internal'
+import {
+  httpOperation,
+  isWithoutArguments,
+  type LocalBranch,
+  offerMs,
+  offerOperation,
+} from '@verdict/protocol/internal'
 import type { Timer } from '@verdict/runtime'
 import { areReadOnly } from '../contract/operation.ts'
 import {
@@ -22,6 +28,7 @@ import {
   type BranchEffect,
   type BranchEvent,
   branchWakeAtMs,
+  type CallOutcome,
   canOpenAgain,
   canRunAgain,
   type EndReadOnlyAnswer,
@@ -35,9 +42,10 @@ import {
 } from '../core/branch.ts'
 import type { Inbound } from '../core/inbound.ts'
 import { usedOtherStore } from '../core/instance-id.ts'
-import { abortedMeanwhile, draining, expired, poisoned } from '../core/reasons.ts'
+import { abortedMeanwhile, draining, expired, poisoned, requestForgotten } from '../core/reasons.ts'
 import type { InDoubtBranch } from '../core/recovery.ts'
 import type { Row } from '../core/row.ts'
+import { StartedRequests } from '../core/started-requests.ts'
 import { busyNothing, lostBranch, refusedVote, unknownBranch } from '../core/unsigned-vote.ts'
 import type { AdmissionQueue, Admittable } from './admission-queue.ts'
 import { BranchRunner } from './branch-runner.ts'
@@ -51,6 +59,9 @@ import { StoreVoter } from './store-voter.ts'
 type Effect<K extends BranchEffect['kind']> = Extract<BranchEffect, { kind: K }>
 
 type Arrived<K extends Inbound['kind']> = Extract<Inbound, { kind: K }>
+
+/** How long a request that relies on an offer may be on its way. */
+const offerTransitMs = 100
 
 /** All branches of one instance: passes messages to them as events, and performs their effects. */
 export class Branches {
@@ -67,6 +78,8 @@ export class Branches {
   readonly #callbacks = new Set<Promise<void>>()
   /** For clients of this process, the functions that receive the reply to `endReadOnly`. */
   readonly #localReplyHandlers = new WeakMap<ReplyAddress, (answer: EndReadOnlyAnswer) => void>()
+  readonly #startedRequests = new StartedRequests()
+  #offeredAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
     context: InstanceContext,
@@ -95,6 +108,11 @@ export class Branches {
     return this.#table.counts(this.#admission.waiting.filter((one) => one instanceof BranchRunner).length)
   }
 
+  /** How long owners may still send HTTP requests because of an offer of this instance. It is 0 or less once all offers have lapsed. */
+  get offersLeftMs(): number {
+    return this.#offeredAtMs + offerMs + offerTransitMs - this.#context.world.clock.nowMs()
+  }
+
   call({ message, replyTo }: Arrived<'call'>): void {
     const { id, token } = message
     const runner = token === undefined ? undefined : this.#table.find(id)
@@ -109,6 +127,10 @@ export class Branches {
    * not reply (rule R5).
    */
   locateCall({ message, replyTo }: Arrived<'locate-call'>): void {
+    if (message.operation === offerOperation) {
+      this.#offer(message, replyTo)
+      return
+    }
     const runner = this.#table.find(message.id)
     if (runner === undefined) {
       if (this.#wouldTake(message.id)) this.#context.publisher.result(replyTo, message, undefined, { kind: 'free' })
@@ -116,6 +138,13 @@ export class Branches {
     }
     if (runner.branch.nonce !== message.nonce) return
     this.#apply(runner, { kind: 'locate-requested', call: arrivedCall(message, replyTo) })
+  }
+
+  /** Offers to take HTTP requests. A full instance does so too, because a request can wait in its admission queue (rule H11). */
+  #offer(message: Call, replyTo: ReplyAddress): void {
+    if (!this.#context.takesCalls()) return
+    this.#offeredAtMs = this.#context.world.clock.nowMs()
+    this.#context.publisher.result(replyTo, message, undefined, { kind: 'free' })
   }
 
   /** Handles the same search for a one-shot. An unknown one is not looked up in the resource: a copy of it that runs finds the row. */
@@ -322,13 +351,33 @@ export class Branches {
       this.#context.publisher.result(replyTo, message, undefined, { kind: 'busy' })
       return
     }
+    const isHttp = message.operation === httpOperation
+    const isReminder = isHttp && isWithoutArguments(message.args)
     if (existing !== undefined && !canOpenAgain(existing.branch, nonce)) {
-      this.#apply(existing, { kind: 'first-called', nonce, call })
+      // The reply `underway` shows the owner that the participant is not silent.
+      const isUnderway = isReminder && existing.branch.nonce === nonce && existing.branch.running
+      this.#apply(existing, isUnderway ? { kind: 'locate-requested', call } : { kind: 'first-called', nonce, call })
       return
     }
-    const reason = this.#refusalOf(id, message.args)
-    if (reason !== undefined) this.#context.publisher.result(replyTo, message, undefined, { kind: 'refused', reason })
-    else this.#begin(newBranch({ id, token: this.#newToken(), nonce, trace }, call, world.clock.nowMs(), settings))
+    if (isReminder) {
+      this.#context.publisher.result(replyTo, message, undefined, this.#replyToReminder(message))
+      return
+    }
+    const reason = isHttp && this.#startedRequests.has(message) ? requestForgotten : this.#refusalOf(id, message.args)
+    if (reason !== undefined) {
+      this.#context.publisher.result(replyTo, message, undefined, { kind: 'refused', reason })
+      return
+    }
+    const begun = newBranch({ id, token: this.#newToken(), nonce, trace }, call, world.clock.nowMs(), settings)
+    if (isHttp) this.#startedRequests.add(message, begun.branch.endsAtMs)
+    this.#begin(begun)
+  }
+
+  /** The reply to an owner that waits for an HTTP request without a branch here. `free` and `draining` both let it send the request again (rule H11). */
+  #replyToReminder(message: Call): CallOutcome {
+    if (!this.#startedRequests.isNew(message, this.#context.world.clock.nowMs()))
+      return { kind: 'refused', reason: requestForgotten }
+    return this.#context.isDraining() ? { kind: 'refused', reason: draining } : { kind: 'free' }
   }
 
   #oneShot(message: Prepare, operations: readonly Operation[]): void {

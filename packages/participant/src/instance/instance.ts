@@ -320,7 +320,12 @@ export class Instance {
     this.#isDraining = true
     for (const subscription of this.#queueSubscriptions) subscription.unsubscribe()
     this.#outbox.drain()
-    await this.#idle(this.#options.settings.drainMs)
+    const { world, settings } = this.#options
+    // A request that is on its way when the subscription ends is lost, and its owner has to abort. So the instance stays to refuse requests until its offers
+    // have lapsed (rule H11). A bus without a connection has no such requests.
+    const stayMs = world.bus.whenRegained === undefined ? 0 : Math.min(settings.drainMs, this.#branches.offersLeftMs)
+    if (stayMs > 0) await new Promise<void>((resolve) => world.clock.after(stayMs, resolve))
+    await this.#idle(settings.drainMs - Math.max(0, stayMs))
     await this.#outbox.close()
     await this.#branches.stop()
     this.#reporter.stop()

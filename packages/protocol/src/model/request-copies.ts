@@ -1,8 +1,9 @@
 import type { InstanceId } from './names.ts'
 
 /**
- * The copies of one request that any instance of a participant may run: a first call, or a one-shot. Each instance that receives a copy runs it (rule R5). So
- * before the sender sends another copy, it queries all instances for a copy, since the reply may be lost or still to come. Plain data.
+ * The copies of one request that any instance of a participant may run: the first call of an operation, or a one-shot. An HTTP request has no copies (rule
+ * H11). Each instance that receives a copy runs it (rule R5). So before the sender sends another copy, it queries all instances for a copy, since the reply may
+ * be lost or still to come. Plain data.
  */
 export interface RequestCopies {
   /** Copies that an instance may have received. */

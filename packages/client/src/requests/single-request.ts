@@ -1,0 +1,107 @@
+import { type Answer, type Call, type InstanceId, type Payload, type Reason, reasonCodes } from '@verdict/protocol'
+import { httpOperation, withoutArguments } from '@verdict/protocol/internal'
+import { pause } from '../abort-signal.ts'
+import type { CallOutcome } from '../core/answer.ts'
+import type { CostCounter } from '../core/cost.ts'
+import type { OpenedBranch } from '../core/enlisted-branches.ts'
+import { newDelivery, nextMessage, noteTurnedAway, readDeliveryReply } from '../core/instance-choice.ts'
+import { laterCallTiming, type ResendTiming } from '../core/resend.ts'
+import { chooseInstance } from './choose-instance.ts'
+import type { ClientContext } from './group.ts'
+import { type ReplyMeaning, type RequestResult, request } from './request.ts'
+
+/** Reminders are small, so they stay frequent, and the death of the instance is noticed soon. */
+const reminderTiming: ResendTiming = { ...laterCallTiming, maxResendMs: 1_000 }
+
+/** After this many instances, each further choice waits a moment, in case an instance makes offers but cannot be reached. */
+const maxQuickChoices = 8
+
+/** An HTTP request that is the first call of its branch. */
+interface SingleRequest {
+  readonly id: Call['id']
+  readonly branch: OpenedBranch
+  readonly operation: { readonly args: Payload }
+  readonly endsAtMs: number
+  readonly signal: AbortSignal
+  readonly costs: CostCounter
+  readonly onResponderStatus: (hasNoResponders: boolean) => void
+}
+
+/** How the messages of a call are written and read. */
+interface Exchange {
+  readonly message: (args: Payload, nowMs: number) => Call
+  readonly read: (answer: Answer) => ReplyMeaning<CallOutcome>
+}
+
+/** Sends an HTTP request that opens a branch to one instance. Another instance gets it only if the first one has certainly not started it (rule H11). */
+export async function requestOnce(
+  context: ClientContext,
+  call: SingleRequest,
+  exchange: Exchange,
+): Promise<RequestResult<CallOutcome>> {
+  const { participant, here } = call.branch
+  for (let choices = 1; ; choices += 1) {
+    const chosen: RequestResult<InstanceId> =
+      here === undefined ? await chooseInstance(context, { ...call, participant }) : { kind: 'answered', value: here }
+    if (chosen.kind === 'gaveUp') return chosen
+    const response = await deliver(context, call, exchange, chosen.value)
+    const withdrawOffer = (): void => void context.offers.get(participant)?.arrivedAtMs.delete(chosen.value)
+    if (response.kind === 'gaveUp') {
+      if (response.why !== 'unreachable' || response.unusableReply !== undefined || here !== undefined) return response
+      withdrawOffer()
+      return { kind: 'answered', value: { kind: 'failed', reason: instanceGone(call.branch) } }
+    }
+    if (response.value !== 'not-started') return { kind: 'answered', value: response.value }
+    withdrawOffer()
+    if (choices >= maxQuickChoices) await pause(context.world.clock, reminderTiming.unreachableMs, call.signal)
+  }
+}
+
+/** Each instance gets a request number of its own, so that a late reply about one instance is never counted for the next. */
+function deliver(
+  { world, inbox, subjects, owner }: ClientContext,
+  { id, branch, operation, endsAtMs, signal, costs }: SingleRequest,
+  exchange: Exchange,
+  instance: InstanceId,
+): Promise<RequestResult<CallOutcome | 'not-started'>> {
+  const { participant, here } = branch
+  const delivery = newDelivery()
+  const turnedAway = (): ReplyMeaning<'not-started'> =>
+    noteTurnedAway(delivery) ? { kind: 'answer', value: 'not-started' } : { kind: 'noted' }
+  return request<CallOutcome | 'not-started'>(world, inbox, {
+    subject: subjects.call(participant, instance, owner),
+    message: ({ nowMs }) =>
+      exchange.message(nextMessage(delivery) === 'request' ? operation.args : withoutArguments, nowMs),
+    from: (by) => by.kind === 'participant' && by.participant === participant,
+    read: (answer) => {
+      if (answer.type !== 'result') return exchange.read(answer)
+      if (answer.id !== id || answer.instance !== instance) return undefined
+      switch (readDeliveryReply(delivery, answer)) {
+        case 'turned-away':
+          return here === undefined ? turnedAway() : exchange.read(answer)
+        case 'missing':
+          return { kind: 'again' }
+        case 'lost':
+          return { kind: 'answer', value: { kind: 'failed', reason: requestLost(branch) } }
+        case 'ordinary':
+          return exchange.read(answer)
+      }
+    },
+    readNoResponders: here === undefined ? turnedAway : undefined,
+    answersOnce: true,
+    timing: reminderTiming,
+    deadlineMs: endsAtMs,
+    signal,
+    costs,
+  })
+}
+
+function instanceGone({ participant }: OpenedBranch): Reason {
+  const message = `The instance of ${participant} that was sent the HTTP request is gone. The route may have run there, so the request is not sent again. Run the transaction again.`
+  return { code: reasonCodes.instanceGone, message, retryable: true, participant, operation: httpOperation }
+}
+
+function requestLost({ participant }: OpenedBranch): Reason {
+  const message = `An HTTP request to ${participant} or its response was lost. The route may have run, so the request is not sent again. Run the transaction again.`
+  return { code: reasonCodes.unknownBranch, message, retryable: true, participant, operation: httpOperation }
+}
