@@ -13,7 +13,8 @@ const app = express().post('/items/:sku/reservations', async (request, response)
 
 // stock service: `app` is your Express application, whose routes query `pool`
 const resource = postgres(pool, { strict: true })
-await defineParticipant({ name: 'stock', resource, http: app, callers: ['orders'] }).serve()
+const http = { server: app, routes: ['POST /items/:sku/reservations'] }
+await defineParticipant({ name: 'stock', resource, http, callers: ['orders'] }).serve()
 
 const server = app.listen(0, '127.0.0.1', () => {
   console.log(`stock is serving at http://127.0.0.1:${(server.address() as AddressInfo).port}`)
