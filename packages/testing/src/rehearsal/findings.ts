@@ -9,8 +9,21 @@ const sharedQueue =
 
 const incompleteReset = '`reset` does not restore everything, such as a cache or a list of recorded events.'
 
+type FindingName =
+  | 'noTransaction'
+  | 'runFails'
+  | 'abortIsHidden'
+  | 'retryFails'
+  | 'noneCommits'
+  | 'lostCall'
+  | 'hangs'
+  | 'wrongAfterCommit'
+  | 'wrongAfterAbort'
+  | 'wrongAfterRetry'
+  | 'wrongAfterOverlap'
+
 /** Everything that `rehearse` can report. */
-export const findings = {
+export const findings: Readonly<Record<FindingName, Finding>> = {
   noTransaction: finding(
     '`run` resolved without committing a transaction that writes, so there is nothing to rehearse.',
     'The code does not call verdict.transaction or verdict.join, or `run` does not await it.',
@@ -70,4 +83,4 @@ export const findings = {
     'A mutex or a lock in Redis is released before the commit. Lock a row instead.',
     sharedQueue,
   ),
-} as const satisfies Record<string, Finding>
+}

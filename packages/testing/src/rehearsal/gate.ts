@@ -55,7 +55,7 @@ export class Gate {
   /** When a transaction last made progress. */
   movedAtMs: number = timers.nowMs()
   /** The shortest remaining budget that a call has stated. */
-  budgetMs = Infinity
+  budgetMs: number = Infinity
 
   constructor(chooseAbort: ChooseAbort, isHolding: boolean) {
     this.#chooseAbort = chooseAbort
