@@ -6,7 +6,7 @@ import { openings } from './core/enlisted-branches.ts'
 import type { TransactionState } from './transaction-state.ts'
 
 /** How long after the first failure the caller's code may finish what it has begun in its own database, such as a statement in a `catch` block. */
-export const maxErrorHandlingMs = 1_000
+const maxErrorHandlingMs = 1_000
 
 /** The pause before branches that were in use are examined again. */
 const recheckMs = 25
