@@ -148,7 +148,8 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
   })
 
   test.each(kinds)('a chain of %s aborts with the subject that its owner may not publish on', async (kind) => {
-    const message = expect.stringContaining('NATS does not let the user kiosk publish on verdict.v1.call.ledger.kiosk')
+    const subject = kind === 'HTTP' ? 'ledger.all.kiosk' : 'ledger.kiosk' // a request first asks all instances
+    const message = expect.stringContaining(`NATS does not let the user kiosk publish on verdict.v1.call.${subject}`)
     const begunAtMs = performance.now()
     await expect(chains[kind](clients.kiosk, `nats-${kind}`)).rejects.toMatchObject({
       reason: { code: 'unreachable', message },
