@@ -40,11 +40,12 @@ export async function requestOnce(
   exchange: Exchange,
 ): Promise<RequestResult<CallOutcome>> {
   const { participant, here } = call.branch
+  const asPartOfCall = context.instrumentation.laterRequests()
   for (let choices = 1; ; choices += 1) {
     const chosen: RequestResult<InstanceId> =
       here === undefined ? await chooseInstance(context, { ...call, participant }) : { kind: 'answered', value: here }
     if (chosen.kind === 'gaveUp') return chosen
-    const response = await deliver(context, call, exchange, chosen.value)
+    const response = await asPartOfCall(() => deliver(context, call, exchange, chosen.value))
     const withdrawOffer = (): void => void context.offers.get(participant)?.arrivedAtMs.delete(chosen.value)
     if (response.kind === 'gaveUp') {
       if (response.why !== 'unreachable' || response.unusableReply !== undefined || here !== undefined) return response

@@ -144,6 +144,19 @@ export class Instrumentation {
     return answer
   }
 
+  /** Returns a function that later opens a request as part of the call that begins in this event-loop turn, so that the request carries its trace. */
+  laterRequests(): <T>(open: () => T) => T {
+    const call = this.#beginning
+    return (open) => {
+      this.#beginning = call && { ...call, sent: 0 }
+      try {
+        return open()
+      } finally {
+        this.#beginning = undefined
+      }
+    }
+  }
+
   /**
    * Returns a function that later makes the relayed calls of the call that begins in this event-loop turn, as children of the participant's span. If the
    * participant has no span, or one in another trace, they are children of the call itself, so that the transaction stays in one trace.
