@@ -30,6 +30,20 @@ export const guardMutants: readonly Mutant[] = [
     caughtBy: leftRunning('a branch that has only read waits for the outcome if it holds a late write'),
   },
   {
+    fault: 'guard: a late write of a branch that has only read is dropped beside the commit',
+    package: 'participant',
+    code: 'this.wantsOutcome ||= this.#mayRefuseLateQueries(operation.name)',
+    replacement: '',
+    caughtBy: leftRunning('the timer of an operation that has only read can write after a commit in one phase'),
+  },
+  {
+    fault: 'guard: a branch that has only read takes an abort for a commit',
+    package: 'participant',
+    code: "if (outcome === 'aborted') reader?.unit.end('aborted')",
+    replacement: "if (outcome === 'aborted') reader?.unit.end('committed')",
+    caughtBy: leftRunning('a write after the end of a read-only branch is held, and refused if the writer aborts'),
+  },
+  {
     fault: 'guard: a query beyond the limit is dropped beside the commit',
     package: 'participant',
     code: 'else operation.calls?.forbidCommit(message)',

@@ -133,6 +133,7 @@ async function runPlanned<T>(
     return { outcome: 'committed', replayed: false, value, receipt }
   } finally {
     interactive.end()
+    interactive.sendOutcomeToReaders()
   }
 }
 

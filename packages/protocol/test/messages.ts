@@ -412,7 +412,15 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       token: tokens(),
       result: fc.oneof(
         some(
-          { kind: of('value'), value: payloads, written: fc.boolean(), takesLastCall: fc.boolean(), conflict: reasons },
+          {
+            kind: of('value'),
+            value: payloads,
+            written: fc.boolean(),
+            takesLastCall: fc.boolean(),
+            wantsOutcome: fc.boolean(),
+            conflict: reasons,
+          },
+          'wantsOutcome',
           'conflict',
           'written',
           'takesLastCall',
@@ -471,7 +479,10 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       fc.record({ kind: fc.constantFrom('expired', 'conflict', 'busy', 'underway', 'free') }),
     ),
   }),
-  release: fc.record({ type: of('release'), id: ids, token: tokens() }),
+  release: some(
+    { type: of('release'), id: ids, token: tokens(), outcome: fc.constantFrom('committed', 'aborted') },
+    'outcome',
+  ),
   finish: some(
     { type: of('finish'), id: ids, token: tokens(), calls: fc.integer({ min: 1, max: 1_024 }), trace: traces },
     'trace',

@@ -4,6 +4,7 @@ import { defineParticipant, refuse } from '@verdict/participant'
 import { leftBehindMs, maxHeldQueries } from '@verdict/protocol/internal'
 import { systemClock } from '@verdict/runtime'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { InteractiveTransaction } from '../../client/src/interactive-transaction.ts'
 import { type InProcess, startInProcess } from '../src/in-process.ts'
 import { memoryResource } from '../src/index.ts'
 import { AmbientStore } from './ambient-store.ts'
@@ -65,10 +66,45 @@ test('the timer of an operation that has only read can write after its branch ha
   })
 })
 
-test('a strict resource refuses the timer of an operation that has only read', async () => {
+test.each([
+  ['in one phase', readAndWrite],
+  ['by the log', () => client.transaction((tx) => Promise.all([tx.id, tx.on('prices').read(), tx.on('stock').take()]))],
+  ['by itself', () => client.transaction((tx) => tx.on('prices').read())],
+])('with strict, the timer of an operation that has only read can write after a commit %s', async (_, commit) => {
   store.isStrict = true
+  await commit()
+  await write()
+  expect(store.alone).toEqual(['usage'])
+})
+
+test('with strict, a write after the end of a read-only branch is held, and refused if the writer aborts', async () => {
+  spyOnWarnings()
+  store.isStrict = true
+  let late: Promise<unknown> | undefined
+  const open = stock.resource.open.bind(stock.resource)
+  vi.spyOn(stock.resource, 'open').mockImplementation(async (options) => {
+    const branch = await open(options)
+    vi.spyOn(branch, 'commit').mockImplementation(async () => {
+      late = write().catch((error) => error)
+      await branch.rollback()
+      return { kind: 'refused', reason: { code: 'sold-out', message: 'No tea is left.', retryable: false } }
+    })
+    return branch
+  })
+  await expect(readAndWrite()).rejects.toMatchObject({ reason: { code: 'sold-out' } })
+  expect(await late).toMatchObject({ message: expect.stringContaining('had been rolled back') })
+  expect(store.alone).toEqual([])
+})
+
+test('a strict resource refuses the timer of an operation that has only read if the outcome does not arrive', async () => {
+  spyOnWarnings()
+  store.isStrict = true
+  vi.spyOn(InteractiveTransaction.prototype, 'sendOutcomeToReaders').mockReturnValue()
+  const after = vi.spyOn(systemClock, 'after')
   await readAndWrite()
-  await expect(write()).rejects.toThrow('afterCommit')
+  const late = write()
+  for (const [delayMs, fire] of after.mock.calls) if (delayMs > leftBehindMs) fire()
+  await expect(late).rejects.toThrow('afterCommit')
   expect(store.alone).toEqual([])
 })
 

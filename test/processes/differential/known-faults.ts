@@ -4,6 +4,7 @@ const onEveryServer = [
   'local, pool at read-committed: destroyed(set.statement) settings',
   'operation, pool at read-committed: destroyed(set.function) settings',
   'operation, pool at read-committed, two-phase: note late.afterCode(note) late.afterCallback(note)',
+  'operation, pool at read-committed, two-phase: read0 late.afterOutcome(note)',
   'local, pool at read-committed: transaction(stall) | transaction(note)',
   'local, pool at read-committed: client(defaults.read-only(own(note)))',
   'local, pool at repeatable-read: survey transaction.read-committed(level)',

@@ -34,6 +34,8 @@ export interface OpenedBranch {
   written: boolean | undefined
   /** Whether its instance takes the last call of the branch with the request for a one-phase commit. */
   takesLastCall: boolean
+  /** Whether its last reply has asked for the outcome. A branch that has only read does not get it from the group. */
+  wantsOutcome?: boolean
   /** Whether several copies of its first call were sent. The others may hold locks until they are released. */
   hasCopies?: boolean
 }
@@ -115,10 +117,12 @@ export function noteRelayed(
 }
 
 /** Records that a call took effect. */
-export function noteAnswer(branch: OpenedBranch, opening: Opening, { written, takesLastCall }: BranchReport): void {
+export function noteAnswer(branch: OpenedBranch, opening: Opening, report: BranchReport): void {
+  const { written, takesLastCall, wantsOutcome } = report
   branch.opening ??= opening
   branch.answered += 1
   branch.written = written
+  branch.wantsOutcome = wantsOutcome === true
   branch.takesLastCall ||= takesLastCall === true // only the first reply says it
 }
 

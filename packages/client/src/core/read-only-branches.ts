@@ -76,6 +76,16 @@ export function branchesLeft(
   return called.filter(({ participant }) => ends.get(participant) !== 'read-only')
 }
 
+/** The branches to which the client sends the outcome. A single branch that decides by itself knows it already. */
+export function branchesWantingOutcome(
+  id: TransactionId,
+  { byParticipant }: EnlistedBranches,
+  hasLogOperations: boolean,
+): readonly OpenedBranch[] {
+  if (byParticipant.size === 1 && whyAlwaysLogged(id, hasLogOperations) === undefined) return []
+  return [...byParticipant.values()].filter(({ wantsOutcome }) => wantsOutcome)
+}
+
 /**
  * The branch whose last call can be sent with the commit request: the only one, if its participant commits it in one phase and knows such calls (rule R9).
  * That saves a message and its reply.

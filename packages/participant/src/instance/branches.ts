@@ -50,6 +50,7 @@ import { busyNothing, lostBranch, refusedVote, unknownBranch } from '../core/uns
 import type { AdmissionQueue, Admittable } from './admission-queue.ts'
 import { BranchRunner } from './branch-runner.ts'
 import type { BranchCounts, BranchTable } from './branch-table.ts'
+import { EndedReaders } from './ended-readers.ts'
 import type { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
 import type { JournalCleanup } from './journal-cleanup.ts'
@@ -70,6 +71,7 @@ export class Branches {
   readonly #inDoubt: InDoubtBranches
   readonly #cleanup: JournalCleanup
   readonly #onePhase: OnePhaseOutcomes
+  readonly #endedReaders: EndedReaders
   readonly #wakeTimers: WakeTimers
   readonly #table: BranchTable
   readonly #admission: AdmissionQueue<Admittable>
@@ -94,13 +96,15 @@ export class Branches {
     this.#inDoubt = inDoubt
     this.#cleanup = cleanup
     this.#onePhase = new OnePhaseOutcomes(context, (id) => this.ended(id, 'aborted'))
+    this.#endedReaders = new EndedReaders(context)
     this.#wakeTimers = new WakeTimers(context, (runner) => this.#apply(runner, { kind: 'timer' }))
     this.#admission = admission
   }
 
-  /** Whether no branch is waiting, open, prepared, or being rolled back, and no callback of a committed one is running. */
+  /** Whether no branch is waiting, open, prepared, or being rolled back, and no callback or late query is running or waiting. */
   get isIdle(): boolean {
-    return this.#table.isEmpty && this.#admission.isEmpty && this.#onePhase.isIdle && this.#callbacks.size === 0
+    const hasNoBranch = this.#table.isEmpty && this.#admission.isEmpty && this.#onePhase.isIdle
+    return hasNoBranch && this.#callbacks.size === 0 && this.#endedReaders.isIdle
   }
 
   /** How many branches are in each state. */
@@ -187,7 +191,13 @@ export class Branches {
     if (runner !== undefined) this.#apply(runner, { kind: 'relay-answered', token, n, k, result })
   }
 
-  release({ id, token }: Release): void {
+  release({ id, token, outcome }: Release): void {
+    if (outcome !== undefined) {
+      const reader = this.#endedReaders.find(token)
+      if (outcome === 'aborted') reader?.unit.end('aborted')
+      else if (reader !== undefined) this.#committed(reader)
+      return
+    }
     const runner = this.#table.live(id)
     if (runner !== undefined) this.#apply(runner, { kind: 'release-requested', token })
   }
@@ -339,6 +349,7 @@ export class Branches {
     }
     await Promise.all(this.#rollbacks)
     for (const { unit } of this.#table.all) unit.end('in-doubt')
+    this.#endedReaders.stop()
     this.#wakeTimers.stop()
   }
 
@@ -464,6 +475,7 @@ export class Branches {
     const effects = advanceBranch(branch, event, this.#context.world.clock.nowMs(), this.#context.settings)
     this.#context.instrumentation.stepped(branch, event, effects)
     if (branch.stage !== before) runner.report(before)
+    if (branch.stage === 'read-only' && before !== 'read-only') this.#endedReaders.add(runner)
     // Before the effects, since they may look the branch up.
     if (hasEnded(branch)) this.#retire(runner)
     for (const effect of effects) this.#perform(runner, effect)

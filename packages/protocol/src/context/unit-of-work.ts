@@ -11,7 +11,7 @@ export const maxHeldQueries = 1_000
  * What this process knows about the end of a unit of work.
  *
  * - `in-doubt`: it may have committed, and this process has stopped trying to find out.
- * - `detached`: it is a branch that has only read, and has ended before the transaction.
+ * - `detached`: it is a branch that has only read, has ended before the transaction, and will not get the outcome from its owner.
  */
 export type WorkOutcome = 'committed' | 'aborted' | 'in-doubt' | 'detached'
 

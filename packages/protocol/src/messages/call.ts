@@ -11,6 +11,7 @@ import {
   type Token,
   token,
 } from '../model/names.ts'
+import { type Outcome, outcome } from '../model/outcome.ts'
 import { type Payload, payload, payloadOrHttp } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
 import { ageMs, type Kind, label, leftMs, type MessageSchema, objectOf, refuse, wholeNumber } from '../model/schema.ts'
@@ -102,6 +103,11 @@ export interface CallResult {
          */
         readonly takesLastCall?: boolean
         /**
+         * Whether the branch, which has only read, asks for a `release` with the outcome.
+         * @since 0.5
+         */
+        readonly wantsOutcome?: boolean
+        /**
          * A lock conflict that a route has met although its status is no error. It becomes the reason if the caller then fails (rule H2).
          * @since 0.5
          */
@@ -138,6 +144,7 @@ export const callResult: MessageSchema<CallResult> = objectOf<CallResult>()({
       value: payloadOrHttp,
       written: z.exactOptional(z.boolean()),
       takesLastCall: z.exactOptional(z.boolean()),
+      wantsOutcome: z.exactOptional(z.boolean()),
       conflict: z.exactOptional(reason),
     }),
     objectOf<Kind<CallResult['result'], 'refused'>>()({
@@ -157,6 +164,16 @@ export interface Release {
   readonly type: 'release'
   readonly id: TransactionId
   readonly token: Token
+  /**
+   * Only for a branch that has replied with `wantsOutcome`. The message then changes no data, and lets code that the branch left running continue.
+   * @since 0.5
+   */
+  readonly outcome?: Outcome
 }
 
-export const release: MessageSchema<Release> = objectOf<Release>()({ type: z.literal('release'), id, token })
+export const release: MessageSchema<Release> = objectOf<Release>()({
+  type: z.literal('release'),
+  id,
+  token,
+  outcome: z.exactOptional(outcome),
+})
