@@ -7,6 +7,7 @@ import { fastStart, roomToCompute } from './infra/servers/fast-start.ts'
 import { startOptions } from './infra/servers/process.ts'
 import { OrderOfFiles } from './infra/test-runner/order-of-files.ts'
 import { needsTransform, quickTests, testsInMemory } from './infra/test-runner/quick-tests.ts'
+import { testsLeftOut } from './infra/test-runner/slow-tests.ts'
 
 /** After so long a test hangs. A busy machine, on which a server needs 10 s to start, must not fail one. */
 const testTimeout = 180_000
@@ -41,6 +42,9 @@ const nativeOptions = [
   `--import=${pathToFileURL(join(import.meta.dirname, 'infra', 'test-runner', 'quiet-imports.ts')).href}`,
 ]
 
+const command = process.env['npm_lifecycle_event'] ?? ''
+const leftOut = testsLeftOut(command)
+
 interface PartOptions {
   readonly exclude?: readonly string[]
   /** Whether each file gets a separate process. Otherwise files share processes, each of which loads the modules once. */
@@ -63,7 +67,7 @@ function part(
     test: {
       name,
       include: [...include],
-      exclude: [...configDefaults.exclude, installed, ...exclude, ...(isTransformed ? [] : transformed)],
+      exclude: [...configDefaults.exclude, installed, ...leftOut, ...exclude, ...(isTransformed ? [] : transformed)],
       maxWorkers,
       isolate,
       execArgv: [...(isTransformed ? fastStart : nativeOptions), ...(isolate ? [] : roomToCompute)],
@@ -106,7 +110,7 @@ const commands: Readonly<Record<string, () => TestProjectConfiguration[]>> = {
   },
   'test:versions': () => [part('versions', ['test/versions/**/*.test.ts'])],
 }
-const chosen = commands[process.env['npm_lifecycle_event'] ?? '']
+const chosen = commands[command]
 
 const config: ViteUserConfig = {
   oxc: { decorator: { legacy: true } },

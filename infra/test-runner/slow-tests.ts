@@ -1,0 +1,29 @@
+import { globSync } from 'node:fs'
+import { join } from 'node:path'
+
+const root = join(import.meta.dirname, '..', '..')
+
+/**
+ * Tests on real processes that take long, and repeat on another server or at a larger size what quicker tests check. `npm run test:slow` runs them before a
+ * release. Searches do not belong here: they find new faults in every run.
+ */
+const slow = [
+  '{packages,services}/*/test/**/*.release.test.ts',
+  'test/processes/**/*.release.test.ts',
+  'packages/testing/test/conformance/mysql.test.ts',
+  'packages/testing/test/crash-kit/postgres.test.ts',
+  'test/processes/console/faults.test.ts',
+  'test/processes/end-to-end/{chaos,crashes,demo}.test.ts',
+  'test/processes/members/group-restore.test.ts',
+]
+
+/** The test files that an npm script must not run. */
+export function testsLeftOut(command: string): string[] {
+  if (command !== 'test:slow') return slow
+  const kept = globSync(slow, { cwd: root })
+  const all = globSync(['{packages,services}/*/test/**/*.test.ts', 'test/**/*.test.ts'], {
+    cwd: root,
+    exclude: ['**/node_modules'],
+  })
+  return all.filter((file) => !kept.includes(file))
+}
