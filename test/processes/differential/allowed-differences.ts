@@ -158,8 +158,11 @@ const constructs: Readonly<Record<string, Construct>> = {
     program,
     { isPostgres },
   ) => {
+    // Code that sets the level of its session, and later resets it, overrides the level that the operation has chosen.
+    const isReset = site.earlier.some(({ kind, level }) => kind === 'defaults' && level !== undefined)
+    const chosenLevel = isReset ? undefined : program.branchLevel
     const sessionLevel =
-      site.around.find(({ kind }) => kind === 'defaults')?.level ?? program.branchLevel ?? program.setup.poolLevel
+      site.around.find(({ kind }) => kind === 'defaults')?.level ?? chosenLevel ?? program.setup.poolLevel
     const isPlain = plainReads.includes(site.step.kind)
     return (
       isPostgres &&
