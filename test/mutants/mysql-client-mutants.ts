@@ -79,6 +79,15 @@ export const mysqlClientMutants: readonly Mutant[] = [
     '',
     'a setting does not outlast destroy unnoticed',
   ),
+  {
+    fault: 'MySQL is not asked whether a procedure has hidden its ROLLBACK',
+    package: 'mysql',
+    code: 'this.#connection.hasSentCommands = true',
+    replacement: 'void 0',
+    caughtBy: [
+      test('mysql/branches', 'a procedure that hides the errors of "rollback", with strict false, is refused'),
+    ],
+  },
   mutant(
     'a paused MySQL client gets rows',
     'while (this.#sender?.resumed()) await this.#sender.resumed()',

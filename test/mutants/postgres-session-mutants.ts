@@ -37,6 +37,19 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'the access mode > forbids writes after ["set session characteristics as transaction read only"]',
   ),
   rule(
+    "a client writes beside another client's read-only session",
+    'this.#state.checkAccess(turnOf, text)',
+    '',
+    "the access mode > of one client makes strict refuse another client's write, whose failure the code could take for its own",
+  ),
+  {
+    fault: 'a branch that has raised its isolation level reads the floor in its own snapshot',
+    package: 'postgres',
+    code: 'this.#connection.noteIsolation(level)',
+    replacement: '',
+    caughtBy: [test('postgres/floors', 'is prepared when its id is above the floor, and when its group has none')],
+  },
+  rule(
     'a local setting outlasts its inner transaction',
     'await this.#state.localSettings.end(transaction, true)',
     '',
@@ -71,6 +84,12 @@ export const postgresSessionMutants: readonly Mutant[] = [
     '!isChecked && !this.isSnapshot',
     'false',
     'an advisory lock of the session > is refused by strict at REPEATABLE READ: select take(1)',
+  ),
+  rule(
+    'a read under an advisory lock of the transaction uses an older snapshot',
+    'facts?.takesTransactionLock',
+    'false',
+    'an advisory lock of the session > is refused by strict at REPEATABLE READ: select hold(1)',
   ),
   rule(
     'the level that one operation has chosen applies to the next',

@@ -27,6 +27,7 @@ beforeAll(async () => {
     create function enter_any(name text) returns void language sql as $$ select set_config('app.' || name, 'on', true) $$;
     create function choose(name text, value text) returns void language sql as $$ select set_config(name, value, false) $$;
     create function take(key int) returns void language sql as $$ select pg_advisory_lock(key) $$;
+    create function hold(key int) returns void language sql as $$ select pg_advisory_xact_lock(key) $$;
     create function give(key int) returns boolean language sql as $$ select pg_advisory_unlock(key) $$;
     create function locked() returns void language plpgsql as $$ begin perform take(1); perform give(1); end $$;
     create function in_utc() returns void language plpgsql as $$ begin set local time zone 'Asia/Tokyo'; end $$;
@@ -248,7 +249,7 @@ describe('an advisory lock of the session', () => {
     await expect((await open()).run('select locked()')).rejects.toThrow(/releases it again/)
   })
 
-  test.each(['select pg_advisory_lock(1)', 'select take(1)', 'select pg_advisory_xact_lock(1)'])(
+  test.each(['select pg_advisory_lock(1)', 'select take(1)', 'select pg_advisory_xact_lock(1)', 'select hold(1)'])(
     'is refused by strict at REPEATABLE READ: %s',
     async (lock) => {
       const { run } = await open()

@@ -37,8 +37,8 @@ import {
   mayChangeSession,
   type Statement,
   type TransactionCommand,
+  takesExclusiveLock,
   takesNamedLock,
-  takesRowLock,
   takesSharedLock,
   transactionCommand,
 } from './statement.ts'
@@ -364,7 +364,7 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
       const checking = this.#checks ? { call, isReadOnly: false } : this.#isolation.check(client, call, statement)
       checked = checking instanceof Promise ? await this.#prepare(checking) : checking
       if (this.#ended) throw statementAfterEnd(labelOf(text))
-      if (checked.isReadOnly && takesRowLock(text) && !takesSharedLock(text)) this.#shared.check(writeInReadOnly)
+      if (checked.isReadOnly && takesExclusiveLock(text)) this.#shared.check(writeInReadOnly)
     } catch (error) {
       // Whether the operation sees what a library does with the error is unknown.
       if (client && error instanceof BranchMisuseError) this.#shared.refuse(error)
@@ -375,6 +375,7 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
     this.#savepoints.use(client)
     this.#hasRead = true
     this.namedLocks.note(statement, call.options.sql)
+    if (mayChangeSession(statement)) this.#connection.hasSentCommands = true
     if (mayChangeSession(statement) || leavesValue(text)) this.#shared.noteSessionChange(client)
     if (takesSharedLock(text)) this.#sharesLocks = true
     if (this.locksReads || !statement.isRead) this.#keepsLocks = true

@@ -17,11 +17,6 @@ export function changesOnlyRows(text: string): boolean {
   return ['select', 'insert', 'update', 'delete', 'replace', 'with'].includes(firstWord(text))
 }
 
-/** Whether a statement may call a procedure or change the session. Functions and triggers cannot control transactions, so row statements do not count. */
-export function isCommand(text: string): boolean {
-  return !changesOnlyRows(text) && !['savepoint', 'release', 'rollback', 'show'].includes(firstWord(text))
-}
-
 /** What a command asks of a transaction. */
 export interface Modes {
   readonly level?: string
@@ -184,9 +179,9 @@ export function takesSharedLock(text: string): boolean {
   return /\block\s+in\s+share\s+mode\b|\bfor\s+share\b/i.test(text)
 }
 
-/** Whether a statement locks the rows that it reads. */
-export function takesRowLock(text: string): boolean {
-  return /\bfor\s+update\b/i.test(text) || takesSharedLock(text)
+/** Whether a statement locks what it reads as a write does. */
+export function takesExclusiveLock(text: string): boolean {
+  return /\bfor\s+update\b/i.test(text)
 }
 
 /** Whether a statement only changes a variable, the role or the database of its session. */

@@ -22,7 +22,6 @@ import {
 } from '@verdict/sql'
 import { type Connection as Client, format, type QueryOptions, type SqlValue } from 'mysql2'
 import { type Answer, type ClientCall, sendCall } from '../branch/client-call.ts'
-import { isCommand } from '../branch/statement.ts'
 import { type FlushSettings, flushSettings, unflushed } from '../server/flush-settings.ts'
 import { faultInVersion, kindOfServer, type ServerKind } from '../server/server-kind.ts'
 import { version } from '../version.ts'
@@ -120,11 +119,12 @@ export class Connection implements PooledConnection {
   readonly isDurable: boolean
   /** The listeners of each checkout, of the pool that the session was made like. */
   readonly listenersOf: ListenersOf
+  /** Whether the application has sent a statement since the last reset that may have called a routine or changed the session. */
+  hasSentCommands = false
   readonly #client: Client
   readonly #setup: Setup
   readonly #tracing: StatementTracing
   #setupCounts: ReadonlyMap<string, number> = new Map()
-  #hasSentCommands = false
   #lost = false
   #closed: (() => void) | undefined
   #running = 0
@@ -258,11 +258,6 @@ export class Connection implements PooledConnection {
     return this.#running
   }
 
-  /** Whether the application has sent a statement since the last reset that may have called a procedure or changed the session. */
-  get hasSentCommands(): boolean {
-    return this.#hasSentCommands
-  }
-
   /** What `countCommands` returns before the first statement of a branch, because the listeners of the pool have run. */
   get setupCounts(): ReadonlyMap<string, number> {
     return this.#setupCounts
@@ -325,7 +320,6 @@ export class Connection implements PooledConnection {
   /** Sends a statement. Errors of the database and of the connection are marked as such. */
   async send(call: ClientCall): Promise<Answer> {
     this.#running += 1
-    this.#hasSentCommands ||= !call.isFormatted && isCommand(call.options.sql)
     try {
       return await sendCall(this.#client, call)
     } catch (error) {
@@ -367,14 +361,14 @@ export class Connection implements PooledConnection {
     })
     for (const call of this.#setupCalls())
       unseen(() => sendCall(this.#client, call, () => this.destroy())).catch(() => undefined)
-    this.#hasSentCommands = false
+    this.hasSentCommands = false
   }
 
   #setupCalls(): readonly ClientCall[] {
     const { initial, ofListeners } = this.#setup
     if (initial === undefined) throw new Error('broken invariant: only sessions of branches are reset')
     // A function can change the role too, so a user with roles always gets SET ROLE. Any other user may have been granted a role since the session began.
-    const role = initial.hasRoles || this.#hasSentCommands ? [initial.setRole] : []
+    const role = initial.hasRoles || this.hasSentCommands ? [initial.setRole] : []
     return [
       ...[setVariables(initial), ...role, `use ${this.database}`].map((text) => internalCall(text)),
       ...ofListeners,

@@ -9,6 +9,7 @@ export interface FunctionFacts {
   /** Whether they take an advisory lock of the session. */
   readonly takesSessionLock: boolean
   readonly releasesSessionLock: boolean
+  readonly takesTransactionLock: boolean
   /** The source of those that change settings. Null if none does. */
   readonly settingSource: string | null
   /** The present values of the settings that this source names. */
@@ -40,6 +41,7 @@ const selectFacts = String.raw`
   select exists (select from called where writes) as "mayWrite",
     exists (select from called where proname ~ '^pg_(try_)?advisory_lock') as "takesSessionLock",
     exists (select from called where proname ~ '^pg_advisory_unlock') as "releasesSessionLock",
+    exists (select from called where proname ~ '^pg_(try_)?advisory_xact_lock') as "takesTransactionLock",
     (select string_agg(source, E';\n') from setters) as "settingSource",
     (select jsonb_object_agg(name, current_setting(name, true)) from setters, unnest($2::text[] || array(
       select lower(replace(found[1], '"', '')) from regexp_matches(source, '(?:set_config"?\s*\(\s*''|\mset\s+local\s+)([\w."]+)', 'gi') as found

@@ -11,7 +11,6 @@ import {
   setConfig,
   setsTransaction,
   settersIn,
-  takesSessionLock,
   transactionModes,
   usesSessionLock,
   writesOrLocks,
@@ -65,8 +64,6 @@ export interface PendingStatement {
  * text of a statement only decides when the server is asked. A statement without a SET and without a function costs nothing.
  */
 export class SessionState {
-  /** The isolation level of the branch. */
-  level: string
   /** Whether the branch is a snapshot across participants, whose level and moment are fixed on purpose. */
   isSnapshot = false
   readonly localSettings: LocalSettings
@@ -77,6 +74,7 @@ export class SessionState {
   #factsOf: Savepoint | undefined
   /** The level that SET TRANSACTION has chosen for the branch. Without an operation, the transaction callback has chosen it for all code. */
   #chosen: { readonly level: string; readonly operation: object | undefined } | undefined
+  #level: string
   #sessionLevel: string
   /** The clients that have made the session read-only. `undefined` stands for the operation, whose settings apply to all. */
   readonly #readOnlyBy = new Set<object | undefined>()
@@ -90,8 +88,18 @@ export class SessionState {
     this.#connection = connection
     this.#shared = shared
     this.localSettings = new LocalSettings(connection, shared)
-    this.level = connection.isolation
+    this.#level = connection.isolation
     this.#sessionLevel = connection.isolation
+  }
+
+  /** The isolation level of the branch. */
+  get level(): string {
+    return this.#level
+  }
+
+  set level(level: string) {
+    this.#level = level
+    this.#connection.noteIsolation(level)
   }
 
   /** The level of work that names none: that of the session, unless the running operation has since chosen one. */
@@ -123,9 +131,6 @@ export class SessionState {
     const setters = settersIn(statement.text)
     if (setters.length === 0 && !usesSessionLock(statement.text)) return send()
     this.#keepLocks() // the statement may release them
-    if (takesSessionLock(statement.text)) this.#noteLock()
-    else if (this.#isAbovePool && setters.some((name) => name.includes('advisory_xact')))
-      this.#shared.check(staleAfterLock)
     return this.#watch(statement, setters.includes(setConfig), send)
   }
 
@@ -139,15 +144,19 @@ export class SessionState {
     const reading = setsVisibly
       ? this.#read(client, setsTransaction(text) && transactionModes(text)?.level !== undefined)
       : undefined
-    if (takesSessionLock(text)) this.#keepLocks() // a later copy could be lost with a savepoint
+    const namesLock = usesSessionLock(text)
+    this.#mayHoldLocks ||= namesLock
+    if (namesLock) this.#keepLocks() // a later copy could be lost with a savepoint
     answer.catch(() => undefined) // it is returned below
-    const facts = await describing
-    if (!(facts instanceof Error) && facts?.takesSessionLock) {
+    const described = await describing
+    const facts = described instanceof Error ? undefined : described
+    if (facts?.takesTransactionLock && this.#isAbovePool) this.#shared.check(staleAfterLock)
+    if (facts?.takesSessionLock) {
       this.#noteLock()
       if (facts.releasesSessionLock) this.#shared.check(unlockInFunction)
-      if (!takesSessionLock(text)) this.#keepLocks()
+      if (!namesLock) this.#keepLocks()
     }
-    const source = facts instanceof Error ? undefined : facts?.settingSource
+    const source = facts?.settingSource
     const found = [...(changes ? [changes] : []), ...(source ? [settingChangesIn(source)] : [])]
     const isLocal = found.every(({ local, lasting, isComplete }) => isComplete && local.length > 0 && !lasting.length)
     if (found.length > 0 && !(transaction && isLocal)) this.#shared.noteSessionChange(client)

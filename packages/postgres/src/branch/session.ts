@@ -70,9 +70,6 @@ export interface SqlResult<Row> {
   readonly rowCount: number | null
 }
 
-// A statement that sets the isolation contains this word. One that only mentions it costs one more round trip.
-const isolation = /isolation/i
-
 const writingCommands: ReadonlySet<string | null> = new Set(['INSERT', 'UPDATE', 'DELETE', 'MERGE'])
 
 // The effects of these leave no row, and last until the end of the transaction, or begin with it: notifications, locks, and anything in a
@@ -511,7 +508,6 @@ export class BranchSession implements Sql, ClientSession {
   /** @param isContained whether a savepoint keeps its failure from failing the transaction */
   async #send(statement: Statement | ExtendedQuery, text: string, isContained = false): Promise<QueryResult<object>> {
     this.#hasSnapshot ||= !readsNothing(text)
-    if (isolation.test(text)) this.#connection.noteIsolation()
     const sentAtMs = timers.nowMs()
     this.#running += 1
     this.#lockMonitor.begin()

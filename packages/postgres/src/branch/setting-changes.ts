@@ -7,11 +7,14 @@ export interface SettingChanges {
   readonly lasting: readonly string[]
   /** False if it changes a setting whose name or scope is computed. */
   readonly isComplete: boolean
+  /** Whether all of them are known to end with the transaction, even if a name is computed. */
+  readonly isLocal: boolean
 }
 
 const setCommand =
   /\bset\s+(local\s+)(session\s+authorization|time\s+zone|[\w."]+)?|^\s*set\s+(?:session\s+)?([\w."]+)/gi
 const setConfigCall = /\bset_config"?\s*\(/gi
+const localScope = /^(?:t|true|on|yes|1)$/i
 const argumentEdge = /'[^']*'|[()[\],]/g
 
 /** The settings behind the special forms of SET. */
@@ -40,11 +43,11 @@ export function settingChangesIn(text: string, values: readonly unknown[] = []):
   let isComplete = true
   for (const [name = '', scope = ''] of changes) {
     const plain = name.toLowerCase().replaceAll('"', '').replaceAll(/\s+/g, ' ')
-    const list = /^(?:t|true|on|yes|1)$/i.test(scope) ? local : /^(?:f|false|off|no|0)$/i.test(scope) && lasting
+    const list = localScope.test(scope) ? local : /^(?:f|false|off|no|0)$/i.test(scope) && lasting
     if (plain === '' || !list) isComplete = false
     else if (!transactionMode.test(plain)) list.push(settingAliases[plain] ?? plain)
   }
-  return { local, lasting, isComplete }
+  return { local, lasting, isComplete, isLocal: changes.every(([, scope = '']) => localScope.test(scope)) }
 }
 
 /** Splits the arguments of a call. Empty unless there are three. */

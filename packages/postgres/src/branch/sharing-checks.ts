@@ -39,13 +39,13 @@ export class SharingChecks {
    * Checks a statement that is about to be sent.
    * @throws BranchMisuseError in strict mode, if its result may differ
    */
-  check(client: object | undefined, text: string, values: unknown): void {
+  check(client: object | undefined, text: string, values: readonly unknown[] | undefined): void {
     const writes = writesOrLocks(text)
     const lastWriter = this.#lastWriter
     const movesSequences = writes || takesNextValue(text)
     if (movesSequences) this.#lastWriter = client
     if (client === undefined && !this.#shared.isHeld) return
-    const [isSetting, isLock] = [setsSession(text), usesSessionLock(text)]
+    const [isSetting, isLock] = [setsSession(text, values), usesSessionLock(text)]
     const overlap = this.#shared.note(client, {
       text,
       values,

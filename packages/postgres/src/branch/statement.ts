@@ -1,6 +1,7 @@
 // Classifies statements by their text, before they are sent. The server gets one statement at a time (see `Connection.query`), and its
 // grammar distinguishes kinds by the first words alone. These are found here as by the server's scanner, so that comments and blanks in
 // front cannot mislead.
+import { settingChangesIn } from './setting-changes.ts'
 
 const word = /[a-z_\u0080-\uffff][\w$\u0080-\uffff]*|"(?:[^"]|"")+"/iy
 const lineComment = /--[^\n\r]*/y // PostgreSQL's lines end with a carriage return, too
@@ -185,21 +186,16 @@ export function writesOrLocks(text: string): boolean {
   return readingWords.has(first) ? rowLock.test(text) : first !== 'set' && first !== 'reset'
 }
 
-/** Whether a statement changes a setting for the rest of its session. A function that it calls may do so too. */
-export function setsSession(text: string): boolean {
+/** Whether a statement may change a setting for the rest of its session. A function that it calls may do so too. */
+export function setsSession(text: string, values?: readonly unknown[]): boolean {
   const [first, second] = firstWords(text, 2)
   if (first === 'set') return second !== 'local' && second !== 'transaction' && second !== 'constraints'
-  return text.includes(setConfig) && /,\s*false\s*\)/i.test(text)
+  return text.includes(setConfig) && !settingChangesIn(text, values).isLocal
 }
 
 /** Whether a statement takes or releases an advisory lock that belongs to its session. */
 export function usesSessionLock(text: string): boolean {
   return /\bpg_(?:try_)?advisory_(?:un)?lock/i.test(text)
-}
-
-/** Whether a statement takes such a lock. */
-export function takesSessionLock(text: string): boolean {
-  return /\bpg_(?:try_)?advisory_lock\w*"?\s*\(/i.test(text)
 }
 
 /** Whether a statement takes a value from a sequence by itself. */

@@ -334,9 +334,9 @@ export class Connection implements PooledConnection {
     return this.proxied ? `${this.proxied.check}; ${commands}` : commands
   }
 
-  /** A statement may have changed the isolation of its transaction. */
-  noteIsolation(): void {
-    this.#keepsSnapshot = true
+  /** The transaction has got another isolation level. */
+  noteIsolation(level: string): void {
+    this.#keepsSnapshot ||= !level.startsWith('read ')
   }
 
   /** A statement left something that `reset` does not remove, as PREPARE and DEALLOCATE do. The session is not reused. */
