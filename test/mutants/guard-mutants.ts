@@ -16,6 +16,15 @@ export const guardMutants: readonly Mutant[] = [
     caughtBy: everywhere('with strict > a late write runs after a commit, in: route'),
   },
   {
+    fault: 'guard: a late write of Drizzle behind follow is dropped beside the commit',
+    package: 'postgres',
+    code: ' && canHold(own)',
+    replacement: '',
+    caughtBy: everywhere(
+      'with Drizzle behind follow > a late write before the vote is rejected, and rolls the work back',
+    ),
+  },
+  {
     fault: 'guard: a held write runs after an abort',
     package: 'participant',
     code: "if (unit.outcome === 'committed') await",

@@ -2,8 +2,10 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate } from 'node:timers/promises'
 import { EntitySchema, MikroORM } from '@mikro-orm/postgresql'
 import { afterCommit } from '@verdict/client'
-import { postgres } from '@verdict/postgres'
+import { follow, postgres } from '@verdict/postgres'
 import { systemClock } from '@verdict/runtime'
+import { drizzle } from 'drizzle-orm/node-postgres'
+import { integer, pgTable } from 'drizzle-orm/pg-core'
 import pg from 'pg'
 import { DataTypes, type Model, Sequelize } from 'sequelize'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -231,6 +233,35 @@ describe('on PostgreSQL', () => {
       const write = () => pool.transaction((inner) => note(2, inner))
       expect(await writeLate('operation', { write })).toEqual({ outcome: 'committed', changes: ['note 1', 'note 2'] })
       expect(await writeLate('operation', { write, aborts: true })).toMatchObject({ changes: [] })
+    })
+  })
+
+  describe('with Drizzle behind follow', () => {
+    const notes = pgTable('note', { step: integer() })
+    let insert: (step: number) => Promise<void>
+    beforeAll(async () => {
+      const resource = postgres({ connectionString: database.url, db: (lent) => drizzle(lent), strict: true })
+      const db = follow(resource, drizzle(database.url))
+      insert = async (step) => void (await db.insert(notes).values({ step }))
+      const started = await startPlaces(resource)
+      ;({ run } = started)
+      return () => started[Symbol.asyncDispose]().then(() => db.$client.end())
+    })
+
+    test('a late write before the vote is rejected, and rolls the work back', async () => {
+      let here = AsyncLocalStorage.snapshot()
+      let failure: string | undefined
+      const code = async (): Promise<void> => {
+        await insert(1)
+        here = AsyncLocalStorage.snapshot()
+      }
+      const aroundCall = async (call: () => Promise<unknown>): Promise<void> => {
+        await call()
+        failure = await failureOf(here(() => insert(2)))
+      }
+      const { outcome } = await run('own operation', code, { aroundCall })
+      expect(outcome).toMatch(/still running|requested afterwards/)
+      expect([failure, await database.takeChanges()]).toEqual([expect.stringContaining('Failed query'), []])
     })
   })
 
