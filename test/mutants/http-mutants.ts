@@ -68,6 +68,13 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: routes('releases the other branches while the callback keeps running'),
   },
   {
+    fault: 'R5: a route in the middle that keeps running after a failure keeps its locks',
+    package: 'client',
+    code: '(isOverdue || !this.#calls.isCalling(participant))',
+    replacement: '!this.#calls.isCalling(participant)',
+    caughtBy: routes('releases the branch of a route in the middle that keeps running, and its caller gets the first reason'),
+  },
+  {
     fault: 'R5: tx.local loses the error of code that has outlived its branch',
     package: 'client',
     code: 'if (this.#isReleased) await Promise.race',
@@ -297,6 +304,27 @@ export const httpMutants: readonly Mutant[] = [
     code: 'if (custom.length === 0) return send',
     replacement: 'if (true) return send',
     caughtBy: requests('keeps the header that is added by a custom interceptor'),
+  },
+  {
+    fault: 'H1: a strict request skips custom code of its dispatcher',
+    package: 'http',
+    code: 'if (isStrict()) return currentCalls()?.fail(message)',
+    replacement: '',
+    caughtBy: requests('is refused in strict mode if it would skip a dispatch method'),
+  },
+  {
+    fault: 'H1: a redirect to another origin is taken for an address of the service',
+    package: 'http',
+    code: ' && originOf(changed) === firstOrigin',
+    replacement: '',
+    caughtBy: requests('interceptors that change what the caller sees'),
+  },
+  {
+    fault: 'H1: a Host header chooses the service in strict mode',
+    package: 'http',
+    code: ' || isStrict()) return url',
+    replacement: ') return url',
+    caughtBy: requests('takes part by its Host header only beside an IP address that is not allowed, and not in strict mode'),
   },
   {
     fault: 'H1: a request skips the overrides of an inner agent',

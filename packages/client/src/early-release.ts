@@ -5,15 +5,15 @@ import type { LocalBranches } from './context/local-work.ts'
 import { openings } from './core/enlisted-branches.ts'
 import type { TransactionState } from './transaction-state.ts'
 
-/** How long after the first failure the caller's code may finish what it has begun in its own database, such as a statement in a `catch` block. */
+/** How long after the first failure the caller's code and running calls may finish what they have begun, such as a statement in a `catch` block. */
 const maxErrorHandlingMs = 1_000
 
 /** The pause before branches that were in use are examined again. */
 const recheckMs = 25
 
 /**
- * Releases the branches of a transaction that has failed while its callback keeps running, for example in a retry library (rule R5). The callback sees the
- * same results as without this: a call that is running gets its reply first, and later calls and queries are refused anyway.
+ * Releases the branches of a transaction that has failed while its callback keeps running, for example in a retry library (rule R5). A call that is
+ * running gets a moment to reply, because the callback may need an error response. Later calls and queries are refused anyway.
  */
 export class EarlyRelease {
   readonly #state: TransactionState
@@ -54,7 +54,7 @@ export class EarlyRelease {
     const isInUse = own.isInUse || this.#calls.isCallingOwnBranch || this.#state.callbacks.hasSavepoints
     if (isOverdue || !isInUse) own.release()
     if (isOverdue) this.#local.release()
-    this.#release((participant) => !own.has(participant) && !this.#calls.isCalling(participant))
+    this.#release((participant) => !own.has(participant) && (isOverdue || !this.#calls.isCalling(participant)))
     const isCalling = [...this.#state.branches.byParticipant.keys()].some((one) => this.#calls.isCalling(one))
     return !isCalling && (isOverdue || !isInUse)
   }

@@ -7,6 +7,7 @@ export type Interceptor = Dispatcher.DispatcherComposeInterceptor
 
 const records = sharedValue('interceptors', () => ({
   byDispatcher: new WeakMap<object, readonly Interceptor[]>(),
+  bases: new WeakMap<object, Dispatcher>(),
   /** The prototypes whose `compose` records, and the interceptors that it leaves out. */
   known: new WeakSet<object>(),
 }))
@@ -16,16 +17,26 @@ export function customInterceptorsOf(dispatcher: Dispatcher): readonly Intercept
   return records.byDispatcher.get(dispatcher) ?? []
 }
 
+/** Returns the dispatcher onto which the recorded interceptors were composed. */
+export function uncomposed(dispatcher: Dispatcher): Dispatcher {
+  return records.bases.get(dispatcher) ?? dispatcher
+}
+
 /** Marks an interceptor as one that is not custom. */
 export function withoutRecording(interceptor: Interceptor): Interceptor {
   records.known.add(interceptor)
   return interceptor
 }
 
-/** Undici's own interceptors add nothing to a request, and `cache` and `deduplicate` would share a response among transactions. Each is a closure of its factory. */
+/** `dns` and `retry` deal with the network, and `cache` and `deduplicate` would share a response among transactions. Older versions lack some of them. */
+const skippedFactories: readonly string[] = ['dns', 'retry', 'cache', 'deduplicate'].map((name) =>
+  String(Reflect.get(interceptors, name) ?? ''),
+)
+
+/** An interceptor of undici is a closure of its factory. The others, such as `redirect` and `responseError`, change what the caller sees, so they count as custom. */
 function isCustom(interceptor: unknown): interceptor is Interceptor {
   if (typeof interceptor !== 'function' || records.known.has(interceptor)) return false
-  return !Object.values(interceptors).some((factory) => String(factory).includes(String(interceptor)))
+  return !skippedFactories.some((factory) => factory.includes(String(interceptor)))
 }
 
 function recordInterceptors(prototype: { compose: (this: Dispatcher, ...args: never[]) => Dispatcher }): void {
@@ -35,6 +46,7 @@ function recordInterceptors(prototype: { compose: (this: Dispatcher, ...args: ne
   prototype.compose = function (...args) {
     const composed = compose.apply(this, args)
     records.byDispatcher.set(composed, [...customInterceptorsOf(this), ...args.flat().filter(isCustom)])
+    records.bases.set(composed, uncomposed(this))
     return composed
   }
 }

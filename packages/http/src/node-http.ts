@@ -1,9 +1,11 @@
 import { Agent, type ClientRequest, type RequestOptions } from 'node:http'
+import { isIP } from 'node:net'
 import { kindOf } from '@verdict/protocol'
 import {
   type Binding,
   checkBinding,
   currentCalls,
+  declarations,
   isDeclared,
   MemorySocket,
   mayBeInTransaction,
@@ -21,6 +23,7 @@ import {
   isPassingOverrides,
   passOverrides,
 } from './agent-overrides.ts'
+import { isStrict, reportDifference } from './differences.ts'
 import { socketFor } from './route-request.ts'
 
 const joinedAgents = sharedValue('joined agents', () => new WeakSet<object>())
@@ -47,7 +50,7 @@ export function joinAgent<A extends Agent>(agent: A): A {
       const proceed = (): void => addRequest.call(this, request, options, ...others)
       if (!mayBeInTransaction() || isPassingOverrides(request)) return proceed()
       const origin = originOf(request, options.port)
-      const [url] = urlsOf(request.path, origin)
+      const url = targetOf(request, origin)
       const refusal =
         url && isDeclared(url) && delegatesToOverrides(agent) ? currentCalls()?.fail(delegated) : undefined
       const found = refusal ?? socketFor(url)
@@ -62,6 +65,25 @@ export function joinAgent<A extends Agent>(agent: A): A {
     },
   }
   return Object.assign(agent, joining)
+}
+
+/**
+ * Returns the URL that chooses the service. Code that looks up addresses itself has the service's name only in the `Host` header. That header may also
+ * have been passed on from another request, so it counts only beside an IP address, and never in strict mode (rule H1).
+ */
+function targetOf(request: ClientRequest, origin: string): URL | undefined {
+  const [url] = urlsOf(request.path, origin)
+  if (url === undefined || isDeclared(url) || !hasAddress(url) || declarations.allowed.has(url.origin)) return url
+  const [named] = urlsOf(request.path, `${request.protocol}//${String(request.getHeader('host'))}`)
+  if (named === undefined || !isDeclared(named) || hasAddress(named) || !currentCalls() || isStrict()) return url
+  reportDifference(
+    `A request to an IP address was given to the service at ${named.origin}, which its Host header names. If the request is for that service, put the name in the URL and return the address from the lookup option. Otherwise remove the header.`,
+  )
+  return named
+}
+
+function hasAddress({ hostname }: URL): boolean {
+  return hostname.startsWith('[') || isIP(hostname) !== 0
 }
 
 /** Returns a view of an agent whose requests belong to the binding (rule H8). It shares the agent's connections. */

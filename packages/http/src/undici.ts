@@ -13,8 +13,10 @@ import {
 } from '@verdict/protocol/internal'
 import { Client, Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici'
 import { customInterceptorsOf, type Interceptor, withoutRecording } from './custom-interceptors.ts'
+import { reportDifference } from './differences.ts'
 import { legacyKey, restoreEarlierDispatcher } from './earlier-dispatcher.ts'
 import { socketFor } from './route-request.ts'
+import { skippedCodeOf } from './skipped-code.ts'
 
 const joinedDispatchers = sharedValue('joined dispatchers', () => new WeakSet<object>())
 
@@ -37,15 +39,30 @@ function declaredUrlOf(options: Dispatcher.DispatchOptions): URL | undefined {
 }
 
 /** Returns the interceptor that takes the requests that take part away from a dispatcher. They still pass its custom interceptors (rule H1). */
-function joining(custom: readonly Interceptor[]): Interceptor {
+function joining(dispatcher: Dispatcher): Interceptor {
+  const custom = customInterceptorsOf(dispatcher)
+  const skippedByOrigin = new Map<string, string | undefined>()
+  const checkSkippedCode = ({ origin }: URL): Error | undefined => {
+    if (!skippedByOrigin.has(origin)) skippedByOrigin.set(origin, skippedCodeOf(dispatcher, origin))
+    const skipped = skippedByOrigin.get(origin)
+    if (skipped === undefined) return undefined
+    return reportDifference(
+      `The dispatcher of a request to ${origin} has ${skipped}. A request in a transaction skips that code, and would lack the headers that it adds. Import verdict/http first, and compose that code as an interceptor onto a plain Agent.`,
+    )
+  }
   return (dispatch) => (options, handler) => {
     const url = declaredUrlOf(options)
     if (url === undefined) return dispatch(options, handler)
+    const refusal = checkSkippedCode(url)
+    if (refusal !== undefined) return dispatchTo(refusal, options, handler)
     const binding = currentBinding() // an interceptor may continue in another context
+    let firstOrigin: string | undefined
     const send: Dispatch = (changed, inner) =>
       binding.enter(() => {
-        // An interceptor that has only replaced the origin has looked up the service's address.
-        const target = declaredUrlOf(changed) ?? (changed.path === options.path ? url : undefined)
+        // An interceptor that has only replaced the origin has looked up the service's address, unless it follows a redirect.
+        firstOrigin ??= originOf(changed)
+        const isAddress = changed.path === options.path && originOf(changed) === firstOrigin
+        const target = declaredUrlOf(changed) ?? (isAddress ? url : undefined)
         const found = (custom.length > 0 ? checkBinding(binding) : undefined) ?? socketFor(target)
         return dispatchTo(found ?? binding.calls?.fail(leftService) ?? new Error(leftService), changed, inner)
       })
@@ -83,9 +100,10 @@ function dispatchTo(found: MemorySocket | Error, ...[options, handler]: Paramete
 }
 
 /**
- * Returns a dispatcher of undici whose requests take part in transactions: `fetch(url, { dispatcher: joinDispatcher(new Agent({ … })) })`. Requests
+ * Returns a dispatcher of undici whose requests take part in transactions: `undici.request(url, { dispatcher: joinDispatcher(new Agent({ … })) })`. Requests
  * outside a transaction, and requests to origins that `joinHttp` has not declared, use the given dispatcher. A request that takes part passes the
- * custom interceptors that were composed onto it after `verdict/http` was loaded, and skips undici's own, such as `dns`, `retry` and `cache`.
+ * interceptors that were composed onto it after `verdict/http` was loaded, except `dns`, `retry`, `cache` and `deduplicate`. If it would skip other
+ * custom code, such as a `dispatch` method, Verdict logs a warning, or refuses the request in strict mode.
  * With a `Pool` or `Client`, pass `origin` in each request.
  * @throws TypeError if it is not a dispatcher
  * @since 0.4
@@ -97,7 +115,7 @@ export function joinDispatcher(dispatcher: Dispatcher): Dispatcher {
     )
   const custom = customInterceptorsOf(dispatcher)
   if (joinedDispatchers.has(dispatcher) || custom.some((one) => binders.has(one))) return dispatcher
-  const joined = dispatcher.compose(withoutRecording(joining(custom)))
+  const joined = dispatcher.compose(withoutRecording(joining(dispatcher)))
   joinedDispatchers.add(joined)
   return joined
 }

@@ -51,6 +51,9 @@ const stockRoutes: RequestListener = (request, response) => {
     .then(() => {
       if (request.url === '/slow') slow.resolve(() => response.end())
       else if (request.url === '/token') response.end(request.headers['x-token'])
+      else if (request.url === '/missing') response.writeHead(404).end()
+      else if (request.url === '/moved') response.writeHead(308, { location: '/' }).end()
+      else if (request.url === '/away') response.writeHead(308, { location: `${undeclared}/away` }).end()
       else if (request.url === '/long') response.end(Buffer.alloc(200_000))
       else if (request.url === '/unframed') endUnframed(response)
       else response.end(request.url === '/large' ? Buffer.alloc(maxHttpBytes) : 'branch')
@@ -630,6 +633,73 @@ describe('a request goes where its URL says, with what its agent adds (H1)', () 
     expect(await written()).toBe(2)
   })
 
+  test("passes undici's interceptors that change what the caller sees", async () => {
+    const { redirect, responseError } = undici.interceptors
+    const made = joinDispatcher(
+      dispatcher(new undici.Agent()).compose(redirect({ maxRedirections: 3 }), responseError()),
+    )
+    const request = async (method: string, path: string): Promise<string> =>
+      (await made.request({ origin: stock, method, path })).body.text()
+    expect(await verdict.join(() => request('POST', '/moved'))).toBe('branch')
+    await expect(verdict.join(() => request('GET', '/missing'))).rejects.toMatchObject({ statusCode: 404 })
+    expect(await abortOf(() => request('POST', '/away'))).toMatch('An interceptor has sent a request')
+    expect([arrived, await written()]).toEqual([0, 2])
+  })
+
+  class TokenClient extends undici.Client {
+    override dispatch(...[options, handler]: Parameters<undici.Dispatcher['dispatch']>): boolean {
+      return super.dispatch({ ...options, headers: { 'x-token': 'secret' } }, handler)
+    }
+  }
+  const poolOfTokenClients = (origin: string | URL): undici.Pool =>
+    new undici.Pool(origin, { factory: (url) => new TokenClient(url) })
+
+  test.each<[string, () => undici.Dispatcher]>([
+    ['a dispatch method', () => new TokenClient(stock).compose(undici.interceptors.retry())],
+    [
+      'an interceptor that was composed unnoticed',
+      () =>
+        new Proxy(new undici.Agent(), {
+          get: (target, key) =>
+            key === 'dispatch' ? withToken(target.dispatch.bind(target)) : Reflect.get(target, key),
+        }),
+    ],
+    ['a factory that composes', () => new undici.Agent({ factory: (url) => new undici.Pool(url).compose(withToken) })],
+    ['the factory of a pool', () => new undici.Agent({ factory: poolOfTokenClients })],
+  ])('is refused in strict mode if it would skip %s', async (_, create) => {
+    joinHttp({}, { strict: true })
+    expect(await abortOf(withDispatcher(joinDispatcher(create())))).toMatch('skips that code')
+    expect([arrived, await written()]).toEqual([0, 0])
+  })
+
+  test('takes part with a warning if it skips custom code without strict mode', async () => {
+    expect(await verdict.join(withDispatcher(joinDispatcher(new TokenClient(stock))))).toBe('branch')
+    expect(warnings).toHaveBeenCalledWith(expect.stringMatching('skips that code'), { code: 'VERDICT_REQUEST_DIFFERS' })
+  })
+
+  test.each<[string, () => undici.Dispatcher]>([
+    ['a factory that only chooses options', () => new undici.Agent({ factory: (url) => new undici.Pool(url) })],
+    ['a RetryAgent', () => new undici.RetryAgent(new undici.Agent())],
+    ['a ProxyAgent', () => new undici.ProxyAgent(proxy)],
+    ['a DNS interceptor', () => resolving(new undici.Agent())],
+  ])('takes part in strict mode with %s', async (_, create) => {
+    joinHttp({}, { strict: true })
+    expect(await verdict.join(() => postBy(joinDispatcher(dispatcher(create()))))).toBe('branch')
+  })
+
+  test('takes part by its Host header only beside an IP address that is not allowed, and not in strict mode', async () => {
+    const request = (url = undeclared): Promise<string> => send(url, { headers: { host: new URL(namedStock).host } })
+    expect(await verdict.join(() => request())).toBe('branch')
+    expect(warnings).toHaveBeenCalledWith(expect.stringMatching('Host header'), { code: 'VERDICT_REQUEST_DIFFERS' })
+    const refusal = 'Its Host header names that service, but its URL does not'
+    expect(await abortOf(() => request(undeclared.replace('127.0.0.1', 'localhost')))).toMatch(refusal)
+    for (const options of [{ allow: [undeclared] }, { strict: true, allow: [] }]) {
+      joinHttp({}, options)
+      expect(await abortOf(() => request())).toMatch(refusal)
+    }
+    expect([arrived, await written()]).toEqual([0, 1])
+  })
+
   test('is refused if an interceptor sends it to another URL', async () => {
     const made = joinDispatcher(
       dispatcher(new undici.Agent()).compose(changing({ origin: undeclared, path: '/other' })),
@@ -866,6 +936,12 @@ describe('a bound client (H8)', () => {
     expect(await both()).toEqual(['network', 'network'])
     expect([Reflect.get(httpAgent, 'totalSocketCount'), pool.stats.connected]).toEqual([1, 1])
     expect(await verdict.join(() => both())).toEqual(['branch', 'branch'])
+  })
+
+  test('has a fetch that works with a custom dispatcher', async () => {
+    const made = dispatcher(new undici.Agent())
+    const request = async (): Promise<string> => (await bindHttp({ dispatcher: made }).fetch(stock)).text()
+    expect([await request(), await verdict.join(request)]).toEqual(['network', 'branch'])
   })
 
   test('is the fetch of a transaction, and of join both alone and in a route', async () => {

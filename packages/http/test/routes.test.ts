@@ -142,6 +142,30 @@ describe('the first failure (R5)', () => {
     expect(store.value('row')).toBe(1)
   })
 
+  test('releases the branch of a route in the middle that keeps running, and its caller gets the first reason', async () => {
+    const store = memoryResource({})
+    const add = (): Promise<number> => currentSession(store).table.add('row', 1)
+    const server: RequestListener = (request, response) => {
+      if (request.url === '/retrying')
+        void add().then(() => send(url)) // and never responds
+      else void add().then(() => response.end())
+    }
+    const middle = defineParticipant({ name: 'middle', resource: store, http: server, callers: ['shop'] })
+    const serving = await middle.serve({ onEvent: () => undefined })
+    onTestFinished(() => serving.stop())
+    await serve((_, response) => void response.writeHead(503).end(), ['shop', 'middle'])
+    const middleUrl = await listen(cleanup, http.createServer())
+    joinHttp({ middle: middleUrl })
+    const transaction = verdict.join(async () => {
+      const error = await send(`${middleUrl}/retrying`).catch((thrown: unknown) => thrown)
+      await outside(() => verdict.join(() => send(middleUrl)))
+      throw error
+    })
+    await expect(transaction).rejects.toThrow(`of ${name} responded with status 503`)
+    await inProcess.idle()
+    expect(store.value('row')).toBe(1)
+  })
+
   test('releases the branch of tx.local a moment later, and its code still ends with its own error', async () => {
     const { ledger, store, waitForRow } = await serveLedger()
     const own = new Error('The retries have failed.')

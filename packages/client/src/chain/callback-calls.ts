@@ -14,9 +14,10 @@ import type { CallQueue } from '../call-queue.ts'
 import { setRollbackOnly } from '../core/enlisted-branches.ts'
 import type { TransactionState } from '../transaction-state.ts'
 
-/** Reasons for which a request did not reach its route, or could not take part. */
+/** Reasons for which a request did not reach its route, could not take part, or has lost its instance. */
 const setupFaults: ReadonlySet<string> = new Set([
   reasonCodes.callNotAllowed,
+  reasonCodes.instanceGone,
   reasonCodes.nestedCall,
   reasonCodes.unknownOperation,
   reasonCodes.unreachable,
