@@ -86,7 +86,7 @@ async function runAll(environment: TestEnvironment, trials: Trials, test: Exampl
   const needsOwner = calls.length > 0 || test.metadata !== undefined || test.caller !== undefined
   for (const point of points) {
     if (needsOwner && 'path' in point && point.path === 'one-shot') continue
-    const observed = await runPoint(environment, point, baseline.before)
+    const observed = await runPoint(environment, point, baseline)
     const title = observed.isReached ? point.title : `${point.title} (not reached)`
     const requests = point.kind === 'deferred' ? repeatedRequests(observed) : ''
     lines.push(lineOf(title + requests, check(point, observed, baseline)))

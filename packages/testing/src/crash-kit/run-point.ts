@@ -21,19 +21,28 @@ const blockedMs = 50 // a run without progress for so long waits for a lock; if 
 const pollMs = 5
 const shortMs = 50 // the budget of a call that runs out of it
 
+/** What `state` returns after a reset. That can be any value, including undefined. */
+interface InitialData {
+  readonly before: unknown
+}
+
 /** Runs one transaction of the example step by step, and records what happens. */
 class Script {
   readonly #environment: TestEnvironment
-  readonly #before: unknown
+  readonly #baseline: InitialData | undefined
   readonly #tx: ScriptedTransaction
   readonly #early: unknown[] = []
   #called: CallOutcome | undefined
   #isReplaced = false
 
-  /** `before` is the initial state of the data; undefined while it is not known. */
-  constructor(environment: TestEnvironment, before: unknown, tx: ScriptedTransaction = environment.transaction()) {
+  /** `baseline` is undefined in the trial runs, which establish it. */
+  constructor(
+    environment: TestEnvironment,
+    baseline: InitialData | undefined,
+    tx: ScriptedTransaction = environment.transaction(),
+  ) {
     this.#environment = environment
-    this.#before = before
+    this.#baseline = baseline
     this.#tx = tx
   }
 
@@ -285,8 +294,8 @@ class Script {
     const next = new Script(this.#environment, undefined)
     const called = await this.#environment.call(next.#tx)
     const isLocked = wantedLock(called)
-    const isTrial = this.#before === undefined
-    const isBack = outcome !== 'committed' && isDeepStrictEqual(state, this.#before)
+    const isTrial = this.#baseline === undefined
+    const isBack = outcome !== 'committed' && isDeepStrictEqual(state, this.#baseline?.before)
     const comparable = !isLocked && (isTrial || isBack)
     if (called.kind !== 'value') await this.#environment.waitUntilIdle()
     else if (comparable) await next.#commit()
@@ -340,11 +349,11 @@ function noReply(messageName: string): Error {
   )
 }
 
-/** Runs one crash point on fresh data. `before` is the initial state; undefined for the first run. */
+/** Runs one crash point on fresh data. The trial runs have no `baseline` yet. */
 export async function runPoint(
   environment: TestEnvironment,
   point: CrashPoint,
-  before?: unknown,
+  baseline?: InitialData,
 ): Promise<Observation> {
   await environment.begin(planOf(point))
   const isPassed = point.kind === 'deferred' && (point.isPassed === true || environment.isUndo)
@@ -352,7 +361,7 @@ export async function runPoint(
   const callKind = isPassed ? 'passed call' : isDeferred ? 'deferred call' : 'call'
   const refusing = point.kind === 'transaction' ? point.refusing : undefined
   const tx = environment.transaction(isDeferred || point.kind === 'lone', callKind, refusing)
-  const script = new Script(environment, before, tx)
+  const script = new Script(environment, baseline, tx)
   switch (point.kind) {
     case 'transaction':
       return script.transaction(point)

@@ -217,3 +217,21 @@ test('an operation that only reads is tested too, if that fault is accepted', as
     'crash on the outcome, once it is applied; aborted (not reached)',
   ])
 })
+
+test('a correct service passes if `state` returns undefined before the call', async () => {
+  let database = memoryDatabase()
+  const report = await crashTest({
+    define: () =>
+      defineParticipant({
+        name: 'counter',
+        resource: memoryResource(database),
+        operations: { add: (amount: number, { table }) => table.add('total', amount) },
+      }),
+    call: { operation: 'add', input: 1 },
+    reset: () => {
+      database = memoryDatabase()
+    },
+    state: () => database.value('total'),
+  })
+  expect(report.faults).toEqual([])
+})
