@@ -1,131 +1,36 @@
-import { AsyncResource } from 'node:async_hooks'
 import { createTRPCClient, httpBatchLink, httpLink } from '@trpc/client'
 import { initTRPC } from '@trpc/server'
 import { createExpressMiddleware } from '@trpc/server/adapters/express'
-import { afterCommit, type TransactionOptions } from '@verdict/client'
-import { type Rehearsal, rehearse, type SceneName } from '@verdict/testing'
-import async from 'async'
+import { afterCommit } from '@verdict/client'
+import type { Rehearsal } from '@verdict/testing'
 import { Mutex } from 'async-mutex'
-import Bottleneck from 'bottleneck'
 import DataLoader from 'dataloader'
 import type { RequestHandler } from 'express'
-import fastq from 'fastq'
 import pLimit from 'p-limit-3'
-import pQueue6 from 'p-queue-6'
 import PQueue8 from 'p-queue-8'
-import { afterAll, describe, expect, test } from 'vitest'
-import { post, startShop } from './shop.ts'
+import { describe, expect, test } from 'vitest'
+import {
+  addReservation,
+  expectFaults,
+  expectNoFault,
+  ordering,
+  reserve,
+  route,
+  shop,
+  testSharedQueue,
+  timeout,
+} from './rehearsals.ts'
+import { post } from './shop.ts'
 
 // Each fault that Verdict cannot see is rehearsed twice: as users write it, and with the remedy of the manual.
 
-/** How often each correct service is rehearsed. Set `REHEARSALS=200` to look for false alarms. */
-const repeats = Number(process.env['REHEARSALS'] ?? 1)
-const timeout = 180_000 * repeats
-
-const shop = await startShop()
-afterAll(() => shop[Symbol.asyncDispose]())
 const { verdict, orders, stock, ledger } = shop
 
-type Step = (customer: number) => Promise<unknown>
-
-let routes = 0
-
-/** Adds a route to `stock`, and returns a client for it. */
-function route(...handlers: RequestHandler[]): Step {
-  const path = `/route${++routes}`
-  stock.app.post(path, ...handlers)
-  return (customer) => post(stock.url + path, { customer }, { 'idempotency-key': `order-${customer}` })
-}
-
-const addReservation: RequestHandler = async ({ body }, response) => {
-  await stock.add(body.customer)
-  response.status(201).json({})
-}
-const reserve = route(addReservation)
-const lookUp = route((_, response) => void response.json({}))
-
-/** Stores an order and reserves its item, and expects both for exactly the runs that committed. */
-function ordering(step: Step, options: TransactionOptions = {}, checkMore: Rehearsal['check'] = () => {}): Rehearsal {
-  return {
-    reset: () => shop.reset(),
-    run: (n) =>
-      verdict.join(async () => {
-        await orders.add(n)
-        await step(n)
-      }, options),
-    async check(result) {
-      expect(await orders.customers()).toEqual(result.committed)
-      expect(await stock.customers()).toEqual(result.committed)
-      await checkMore(result)
-    },
-  }
-}
-
-async function expectFaults(rehearsal: Rehearsal, scenes: readonly SceneName[], cause: string): Promise<void> {
-  const report = await rehearse({ ...rehearsal, settleMs: 0 })
-  expect(report.faults.map(({ scene }) => scene)).toEqual(scenes)
-  expect(() => report.assert()).toThrow(cause)
-}
-
-async function expectNoFault(create: () => Rehearsal): Promise<void> {
-  for (let count = 0; count < repeats; count += 1) {
-    const report = await rehearse(create())
-    report.assert()
-    expect(report.lines).toHaveLength(4)
-  }
-}
-
-type Job = () => Promise<unknown>
-const runJob = (job: Job): Promise<unknown> => job()
-
-const queues: Readonly<Record<string, () => (job: Job) => Promise<unknown>>> = {
-  'p-limit 3': () => pLimit(1),
-  'p-queue 6': () => {
-    const queue = new pQueue6.default({ concurrency: 1 })
-    return (job) => queue.add(job)
-  },
-  'p-queue 8': () => {
+describe('a shared queue of p-queue 8', () =>
+  testSharedQueue(() => {
     const queue = new PQueue8({ concurrency: 1 })
     return (job) => queue.add(job)
-  },
-  bottleneck: () => {
-    const limiter = new Bottleneck({ maxConcurrent: 1 })
-    return (job) => limiter.schedule(job)
-  },
-  fastq: () => {
-    const queue = fastq.promise(runJob, 1)
-    return (job) => queue.push(job)
-  },
-  'async.queue': () => {
-    const queue = async.queue<Job>(async.asyncify(runJob), 1)
-    return (job) => queue.pushAsync(job)
-  },
-}
-
-describe.for(Object.entries(queues))('a shared queue of %s', ([, createQueue]) => {
-  test('fails the scene with overlapping runs', async () => {
-    const enqueue = createQueue()
-    await expectFaults(
-      ordering((n) => enqueue(() => reserve(n))),
-      ['overlap'],
-      'AsyncResource.bind',
-    )
-  })
-
-  test('fails the scene with overlapping runs if the callback continues after its request', async () => {
-    const enqueue = createQueue()
-    await expectFaults(
-      ordering((n) => enqueue(() => reserve(n)).then(() => lookUp(n))),
-      ['overlap'],
-      'AsyncResource.bind',
-    )
-  })
-
-  test('passes if each job is wrapped in AsyncResource.bind', { timeout }, async () => {
-    const enqueue = createQueue()
-    await expectNoFault(() => ordering((n) => enqueue(AsyncResource.bind(() => reserve(n)))))
-  })
-})
+  }))
 
 test('a shared queue is found even if it makes only some runs fail, and the data is right', async () => {
   const limit = pLimit(3)
@@ -245,9 +150,11 @@ describe.for([{}, { retry: 'contention' }] as const)(
 )
 
 describe('an event of the last service in a chain', () => {
+  let chains = 0
+
   function announcing(when: (send: () => void) => void): Rehearsal {
     const events: number[] = []
-    const path = `/route${++routes}`
+    const path = `/bookings${++chains}`
     ledger.app.post(path, async ({ body }, response) => {
       await ledger.add(body.customer)
       when(() => events.push(body.customer))

@@ -41,13 +41,18 @@ export async function startShop(): Promise<Shop> {
     await pool.query('create table entries (customer int); create table shelf as select 1 as id')
     const app = express().use(express.json({ strict: false }))
     const resource = postgres(pool, { strict: true })
-    running.use(await defineParticipant({ name, resource, http: app, callers: ['orders', 'stock'] }).serve())
-    const listening = running.use(app.listen(0, '127.0.0.1'))
-    await once(listening, 'listening')
+    running.use(
+      await defineParticipant({
+        name,
+        resource,
+        http: { server: app, routes: ['POST /*'] },
+        callers: ['orders', 'stock'],
+      }).serve(),
+    )
     return {
       pool,
       app,
-      url: `http://127.0.0.1:${(listening.address() as AddressInfo).port}`,
+      url: await listen(app, running),
       add: async (customer) => void (await pool.query('insert into entries values ($1)', [customer])),
       customers: async () =>
         (await pool.query<{ customer: number }>('select customer from entries order by 1')).rows.map(
@@ -69,6 +74,13 @@ export async function startShop(): Promise<Shop> {
     },
     [Symbol.asyncDispose]: () => started.disposeAsync(),
   }
+}
+
+/** Lets the application listen until `running` is disposed of, and returns its URL. */
+export async function listen(app: Express, running: AsyncDisposableStack): Promise<string> {
+  const server = running.use(app.listen(0, '127.0.0.1'))
+  await once(server, 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
 /** Sends a JSON body, and throws for an error status. */

@@ -45,6 +45,7 @@ export const findings: Readonly<Record<FindingName, Finding>> = {
   retryFails: finding(
     'After an abort, the same run failed when it was repeated.',
     'A cache or a lock outside the database still marks the request as seen. Set the mark in afterCommit, or keep it in a table.',
+    'A model object of the aborted attempt was saved again, which Verdict refuses. Load the object inside the callback.',
     'A row of the first attempt was written outside the transaction, and now violates a unique key.',
   ),
   noneCommits: finding('No run succeeded when several overlapped, although none was made to abort.', sharedQueue),
@@ -80,6 +81,7 @@ export const findings: Readonly<Record<FindingName, Finding>> = {
   wrongAfterOverlap: finding(
     '`check` failed after transactions that overlapped.',
     'The code checks a value without locking it. Use select … for update, a conditional update or a unique key.',
+    'A model object was loaded before its row was locked, and has the old values. Load it with the lock.',
     'A mutex or a lock in Redis is released before the commit. Lock a row instead.',
     sharedQueue,
   ),
