@@ -45,13 +45,16 @@ interface RunOptions {
   readonly env: Environment
   readonly output: Writable
   readonly signal?: AbortSignal
+  /** The arguments of Node, to run something other than `main.ts`. */
+  readonly args?: readonly string[]
 }
 
 /**
  * Does what `npm start` does in an example, but with Verdict's sources in place of the installed package.
  * @throws Error if the example fails, takes too long, or is stopped by the signal.
  */
-export async function runExample(example: string, { folder, env, output, signal }: RunOptions): Promise<void> {
+export async function runExample(example: string, options: RunOptions): Promise<void> {
+  const { folder, env, output, signal, args = ['main.ts'] } = options
   const source = join(examples, example)
   cpSync(source, folder, { recursive: true, filter: (path) => basename(path) !== 'node_modules' })
   symlinkSync(join(source, 'node_modules'), join(folder, 'node_modules'), 'junction')
@@ -60,7 +63,7 @@ export async function runExample(example: string, { folder, env, output, signal 
     await promisify(execFile)(process.execPath, [tsc, '--noCheck'], { cwd: folder, signal })
   }
   signal?.throwIfAborted()
-  const child = spawn(process.execPath, [...startOptions, 'main.ts'], {
+  const child = spawn(process.execPath, [...startOptions, ...args], {
     cwd: folder,
     env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -12,10 +12,11 @@ import { root, startDev } from './program.ts'
 
 const running = new AsyncDisposableStack()
 let databases: Parameters<typeof audit>[0]
+let urls: Readonly<Record<string, string>>
 let output: string
 
 beforeAll(async () => {
-  const urls = await createDatabases('call-chain', running.use(await startPostgres()))
+  urls = await createDatabases('call-chain', running.use(await startPostgres()))
   const open = (name: string): pg.Pool =>
     running.adopt(new pg.Pool({ connectionString: urls[`${name}_DATABASE_URL`] }), (pool) => pool.end())
   databases = { orders: open('ORDERS'), stock: open('STOCK'), ledger: open('LEDGER') }
@@ -70,6 +71,15 @@ test('after the kills, the databases have the same orders, and as many as the re
   expect(rows.length).toBeGreaterThanOrEqual(placed)
   expect(rows.length).toBeLessThanOrEqual(placed + unknown)
   expect(output).toContain('The books of every tenant balance, and no prepared transaction is left.')
+})
+
+test('the rehearsal of `npm test` passes without NATS, and leaves the books as they were', async () => {
+  const { scripts } = JSON.parse(readFileSync(join(root, 'examples/call-chain/package.json'), 'utf8'))
+  const args = scripts.test.replace('tsc && node ', '').split(' ')
+  const before = await audit(databases, new Map())
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-example-'))
+  expect(await outputOfExample('call-chain', folder.path, urls, args)).toContain('4 of 4 scenes ran, 0 of them')
+  expect(await audit(databases, new Map())).toEqual(before)
 })
 
 test('the audit finds lost, partial and refused orders, books that do not balance, and prepared transactions', async () => {
