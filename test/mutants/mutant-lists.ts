@@ -20,6 +20,7 @@ import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
+import { rehearsalMutants } from './rehearsal-mutants.ts'
 import { reportMutants } from './report-mutants.ts'
 import { runtimeMutants } from './runtime-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
@@ -34,7 +35,14 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   model: modelMutants,
   formats: formatMutants,
   values: valueMutants,
-  services: [...serviceMutants, ...chainToolMutants, ...permissionMutants, ...consoleMutants, ...reportMutants],
+  services: [
+    ...serviceMutants,
+    ...chainToolMutants,
+    ...permissionMutants,
+    ...consoleMutants,
+    ...reportMutants,
+    ...rehearsalMutants,
+  ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],
   functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],
   chains: chainMutants,
