@@ -22,7 +22,8 @@ const install = (...packages: string[]) => user.run('npm', 'install', '--no-audi
 beforeAll(async () => {
   using packed = packAll()
   user = newProject()
-  copyFileSync(join(import.meta.dirname, 'http-services.cjs'), user.path('http-services.cjs'))
+  for (const file of ['http-services.cjs', 'late-reader.cjs'])
+    copyFileSync(join(import.meta.dirname, file), user.path(file))
   copyFileSync(`${packed.tarballs.get('verdict')}`, user.path('verdict.tgz'))
   certificates = makeCertificates(user.path('.'), 'IP:127.0.0.1')
   await install('./verdict.tgz', 'compression', `${nodePackage}@${oldestNode}`)
@@ -64,3 +65,14 @@ describe.each([
     },
   )
 })
+
+// These versions fail an assertion, which ends the process, if a socket ends while they have paused its response.
+test.each(['6.27.0', '7.26.0', '7.28.0', '7.29.1'])(
+  'a large response that is read late arrives completely with undici %s',
+  async (version) => {
+    await install(`undici@${version}`)
+    const lengths = [20_000, 100_000, 400_000]
+    const printed = await user.run(process.execPath, 'late-reader.cjs', ...lengths.map(String))
+    expect(JSON.parse(printed)).toEqual({ fetch: lengths, 'undici.fetch': lengths, 'undici.request': lengths })
+  },
+)
