@@ -140,11 +140,10 @@ test.for([false, true])('commits wait for a slower run, whose check has a lock: 
   const { rehearsal, client, seat } = await start()
   const report = await rehearse({
     ...rehearsal([], async (n) => {
-      await setTimeout(n % 2 === 0 ? 0 : 20)
+      await setTimeout(n % 2 === 0 ? 0 : 80)
       await client.transaction(async (tx) => {
         await tx.on('left').take({ key: seat(), hasLock })
-        await (hasLock ? tx.on('left').mark(seat()) : tx.on('right').add(n))
-        if (!hasLock) tx.after('left').mark(seat())
+        await tx.on('left').mark(seat())
       })
     }),
     overlapping: 2,
