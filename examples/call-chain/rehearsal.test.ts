@@ -33,7 +33,7 @@ after(deleteTenant)
 /** The id depends only on the number of the run, so a retry sends the same id. */
 const idOf = (n: number) => `00000000-0000-4000-8000-${String(n).padStart(12, '0')}`
 
-test('every order has its reservation and its charge, and no mug is sold twice', async (context) => {
+await test('every order has its reservation and its charge, and no mug is sold twice', async (context) => {
   const report = await rehearse({
     async reset() {
       await deleteTenant()

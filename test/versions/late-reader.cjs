@@ -1,5 +1,5 @@
 // Requests responses of the given lengths in a transaction, reads each one late, and prints the lengths that arrived. `http.test.ts` runs it in a user's project.
-const { once } = require('node:events')
+const events = require('node:events')
 const { createServer } = require('node:http')
 const { text } = require('node:stream/consumers')
 const { setImmediate } = require('node:timers/promises')
@@ -13,7 +13,7 @@ const clients = { fetch, 'undici.fetch': undici.fetch, 'undici.request': undici.
 async function main() {
   await startInProcess({ participants: {} })
   const server = createServer(({ url }, response) => response.end('x'.repeat(Number(url.slice(1)))))
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await events.once(server.listen(0, '127.0.0.1'), 'listening')
   const stock = `http://127.0.0.1:${server.address().port}`
   const http = { server, routes: ['POST /:length'] }
   await defineParticipant({ name: 'stock', resource: memoryResource({}), http, callers: ['shop'] }).serve()
