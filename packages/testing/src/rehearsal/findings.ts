@@ -26,13 +26,14 @@ type FindingName =
 export const findings: Readonly<Record<FindingName, Finding>> = {
   noTransaction: finding(
     '`run` resolved without committing a transaction that writes, so there is nothing to rehearse.',
+    'The client is connected to NATS or to another in-process Verdict. Call startInProcess() before the application connects, and unset VERDICT_NATS_URL.',
     'The code does not call verdict.transaction or verdict.join, or `run` does not await it.',
     'The application refused the work, and `run` did not throw. Make `run` throw for an error status.',
-    'The client is connected to NATS or to another in-process Verdict. Call startInProcess() before the application connects, and unset VERDICT_NATS_URL.',
     "The transaction's pool belongs to no participant that this process serves, and its requests go to no service in joinHttp.",
   ),
   runFails: finding(
     '`run` failed by itself, although no other run was under way.',
+    'Verdict has refused something that the code does. The error of the run, shown below, states the reason.',
     '`reset` does not create the data that this run needs. It receives the numbers of the runs, which differ in each scene.',
     'A service that the run calls is not served in this process.',
     'An earlier abort has left something behind, such as a lock outside the database.',
