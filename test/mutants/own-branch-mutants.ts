@@ -21,7 +21,7 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'what an operation left behind commits by itself while the outcome is open',
     package: 'participant',
-    code: 'return isOver(this.unit, this.#context, this.#leftUntilMs)',
+    code: 'return isOver(this.unit, this.#context, this.leftUntilMs)',
     replacement: 'return true',
     caughtBy: caught(
       'an error after the operation has returned, while the outcome is open, and the transaction aborts',

@@ -56,6 +56,12 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a local setting > can be a role whose name is a parameter',
   ),
   rule(
+    'a rollback restores a value that its own transaction has set',
+    '(isCommit ? this.#saved : this.#outside)',
+    'this.#saved',
+    'a local setting > whose name is computed is undone by a rollback, although a later statement has named it',
+  ),
+  rule(
     'a local setting of unknown name outlasts its inner transaction unnoticed',
     "if (plain === '' || !list) isComplete = false",
     "if (plain === '' || !list) continue",

@@ -226,6 +226,12 @@ describe('a local setting', () => {
     expect(await run('begin', ...steps, 'rollback', tenant)).toBe('')
   })
 
+  test('whose name is computed is undone by a rollback, although a later statement has named it', async () => {
+    const { run } = await open()
+    const steps = ["select set_config('app.' || 'tenant', 'ann', true)", "set local app.tenant = 'bob'"]
+    expect(await run('begin', ...steps, 'rollback', tenant)).toBe('')
+  })
+
   test.each([
     "select enter_any('is_admin')",
     "select set_config(name, 'on', true) from (values ('app.is_admin')) as one(name)",

@@ -147,9 +147,13 @@ const constructs: Readonly<Record<string, Construct>> = {
   "in the default mode, an isolation level below the pool's": ({ step }, { setup, branchLevel }, { mode }) =>
     mode === 'default' && step.level !== undefined && isBelow(step.level, branchLevel ?? setup.poolLevel),
 
-  'a single statement, in a branch whose level is below that of its session': ({ step, around }, program) => {
+  'a single statement, in a branch whose level is below that of its session': (
+    { step, around },
+    program,
+    { isPostgres },
+  ) => {
     const sessionLevel = around.find(({ kind }) => kind === 'defaults')?.level ?? program.setup.poolLevel
-    const [, ...asked] = levelsIn(program)
+    const asked = levelsIn(program).slice(isPostgres ? 1 : 0) // on MySQL, only a transaction raises the pool's level
     return isSingleStatement({ step, around }) && asked.some((level) => isBelow(level, sessionLevel))
   },
 
@@ -164,10 +168,10 @@ const constructs: Readonly<Record<string, Construct>> = {
     const sessionLevel =
       site.around.find(({ kind }) => kind === 'defaults')?.level ?? chosenLevel ?? program.setup.poolLevel
     const isPlain = plainReads.includes(site.step.kind)
+    const isHook = program.hasHooks && isReset
     return (
       isPostgres &&
-      isSingleStatement(site) &&
-      !isPlain &&
+      (isHook || (isSingleStatement(site) && !isPlain)) &&
       levelsIn(program).some((level) => isBelow(sessionLevel, level))
     )
   },

@@ -1,4 +1,4 @@
-// Programs that release 0.4.0 got wrong, one for each cause. `programs.ts` explains their steps.
+// Programs that once had a wrong result, one for each cause. `programs.ts` explains their steps.
 
 const onEveryServer = [
   'local, pool at read-committed: destroyed(set.statement) settings',
@@ -21,6 +21,7 @@ export const postgresFaults: readonly string[] = [
   'local, pool at read-committed: transaction(setLocal.parameter) settings',
   'local, pool at read-committed: transaction(setLocal.function) settings',
   'local, pool at read-committed: transaction(setLocal.roleParameter) settings',
+  'local, pool at read-committed: transaction(setLocal.computed setLocal.statement throw) settings',
   'local, pool at read-committed: transaction(add0 cursor0.library)',
   'local, pool at read-committed, statement savepoints: caught(duplicate) note',
 ]

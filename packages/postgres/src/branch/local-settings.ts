@@ -41,6 +41,8 @@ export class LocalSettings {
   readonly #connection: Connection
   readonly #shared: SharedSession
   readonly #saved = new Map<Savepoint, Saved[]>()
+  /** The part of `#saved` that a rollback to the transaction's savepoint does not undo. */
+  readonly #outside = new WeakMap<Savepoint, Saved[]>()
   readonly #ended = new Map<string, EndedSetting>()
 
   constructor(connection: Connection, shared: SharedSession) {
@@ -63,16 +65,25 @@ export class LocalSettings {
     this.#saved.set(transaction, [...(this.#saved.get(transaction) ?? []), saved])
   }
 
-  /** Restores the settings that a transaction has changed for itself. */
+  /** The savepoints are released and set again, so the settings that were made until now are outside of them. */
+  noteSavepointsRenewed(): void {
+    for (const [transaction, saved] of this.#saved) this.#outside.set(transaction, saved)
+  }
+
+  /**
+   * Restores the settings that a transaction has changed for itself. After a rollback the server has restored those inside its savepoint, and knows better: a
+   * saved value may come from an earlier statement of the same transaction whose change was not visible.
+   */
   async end(transaction: Savepoint, isCommit: boolean): Promise<void> {
-    const saved = this.#saved.get(transaction)
-    if (saved === undefined) return
+    const saved = (isCommit ? this.#saved : this.#outside).get(transaction)
     this.#saved.delete(transaction)
+    this.#outside.delete(transaction)
+    if (saved === undefined) return
     const previous = new Map<string, string | null>()
     for (const [{ local, lasting, isComplete }, values] of await Promise.all(saved)) {
       for (const name of local) if (!previous.has(name) && name in values) previous.set(name, values[name] ?? null)
       for (const name of lasting) if (!local.includes(name)) previous.delete(name)
-      if (isCommit && !(isComplete && local.every((name) => name in values))) this.#shared.reportLater(unknownSetting)
+      if (!(isComplete && local.every((name) => name in values))) this.#shared.reportLater(unknownSetting)
     }
     if (previous.size === 0 || this.#shared.hasEnded) return
     // In reverse order, because a role may lack the right to restore what was set before it.

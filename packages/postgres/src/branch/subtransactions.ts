@@ -181,6 +181,7 @@ export class Subtransactions {
 
   #changeLevel(requested: string): void {
     this.#state.level = requested
+    this.#state.localSettings.noteSavepointsRenewed()
     const { ids } = this.#savepoints // PostgreSQL does not accept it inside a savepoint
     const commands = [`set transaction isolation level ${requested}`, ...ids.map((id) => `savepoint ${id}`)]
     this.#sendUnawaited(ids.length === 0 ? commands : [`release savepoint ${ids[0]}`, ...commands])

@@ -49,7 +49,7 @@ export const differences: Readonly<
   },
   stall: {
     problem:
-      'A query waited too long for its turn (see settings.lockTimeoutMs and budgetMs). A Verdict transaction has one connection, and another client kept it for an open transaction or for its settings while waiting for something else. The query can only continue by sharing the locks and settings of that client.',
+      'A query waited too long for its turn (see settings.lockTimeoutMs and budgetMs), often because it was not given the open transaction. A Verdict transaction has one connection, and another client kept it for an open transaction or for its settings while waiting for something else. The query can only continue by sharing the locks and settings of that client.',
     remedy:
       'If the query belongs to the open transaction, pass that transaction to it. Otherwise move waits for timers, the network and earlier queries out of the transaction, or await one transaction before you begin the next.',
   },
