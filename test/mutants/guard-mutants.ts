@@ -53,6 +53,13 @@ export const guardMutants: readonly Mutant[] = [
     caughtBy: leftRunning('a write after the end of a read-only branch is held, and refused if the writer aborts'),
   },
   {
+    fault: 'guard: a branch commits while a checkout waits for a listener',
+    package: 'sql',
+    code: 'this.#checkouts > 0 ? checkoutLeftRunning : undefined',
+    replacement: 'undefined',
+    caughtBy: [test('postgres/service-pool', 'refuses the branch, because its statements would be lost')],
+  },
+  {
     fault: 'guard: a query beyond the limit is dropped beside the commit',
     package: 'participant',
     code: 'else operation.calls?.forbidCommit(message)',

@@ -407,3 +407,16 @@ test("the service's type parsers do not affect Verdict's own statements", async 
     dueForMs: expect.any(Number) as number,
   })
 })
+
+test('a checkout that still waits for a listener refuses the branch, because its statements would be lost', async () => {
+  const pool = poolOf()
+  const resource = await started(pool)
+  const listening = Promise.withResolvers<void>()
+  pool.on('acquire', () => listening.promise)
+  const committing = inBranch(resource, async ({ db, sql }) => {
+    await sql.query(debit)
+    void db.connect()
+  })
+  await expect(committing).rejects.toThrow('was waiting for a connection of the pool')
+  listening.resolve()
+})

@@ -232,7 +232,7 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
   /** Why the branch must be refused. */
   get refusal(): Reason | undefined {
     const refusal = this.#shared.refusal ?? this.#work.left ?? (this.#failure && reasonOf(this.#failure))
-    return refusal ?? (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
+    return refusal ?? this.#shared.left ?? (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
   }
 
   /** Resolves once a library has sent the statements that its operation started without waiting, which takes some promises. */

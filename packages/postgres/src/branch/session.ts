@@ -196,7 +196,10 @@ export class BranchSession implements Sql, ClientSession {
   /** Why the branch must be refused: the operation did not wait for a statement, or for the end of an inner transaction. */
   get refusal(): SessionWork['left'] {
     return (
-      this.#shared.refusal ?? this.#work.left ?? (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
+      this.#shared.refusal ??
+      this.#work.left ??
+      this.#shared.left ??
+      (this.#savepoints.hasTransaction ? transactionLeftOpen : undefined)
     )
   }
 

@@ -26,6 +26,13 @@ export const transactionLeftOpen: Reason = {
   retryable: false,
 }
 
+export const checkoutLeftRunning: Reason = {
+  code: reasonCodes.operationFailed,
+  message:
+    'The operation returned while code that it had started was waiting for a connection of the pool. Await every query and transaction before returning.',
+  retryable: false,
+}
+
 export function endsTransaction(command: string): BranchMisuseError {
   return new BranchMisuseError(
     `${command} is not allowed in an operation, because Verdict commits or rolls back all participants together. Throw an error to abort, or use SAVEPOINT to roll back a part.`,
