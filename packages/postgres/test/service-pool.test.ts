@@ -412,9 +412,9 @@ test('a checkout that still waits for a listener refuses the branch, because its
   const pool = poolOf()
   const resource = await started(pool)
   const listening = Promise.withResolvers<void>()
-  pool.on('acquire', () => listening.promise)
-  const committing = inBranch(resource, async ({ db, sql }) => {
-    await sql.query(debit)
+  const committing = inBranch(resource, async ({ db }) => {
+    await db.query(debit)
+    pool.on('acquire', () => listening.promise)
     void db.connect()
   })
   await expect(committing).rejects.toThrow('was waiting for a connection of the pool')
