@@ -63,7 +63,7 @@ export async function migrate(connection: Connection): Promise<string> {
   return store.id
 }
 
-async function readStore(connection: Connection): Promise<Store | undefined> {
+export async function readStore(connection: Connection): Promise<Store | undefined> {
   return (await connection.query<Store>('select id, version from verdict_store'))[0]
 }
 

@@ -45,6 +45,8 @@ export interface ConnectionSettings {
   readonly isProxied?: boolean
   /** Whether opening fails if it would use a connection that phase two may need (see `checkReserve`). */
   readonly isSpare?: boolean
+  /** Whether the session only reads, so that the server may be a standby. */
+  readonly acceptsStandby?: boolean
 }
 
 /** The result of a query, as `pg` returns it. */
@@ -222,6 +224,7 @@ export class Connection implements PooledConnection {
     trustsStorage = false,
     isProxied = false,
     isSpare = false,
+    acceptsStandby = false,
   }: ConnectionSettings): Promise<Connection> {
     // Before pg 8.23 `pipeline` is not supported, and each statement waits for the result of the last.
     const client = await clients.make({ pipeline: true, ...options }).catch(throwStoreError)
@@ -250,7 +253,7 @@ export class Connection implements PooledConnection {
       stream.setKeepAlive?.(true, keepAliveDelayMs)
       const proxied = isProxied ? await readProxiedSession(client) : undefined
       const setup = await Promise.race([clients.runConnectHooks(client), endOf(client)])
-      const greeted = await greet(client, sessionSettings, isDurable, proxied)
+      const greeted = await greet(client, sessionSettings, isDurable, proxied, acceptsStandby)
       if (!greeted) throw proxied ? sharesSessions(client) : unfit(behindPooler(client))
       const needsFlush = isDurable && !trustsStorage
       const weakness = needsFlush ? unflushed(greeted) : []
@@ -589,6 +592,7 @@ async function greet(
   settings: Readonly<Record<string, string>>,
   isDurable: boolean,
   proxied: ProxiedSession | undefined,
+  acceptsStandby: boolean,
 ): Promise<Greeting | undefined> {
   const values = [JSON.stringify(settings), isDurable, proxied?.pid ?? client.processID]
   const read = async (timeline: string): Promise<Greeting | undefined> =>
@@ -597,6 +601,7 @@ async function greet(
     return await read(timelineOfLog)
   } catch (error) {
     if (sqlState(error) !== positionUnavailable) throw error
+    if (acceptsStandby) return read(timelineOfControl)
     const statement = { text: 'select pg_is_in_recovery() as "isStandby"', types: internalTypes }
     const { rows } = await client.query<{ isStandby: boolean }>(statement)
     if (rows[0]?.isStandby === true) throw unfit(onStandby, error)

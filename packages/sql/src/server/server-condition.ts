@@ -7,6 +7,8 @@ import {
   type StoreFinding,
   type TransactionId,
 } from '@verdict/protocol'
+import { within } from '../connection/deadline.ts'
+import type { PooledConnection } from '../connection/pool.ts'
 import { type ErrorMeanings, isStoreError } from '../connection/store-error.ts'
 import type { AllowedDurability } from '../database-options.ts'
 import type { Fault } from './server-settings.ts'
@@ -33,6 +35,20 @@ export async function examineOn<Connection extends { end(): Promise<void> }>(
     return { findings: [{ severity: 'error', what: reasonOf(error).message, cure }] }
   } finally {
     await connection?.end()
+  }
+}
+
+const readTimeoutMs = 5_000 // as for connecting
+
+/** Runs `read` on a session that was opened for it, and ends the session. It fails if the server does not reply soon. */
+export async function readOnce<Connection extends PooledConnection, T>(
+  connection: Connection,
+  read: (connection: Connection) => Promise<T>,
+): Promise<T> {
+  try {
+    return await within(readTimeoutMs, connection, () => read(connection))
+  } finally {
+    await connection.end()
   }
 }
 

@@ -1,4 +1,5 @@
 import { bulkCallRules } from './bulk-call-rules.ts'
+import { changedStoreRules } from './changed-store-rules.ts'
 import { commitRules } from './commit-rules.ts'
 import { deferredCallRules } from './deferred-call-rules.ts'
 import { endReadOnlyRules } from './end-read-only-rules.ts'
@@ -34,6 +35,7 @@ export const resourceRules: readonly Rule[] = [
   ...journalCleanupRules,
   ...lockWaitRules,
   ...snapshotRules,
+  ...changedStoreRules,
 ]
 
 /** The two functions that the conformance suite needs from a test runner, such as vitest or node:test. */
