@@ -47,6 +47,8 @@ export class Reconciler {
     // database were lost.
     const isPartly = what === 'commit' && !isWhole
     const because = ['--by', 'dave', '--because', 'per client log', '--yes', ...(isPartly ? ['--partly'] : [])]
+    if (found.mayBeForgotten) because.push('--data-checked')
+    if (found.inLog === (what === 'commit' ? 'aborted' : 'committed')) because.push('--against-log')
     const { code, err } = await runCommand(groupClient, world, 'txn', what, found.id, ...because)
     const how = `${what}: ${exitCodeName(code)}`
     this.done[how] = (this.done[how] ?? 0) + 1

@@ -193,6 +193,24 @@ describe('R13: a restored group', () => {
     expect(logTailOutcomes.get(harness.replica.space, lost)).toBeUndefined()
   })
 
+  test('lets an operator decide against the old log only if the command confirms that risk', async () => {
+    const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => {
+      replica.apply(encodeCommand({ ...restoring, rowsSinceMs: 0, later: [{ id: lost, outcome: 'committed' }] }, 2))
+      replica.apply(encodeCommand({ ...restoring, rowsSinceMs: 0, skippedEpochs: 0 }, 2))
+    })
+    inquire(harness, p)
+    await settled()
+    await harness.clock.pass(defaultSettings.evidenceMs)
+    const outcomeAfter = async (...confirmed: ('against-log' | 'expired-record')[]): Promise<string | undefined> => {
+      harness.order(lost, { kind: 'abort', by: 'alice', because: 'the client saw an error', confirmed })
+      await settled()
+      return recordOf(harness.replica.space, lost)?.outcome
+    }
+    expect(await outcomeAfter()).toBeUndefined()
+    expect(await outcomeAfter('expired-record')).toBeUndefined()
+    expect(await outcomeAfter('against-log')).toBe('aborted')
+  })
+
   test('shows the participants that hold no branch, if a holder has the list', async () => {
     const harness = restored()
     const branches = [{ id: lost, digest, token: token(p), list }]

@@ -85,6 +85,7 @@ const troubleFields = {
   ageMs: counts,
 }
 const isTrue = fc.constant(true as const)
+const risks = fc.subarray(['expired-record', 'against-log'] as const)
 const few = <T>(items: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(items, { maxLength: 2 })
 const causes = fc.record({ code: labels, message: fc.string(), retryable: fc.boolean() })
 const recentFailures = (more: object = {}): fc.Arbitrary<object> =>
@@ -691,8 +692,8 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     type: of('operate'),
     id: ids,
     order: fc.oneof(
-      fc.record({ kind: of('abort'), by: operator.by, because }),
-      some({ kind: of('commit'), by: operator.by, because, partly: isTrue }, 'partly'),
+      some({ kind: of('abort'), by: operator.by, because, confirmed: risks }, 'confirmed'),
+      some({ kind: of('commit'), by: operator.by, because, partly: isTrue, confirmed: risks }, 'partly', 'confirmed'),
       some(
         {
           kind: of('resolve'),

@@ -22,6 +22,27 @@ export const restoringMutants: readonly ProtocolMutant[] = [
     caughtBy: [restoreTest('lets no participant delete a row that proves a commit before that is recorded')],
   },
   {
+    rule: 'R16',
+    fault: 'an operator decides against the old log without confirming it',
+    package: 'coordinator',
+    code: 'this.#unaccounted.isRisky(id, outcome, order.confirmed)',
+    replacement: 'false',
+    caughtBy: [restoreTest('lets an operator decide against the old log only if the command confirms that risk')],
+  },
+  {
+    rule: 'R16',
+    fault: 'an operator decides a transaction whose record may have expired without confirming it',
+    package: 'protocol',
+    code: "if (mayBeForgotten) risks.push('expired-record')",
+    replacement: '',
+    caughtBy: [
+      attack(
+        'restore',
+        'txn abort refuses a transaction whose record may have expired, until the operator confirms that risk',
+      ),
+    ],
+  },
+  {
     rule: 'R13',
     fault: 'the status omits an outcome in the old log that a client may have got',
     package: 'coordinator',

@@ -75,7 +75,7 @@ test('R13, R17: after a restored group has deleted that commit, reconcile warns,
   expect(unaccounted).toMatchObject([{ id, heldBy: ['delta', 'gamma'], mayBeForgotten: true }])
   expect([preparedCount(stage), stage.balances()]).toEqual([2, paidOnce])
   stage.allowSecondOutcome(id)
-  expect((await verdict('txn', 'abort', id, ...signature)).code).toBe(exitCodes.ok)
+  expect((await verdict('txn', 'abort', id, '--data-checked', ...signature)).code).toBe(exitCodes.ok)
   await stage.until(() => preparedCount(stage) === 0)
   expect(stage.balances()).toEqual(paidOnce)
 })
@@ -83,11 +83,23 @@ test('R13, R17: after a restored group has deleted that commit, reconcile warns,
 test('R13, R17: txn commit without --partly refuses a losing run that only one of its participants has prepared', async () => {
   const { stage, id } = await restoreWithLosingRun('gamma')
   await returnAfterRetention(stage, id)
-  const { code, err } = await commandLine(stage)('txn', 'commit', id, ...signature)
+  const { code, err } = await commandLine(stage)('txn', 'commit', id, '--data-checked', ...signature)
   expect(code).not.toBe(exitCodes.ok)
   expect(err).toContain('--partly')
   expect([preparedCount(stage), stage.balances()]).toEqual([1, paidOnce])
 })
+
+test.each([['abort'], ['commit', '--partly'], ['commit', '--partly', '--against-log']])(
+  'R16: txn %s refuses a transaction whose record may have expired, until the operator confirms that risk',
+  async (...command) => {
+    const { stage, id } = await restoreWithLosingRun('gamma', 'delta')
+    await returnAfterRetention(stage, id)
+    const { code, err } = await commandLine(stage)('txn', ...command, id, ...signature)
+    expect([code, err]).toEqual([exitCodes.unsafe, expect.stringContaining('--data-checked')])
+    await stage.pass(5_000)
+    expect([preparedCount(stage), stage.balances()]).toEqual([2, paidOnce])
+  },
+)
 
 // The restored group has no trace of the winning run any more, so it takes the operator's decision about the losing run for the outcome of the id.
 test.each([
@@ -99,7 +111,7 @@ test.each([
     const { stage, id } = await restoreWithLosingRun('gamma', 'delta')
     await returnAfterRetention(stage, id)
     stage.allowSecondOutcome(id)
-    await commandLine(stage)('txn', ...command, id, ...signature)
+    await commandLine(stage)('txn', ...command, id, '--data-checked', ...signature)
     await stage.until(() => preparedCount(stage) === 0)
     const rerun = (await stage.anotherClient('third')).submit('alpha', 'beta', { id })
     await stage.until(() => rerun.done)

@@ -169,6 +169,7 @@ function describeUnaccounted({ group, unaccounted }: UnaccountedTransactions): s
    - Otherwise, if a running participant does not hold it, that participant has rolled back (unless it only read). Abort the transaction.
    - If all participants hold it, its client may have received either outcome. Check the client's log.
    - If its record may have expired, first check the data of the other participants. They may have applied it before a database was restored.
+     Confirm that check with --data-checked.
   ${program()} txn commit ID --by NAME --because TEXT --yes
   ${program()} txn abort ID --by NAME --because TEXT --yes
 `

@@ -10,6 +10,7 @@ import {
   type TransactionId,
   type Unaccounted,
 } from '@verdict/protocol'
+import { type DecisionRisk, unconfirmedRisks } from '@verdict/protocol/internal'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { findTransaction, findUndecided, readRecord, type TransactionView } from '../requests/group.ts'
@@ -25,7 +26,12 @@ import {
   showTransaction,
 } from './transaction.ts'
 
-interface CommitOptions extends DecisionOptions {
+interface OutcomeOptions extends DecisionOptions {
+  readonly dataChecked?: true
+  readonly againstLog?: true
+}
+
+interface CommitOptions extends OutcomeOptions {
   readonly partly?: true
 }
 
@@ -36,11 +42,11 @@ interface ResolveOptions extends DecisionOptions {
 
 /** Adds `verdict txn abort`, `commit`, `resolve` and `retry`. */
 export function addDecisionCommands(transactions: Command, context: CommandContext): void {
-  withDecisionOptions(transactions.command('abort <id>'))
+  withOutcomeOptions(transactions.command('abort <id>'))
     .description('abort an undecided transaction; a recorded outcome is never changed')
     .addHelpText('after', '\nExample:\n  verdict txn abort ID --by alice --because "orders is permanently down" --yes')
-    .action((id: string, options: DecisionOptions) => abort(context, id, options))
-  withDecisionOptions(transactions.command('commit <id>'))
+    .action((id: string, options: OutcomeOptions) => abort(context, id, options))
+  withOutcomeOptions(transactions.command('commit <id>'))
     .description('after a restore, commit a transaction that has no outcome and that its participants have prepared')
     .option(
       '--partly',
@@ -65,18 +71,65 @@ export function addDecisionCommands(transactions: Command, context: CommandConte
     .action((id: string, options: RequestOptions) => retry(context, id, options))
 }
 
-async function abort(context: CommandContext, id: string, options: DecisionOptions): Promise<void> {
+function withOutcomeOptions(command: Command): Command {
+  return withDecisionOptions(command)
+    .option(
+      '--data-checked',
+      "after a restore: the record may have expired, and you have checked the participants' data",
+    )
+    .option('--against-log', 'after a restore: decide although the old log has the opposite outcome')
+}
+
+async function abort(context: CommandContext, id: string, options: OutcomeOptions): Promise<void> {
   const { by, because } = options
   const warning = 'An abort cannot be undone'
-  const buildOrder = (): Order => ({ kind: 'abort', by, because })
+  const buildOrder = async (client: GroupClient): Promise<Order> => ({
+    kind: 'abort',
+    by,
+    because,
+    ...(await confirmation(client, id, 'aborted', options)),
+  })
   await decide(context, id, options, buildOrder, warning, (operated) => checkAborted(operated))
 }
 
 async function commit(context: CommandContext, id: string, options: CommitOptions): Promise<void> {
   const { by, because, partly } = options
   const warning = 'A commit cannot be undone'
-  const buildOrder = (): Order => ({ kind: 'commit', by, because, ...(partly && { partly }) })
+  const buildOrder = async (client: GroupClient): Promise<Order> => ({
+    kind: 'commit',
+    by,
+    because,
+    ...(partly && { partly }),
+    ...(await confirmation(client, id, 'committed', options)),
+  })
   await decide(context, id, options, buildOrder, warning, checkCommitted)
+}
+
+const riskMessages: Readonly<Record<DecisionRisk, string>> = {
+  'expired-record':
+    'It may have been committed so long ago that its record has expired. An abort would then leave it applied only in part. If its id is an idempotency key, another attempt may have committed instead, and a commit would apply the key twice. Check the data of every service that may have taken part, and then add --data-checked.',
+  'against-log':
+    'The log of the lost group has the opposite outcome, which its client may have received. Choose that outcome, or add --against-log if you know that the client has not received it.',
+}
+
+/**
+ * Returns the risks that the options confirm. The leader checks them too, but cannot name the missing ones, and a leader of 0.4.0 does not check.
+ * @throws CommandError if the decision has another risk
+ */
+async function confirmation(
+  client: GroupClient,
+  id: string,
+  outcome: Outcome,
+  { dataChecked, againstLog }: OutcomeOptions,
+): Promise<{ readonly confirmed?: readonly DecisionRisk[] }> {
+  const confirmed: DecisionRisk[] = []
+  if (dataChecked) confirmed.push('expired-record')
+  if (againstLog) confirmed.push('against-log')
+  const { held } = await findUndecided(client, typedId(id))
+  const risks = held === undefined ? [] : unconfirmedRisks(held, outcome, confirmed)
+  if (risks.length === 0) return confirmed.length === 0 ? {} : { confirmed }
+  const reasons = risks.map((risk) => riskMessages[risk]).join(' ')
+  throw new CommandError('unsafe', `Nothing was done, because the outcome of ${typedId(id)} is uncertain. ${reasons}`)
 }
 
 async function resolve(context: CommandContext, id: string, options: ResolveOptions): Promise<void> {

@@ -77,6 +77,11 @@ export class OperatorCommands {
       this.#answer(replyTo, 'partial', id)
       return
     }
+    const outcome = kind === 'abort' ? 'aborted' : 'committed'
+    if (this.#unaccounted.isRisky(id, outcome, order.confirmed)) {
+      this.#nothing(replyTo, id)
+      return
+    }
     const actor = { kind: 'operator', by, as } as const
     const code = kind === 'abort' ? reasonCodes.operatorAborted : 'operator-committed'
     const reason = { code, message: because, retryable: false }
@@ -86,7 +91,7 @@ export class OperatorCommands {
         this.#answer(replyTo, 'recorded', id)
       } else this.#nothing(replyTo, id)
     }
-    const recovering = this.#unaccounted.decide(id, kind === 'abort' ? 'aborted' : 'committed', actor, reason)
+    const recovering = this.#unaccounted.decide(id, outcome, actor, reason)
     if (recovering !== undefined) recovering.then(decided, unanswered)
     else if (kind === 'commit') this.#nothing(replyTo, id)
     else if (!this.#commits.force(id, actor, reason, decided)) {

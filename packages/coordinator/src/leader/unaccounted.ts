@@ -10,6 +10,7 @@ import type {
   Token,
   TransactionId,
 } from '@verdict/protocol'
+import { type DecisionRisk, unconfirmedRisks } from '@verdict/protocol/internal'
 import { trustedList } from '../core/inquiry.ts'
 import type { Applied } from '../core/machine/decisions.ts'
 import { mayHaveCommitted } from '../core/machine/forgotten-commits.ts'
@@ -91,6 +92,12 @@ export class Unaccounted {
   isWhole(id: TransactionId): boolean {
     const [held] = this.#held.get(id)?.values() ?? []
     return held?.listed?.every((participant) => held.holders.has(participant)) === true
+  }
+
+  /** Whether this outcome has a risk that the operator has not confirmed. */
+  isRisky(id: TransactionId, outcome: Outcome, confirmed: readonly DecisionRisk[] | undefined): boolean {
+    const lists = [...(this.#held.get(id)?.values() ?? [])]
+    return lists.some((held) => unconfirmedRisks(this.#report(id, held), outcome, confirmed).length > 0)
   }
 
   /** The oldest first. */

@@ -6,6 +6,7 @@ import {
   type RememberedStore,
   rememberedStore,
 } from '../model/decision-record.ts'
+import { type DecisionRisk, decisionRisk } from '../model/decision-risk.ts'
 import { id, type TransactionId } from '../model/id.ts'
 import { maxMembers, maxReplicas, maxTextLength } from '../model/limits.ts'
 import { type ParticipantName, participant, replica, type Token, token } from '../model/names.ts'
@@ -22,7 +23,16 @@ export interface Operate {
 
 export type Order =
   /** Aborts the transaction, unless it is already decided. */
-  | { readonly kind: 'abort'; readonly by: string; readonly because: string }
+  | {
+      readonly kind: 'abort'
+      readonly by: string
+      readonly because: string
+      /**
+       * The risks that the operator has checked. A restored group does nothing if it knows of another one.
+       * @since 0.5
+       */
+      readonly confirmed?: readonly DecisionRisk[]
+    }
   /** Commits a transaction of which a restored group has no record, if every participant that holds a branch has voted for it. */
   | {
       readonly kind: 'commit'
@@ -33,6 +43,11 @@ export type Order =
        * lack their part of the changes.
        */
       readonly partly?: true
+      /**
+       * The risks that the operator has checked. A restored group does nothing if it knows of another one.
+       * @since 0.5
+       */
+      readonly confirmed?: readonly DecisionRisk[]
     }
   /** An operator has repaired this participant's branch. The group stops waiting for the branch, and the alert clears. */
   | {
@@ -51,16 +66,24 @@ export type Order =
   /** Sends the outcome now to all branches that have not acknowledged it, without waiting for the next retry. It decides nothing. */
   | { readonly kind: 'retry' }
 
+const confirmed = z.exactOptional(listOf(decisionRisk, 0, 2))
+
 export const operate: MessageSchema<Operate> = objectOf<Operate>()({
   type: z.literal('operate'),
   id,
   order: z.discriminatedUnion('kind', [
-    objectOf<Kind<Order, 'abort'>>()({ kind: z.literal('abort'), by: label(), because: boundedText(1, maxTextLength) }),
+    objectOf<Kind<Order, 'abort'>>()({
+      kind: z.literal('abort'),
+      by: label(),
+      because: boundedText(1, maxTextLength),
+      confirmed,
+    }),
     objectOf<Kind<Order, 'commit'>>()({
       kind: z.literal('commit'),
       by: label(),
       because: boundedText(1, maxTextLength),
       partly: z.exactOptional(z.literal(true)),
+      confirmed,
     }),
     objectOf<Kind<Order, 'resolve'>>()({
       kind: z.literal('resolve'),
