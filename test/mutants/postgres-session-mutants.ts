@@ -62,6 +62,12 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a local setting > whose name is computed is undone by a rollback, although a later statement has named it',
   ),
   rule(
+    'a serializable branch whose first part is read-only writes without checks',
+    "this.#outer.isFresh() ? ['select'] : []",
+    "false ? ['select'] : []",
+    'does not switch off the checks of a serializable branch: ["begin isolation level serializable read only","select from account","commit"]',
+  ),
+  rule(
     'a local setting of unknown name outlasts its inner transaction unnoticed',
     "if (plain === '' || !list) isComplete = false",
     "if (plain === '' || !list) continue",

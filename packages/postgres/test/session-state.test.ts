@@ -146,6 +146,20 @@ describe('the access mode', () => {
     await expect(run(debit)).rejects.toMatchObject({ code: '25006' })
   })
 
+  test.each([
+    [['begin isolation level serializable read only', 'select from account', 'commit']],
+    [['begin', 'savepoint part', 'set transaction read only', 'select from account', 'commit']],
+    [['begin', 'set local transaction_read_only = on', 'select from account', 'commit']],
+    [['set default_transaction_read_only = on', 'select from account', 'reset default_transaction_read_only']],
+  ])('of a first part does not switch off the checks of a serializable branch: %j', async (steps) => {
+    const { run } = await open()
+    await run('set default_transaction_isolation = serializable', 'begin isolation level serializable', 'commit')
+    await run(...steps)
+    const tracked =
+      "select count(*) from pg_locks where mode = 'SIReadLock' and pid = pg_backend_pid() and relation = 'account'::regclass"
+    expect(await run(tracked)).toBe('1')
+  })
+
   test("of one client makes strict refuse another client's write, whose failure the code could take for its own", async () => {
     const { run, pool, client } = await open()
     await run('set default_transaction_read_only = on')

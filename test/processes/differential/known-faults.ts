@@ -22,6 +22,7 @@ export const postgresFaults: readonly string[] = [
   'local, pool at read-committed: transaction(setLocal.function) settings',
   'local, pool at read-committed: transaction(setLocal.roleParameter) settings',
   'local, pool at read-committed: transaction(setLocal.computed setLocal.statement throw) settings',
+  'local, pool at serializable: transaction.read-only(survey) manual(withdraw.cte)',
   'local, pool at read-committed: transaction(add0 cursor0.library)',
   'local, pool at read-committed, statement savepoints: caught(duplicate) note',
 ]

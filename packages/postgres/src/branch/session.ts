@@ -485,7 +485,8 @@ export class BranchSession implements Sql, ClientSession {
     if (readsTypes(text)) return this.#send(statement, text)
     const { values } = statement
     this.#checks.check(turnOf, text, values)
-    if (!readsNothing(text)) {
+    if (readsNothing(text)) this.#inner.beforeCommand(text)
+    else {
       this.#state.checkAccess(turnOf, text)
       this.#inner.applyModes(client, text)
     }
@@ -504,7 +505,7 @@ export class BranchSession implements Sql, ClientSession {
     const isReadOnly = this.#state.isReadOnlyFor(client)
     if (!(this.#containsFailures || isReadOnly) || readsNothing(text) || this.#savepoints.isInTransaction(client))
       return this.#send(statement, text)
-    const modes = isReadOnly ? ['set transaction read only'] : []
+    const modes = isReadOnly ? this.#inner.readOnlyCommands() : []
     return this.#connection.contain(() => this.#send(statement, text, true), modes)
   }
 

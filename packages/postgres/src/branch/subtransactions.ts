@@ -133,7 +133,7 @@ export class Subtransactions {
         isReadOnly: modes.isReadOnly ?? pending.isReadOnly,
       })
     else if (modes.isReadOnly !== undefined)
-      await this.#outer.send(`set transaction read ${modes.isReadOnly ? 'only' : 'write'}`)
+      await this.#send(modes.isReadOnly ? this.readOnlyCommands() : ['set transaction read write'], 'SET')
     if (modes.level !== undefined) await this.#isolate(modes.level)
     return done('SET')
   }
@@ -154,7 +154,25 @@ export class Subtransactions {
     if (transaction === undefined || modes === undefined) return
     if (modes.level === undefined) this.#request(defaultLevel)
     this.#modes.delete(transaction)
-    if (modes.isReadOnly ?? this.#state.isReadOnlyFor(client)) this.#sendUnawaited(['set transaction read only']) // ends with the savepoint
+    if (modes.isReadOnly ?? this.#state.isReadOnlyFor(client)) this.#sendUnawaited(this.readOnlyCommands())
+  }
+
+  /** The commands that forbid writes until the current savepoint ends. */
+  readOnlyCommands(): readonly string[] {
+    return [...this.#takeSnapshot(), 'set transaction read only']
+  }
+
+  /** A statement that reads nothing is about to be sent. It may set the access mode by the name of its setting. */
+  beforeCommand(text: string): void {
+    if (/\btransaction_read_only\b/i.test(text)) this.#sendUnawaited(this.#takeSnapshot())
+  }
+
+  /**
+   * If a serializable transaction is read-only at its first query, the server assumes that it never writes, and may not track its reads at all. A branch can
+   * write after its read-only part, so it takes its snapshot before that part.
+   */
+  #takeSnapshot(): readonly string[] {
+    return this.#state.level === 'serializable' && this.#outer.isFresh() ? ['select'] : []
   }
 
   /** Handles a level that a command names. Code that names a higher level than it can get is known to be wrong, so it is refused in both modes. */
