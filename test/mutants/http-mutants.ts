@@ -72,7 +72,9 @@ export const httpMutants: readonly Mutant[] = [
     package: 'client',
     code: '(isOverdue || !this.#calls.isCalling(participant))',
     replacement: '!this.#calls.isCalling(participant)',
-    caughtBy: routes('releases the branch of a route in the middle that keeps running, and its caller gets the first reason'),
+    caughtBy: routes(
+      'releases the branch of a route in the middle that keeps running, and its caller gets the first reason',
+    ),
   },
   {
     fault: 'R5: tx.local loses the error of code that has outlived its branch',
@@ -203,7 +205,7 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H4: strict mode lets a writing request pass',
     package: 'protocol',
-    code: 'if (!isForbiddenWrite(method, urls, calls)) return undefined',
+    code: 'if (!isForbidden(method, urls, calls)) return undefined',
     replacement: 'return undefined',
     caughtBy: requests('refuses a writing request to an undeclared origin in the callback'),
   },
@@ -324,7 +326,9 @@ export const httpMutants: readonly Mutant[] = [
     package: 'http',
     code: ' || isStrict()) return url',
     replacement: ') return url',
-    caughtBy: requests('takes part by its Host header only beside an IP address that is not allowed, and not in strict mode'),
+    caughtBy: requests(
+      'takes part by its Host header only beside an IP address that is not allowed, and not in strict mode',
+    ),
   },
   {
     fault: 'H1: a request skips the overrides of an inner agent',

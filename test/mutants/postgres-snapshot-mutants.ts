@@ -39,4 +39,16 @@ export const postgresSnapshotMutants: readonly Mutant[] = [
     '',
     'a snapshot refuses to read after a statement has ended its transaction unnoticed',
   ),
+  mutant(
+    'a snapshot returns the rows of a changed table on PostgreSQL',
+    'if (this.#changedTable !== undefined) throw new BranchMisuseError(this.#changedTable)',
+    '',
+    'a snapshot refuses a table that has changed its shape: truncate entry, then a read of plain',
+  ),
+  mutant(
+    'a report can catch the error about a changed table on PostgreSQL',
+    'if (this.#changedTable !== undefined) return reason(',
+    'if (false) return reason(',
+    'a changed table ends the snapshot even if the error is caught and its savepoint is rolled back',
+  ),
 ]

@@ -145,6 +145,36 @@ export const snapshotMutants: readonly Mutant[] = [
     otherRead("a read that has used another client's tenant ends the snapshot, as it aborts a transaction"),
   ),
   mutant(
+    'sql',
+    "a replica's pool bypasses a strict snapshot",
+    'resource.isStrict && (work.transaction',
+    'false && (work.transaction',
+    otherRead('with strict, a read of another database ends the snapshot, unless it is made in outside'),
+  ),
+  mutant(
+    'protocol',
+    'a GET bypasses a strict snapshot',
+    'runsInSnapshot() ? mayUseData(method) : mayWrite(method)',
+    'mayWrite(method)',
+    test('http/snapshots', 'with strict, a GET to an undeclared origin ends a snapshot'),
+  ),
+  mutant(
+    'cli',
+    'a backup saves a changed table as empty',
+    'await refuseChange(client, participant, changeOfDumpedTables)',
+    '',
+    {
+      kind: 'test',
+      file: 'test/processes/snapshots/backup.test.ts',
+      name: 'fails if a migration precedes the dump: truncate mailed',
+    },
+  ),
+  mutant('mysql', 'a snapshot misses a changed table on MySQL', 'this.#partitions.noteStatement(text)', '', {
+    kind: 'test',
+    file: 'test/processes/snapshots/mysql.test.ts',
+    name: 'a snapshot notices a table that was reduced, but only if it reads that table',
+  }),
+  mutant(
     'postgres',
     'the identity map of MikroORM bypasses a snapshot',
     'if (!work?.isInSnapshot) {',

@@ -12,8 +12,8 @@ import { joinGlobalDispatcher } from './undici.ts'
  */
 export interface JoinHttpOptions {
   /**
-   * Also refuses requests to origins that are not declared, unless their method only reads, as `GET` does. The transaction then aborts. This also
-   * holds in every service that the transaction reaches from here. Code that has outlived its transaction can send no writing request to a declared service.
+   * Also refuses requests to origins that are not declared, unless their method only reads, as `GET` does. The transaction then aborts. A snapshot refuses
+   * reading requests too. This also holds in every service that the transaction reaches from here. Code that has outlived its transaction can send no writing request to a declared service.
    * @default false: such a request is sent, with a warning
    */
   readonly strict?: boolean

@@ -2,4 +2,5 @@
 export { faultInAddress, unreached } from './connection/address.ts'
 export { schemaSql } from './journal/schema.ts'
 export { examineServer } from './server/server-condition.ts'
+export { changeOfDumpedSchemas, changeOfDumpedTables } from './snapshots/changed-tables.ts'
 export { serverMark } from './snapshots/server-mark.ts'

@@ -303,6 +303,79 @@ test('a snapshot goes on after a choice of isolation, and after an error in a sa
   expect(await centsIn(branch)).toBe(100)
 })
 
+let schemas = 0
+
+/** Creates tables in a new schema, takes a snapshot, and then runs a migration. Each table and view has 10 cents in the snapshot. */
+async function afterMigration(migration: string): Promise<Branch['session']['sql'] & { refusal(): Promise<unknown> }> {
+  const schema = `shape${++schemas}`
+  await admin.query(`create schema ${schema}; set local search_path = ${schema};
+    create table entry as select 1 as id, 10 as cents; create table spare as select 3 as id, 10 as cents;
+    create view plain as table entry; create materialized view stored as table entry;
+    create table parted (id int, cents int) partition by list (id); create table part1 partition of parted for values in (1);
+    create table part2 partition of parted for values in (2); insert into parted values (1, 4), (2, 6);
+    create table base (cents int); create table heir () inherits (base); insert into heir values (10);
+    grant usage on schema ${schema} to clerk; grant select on all tables in schema ${schema} to clerk;
+    alter default privileges in schema ${schema} grant select on tables to clerk`)
+  const { branch, steps } = await joined()
+  await steps.close(longMs)
+  await steps.pin()
+  await steps.reopen()
+  const { sql } = branch.session
+  await sql.query(`set local search_path = ${schema}`)
+  await admin.query(`set local search_path = ${schema}; ${migration}`)
+  return { query: sql.query.bind(sql), refusal: async () => await steps.findRefusal?.() }
+}
+
+test.each([
+  ['truncate entry', 'plain', 'entry was truncated or rewritten'],
+  ['alter table entry alter cents type bigint', 'entry', 'entry was truncated or rewritten'],
+  ['refresh materialized view stored', 'stored', 'stored was refreshed'],
+  ['truncate part1', 'parted', 'part1 was truncated'],
+  ['alter table parted detach partition part1', 'parted', 'parted lost a partition'],
+  ['drop table part1; create table part1 partition of parted for values in (1)', 'parted', 'parted lost a partition'],
+  ['drop table part1; create table part1 partition of parted for values in (1)', 'part1', 'part1 was created'],
+  ['alter table parted attach partition spare for values in (3)', 'parted', 'spare was attached'],
+  ['alter table heir no inherit base', 'base', 'base lost a partition'],
+  ['drop table spare; create table spare as table entry', 'spare', 'spare was created or replaced'],
+  ['alter table entry rename to old; alter table spare rename to entry', 'entry', 'spare was renamed'],
+  ['create or replace view plain as table spare', 'plain', 'plain got another definition'],
+  ['alter table spare drop cents, add cents int', 'spare', 'spare had a column renamed or dropped'],
+])('a snapshot refuses a table that has changed its shape: %s, then a read of %s', async (migration, table, change) => {
+  const sql = await afterMigration(
+    migration.replace(/^(?=.* type )/, 'drop view plain; drop materialized view stored; '),
+  )
+  await expect(sql.query(`select sum(cents) from ${table}`)).rejects.toThrow(
+    new RegExp(`${change}.*Run the report again`),
+  )
+})
+
+test.each([
+  ['truncate spare; refresh materialized view stored; alter table parted detach partition part1', 'plain'],
+  ['create index on entry (id); alter table entry add note text, alter id set not null; analyze entry', 'entry'],
+  ['create table part3 partition of parted for values in (3)', 'parted'],
+  ['alter table parted attach partition spare for values in (3)', 'spare'],
+  ['truncate part2; update part1 set cents = 0', '(select cents + 6 as cents from parted where id = 1) as pruned'],
+  ['commit; begin; alter table SCHEMA.parted detach partition SCHEMA.part1; rollback', 'parted'],
+])('a snapshot is not disturbed by %s, when it reads %s', async (migration, table) => {
+  const sql = await afterMigration(migration.replaceAll('SCHEMA', `shape${schemas + 1}`))
+  expect((await sql.query(`select sum(cents)::int from ${table}`)).rows).toEqual([{ sum: 10 }])
+  expect(await sql.refusal()).toBeUndefined()
+})
+
+test('a table is checked again after a savepoint has released its lock', async () => {
+  const sql = await afterMigration('')
+  for (const text of ['savepoint s', 'table entry', 'rollback to s']) await sql.query(text)
+  await admin.query(`truncate shape${schemas}.entry`)
+  await expect(sql.query('table entry')).rejects.toThrow('entry was truncated')
+})
+
+test('a changed table ends the snapshot even if the error is caught and its savepoint is rolled back', async () => {
+  const sql = await afterMigration('truncate entry')
+  for (const text of ['savepoint s', 'table entry', 'select 1 / 0', 'rollback to s'])
+    await sql.query(text).catch(() => undefined)
+  expect(await sql.refusal()).toMatchObject({ message: expect.stringContaining('entry was truncated') })
+})
+
 test('a trigger without the gate refuses snapshots until its owner replaces it, and 0.3.0 leaves the new one', async () => {
   const refused = {
     reason: { retryable: false, message: expect.stringContaining('postgres schema --from 3 --role clerk') },

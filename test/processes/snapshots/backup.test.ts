@@ -247,6 +247,28 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     await expectRefusal(running, 1, 'the dump of payments failed: disk full')
   })
 
+  test.each([
+    ['truncate mailed', 'public.mailed was truncated or rewritten'],
+    ['drop table mailed; create table mailed (id int)', 'public.mailed was renamed or dropped'],
+  ])('fails if a migration precedes the dump: %s', async (migration, change) => {
+    beforeDump(`[ $PGDATABASE != orders ] || '${programs}/psql' -qc '${migration}' >&2`)
+    await expectRefusal(verdictUnder(environment(), ...backupOf(orders, payments, ledger)), 1, change)
+  })
+
+  test('a migration that follows the locks of the dump fails the backup only if it renames a schema', async () => {
+    const psql = `'${programs}/psql' -qAtc`
+    const checked = `select 1 from pg_stat_activity where datname = 'orders' and query = 'rollback to verdict_check'`
+    const migrateLate = (migration: string): Promise<Ended> => {
+      beforeDump(`'${programs}/pg_dump' "$@"; until [ -n "$(${psql} "${checked}")" ] || [ ! -e ${folder} ]; do sleep 0.1; done
+        exec ${psql} '${migration}' >&2`)
+      return verdictUnder(environment(), ...backupOf(orders, '--exclude', 'payments,ledger'))
+    }
+    await query(at('orders'), 'create schema archive; create table archive.entry (id int)')
+    expect(await migrateLate('truncate archive.entry')).toMatchObject({ code: 0 })
+    rmSync(join(backups, 'new'), { recursive: true })
+    await expectRefusal(migrateLate('alter schema archive rename to old'), 1, 'the schema archive was renamed')
+  })
+
   test('SIGTERM stops a dump that waits for a lock, and leaves nothing behind', async () => {
     await query(at('orders'), `begin; lock table mailed; prepare transaction 'migration'`)
     const main = join(import.meta.dirname, '../../../packages/cli/src/main.ts')

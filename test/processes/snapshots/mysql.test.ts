@@ -192,6 +192,28 @@ describe.each([
     expect(await onMysql(session, 'select plain() as cents')).toBe(100)
   })
 
+  test.each([
+    ['truncated', 'truncate account', 'A table in «select cents from account» was created, truncated or rebuilt'],
+    ['reduced', 'alter table account drop partition low', 'account lost a partition'],
+  ])('a snapshot notices a table that was %s, but only if it reads that table', async (name, migration, change) => {
+    await using stack = new AsyncDisposableStack()
+    const uri = await createBank(
+      name,
+      `drop table account; create table account (id int primary key, cents int)
+      partition by range (id) (partition low values less than (5), partition high values less than (9));
+      create table other (id int primary key) partition by hash (id) partitions 2`,
+    )
+    const { branch, steps, closed } = await closeGate(await started(stack, mysql({ uri })))
+    await closed
+    await steps.pin()
+    await steps.reopen()
+    await administer(`use ${name}; ${migration}`)
+    await branch.session.sql.query('select id from other')
+    expect(await steps.findRefusal?.()).toBeUndefined()
+    await branch.session.sql.query(total).catch(() => undefined)
+    expect(await steps.findRefusal?.()).toMatchObject({ message: expect.stringContaining(change) })
+  })
+
   test('a user with only the documented privileges takes snapshots, but not of a view that it cannot inspect', async () => {
     await using stack = new AsyncDisposableStack()
     const uri = await createBank(

@@ -82,6 +82,28 @@ test('a read of another database, which may be a replica, causes a warning', asy
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('read replica'), expect.anything())
 })
 
+test('with strict, a read of another database ends the snapshot, unless it is made in outside', async () => {
+  vi.stubEnv('NODE_ENV', 'production')
+  const replica = newPool(testDb.server.url.replace(/[^/]*$/, 'template1'))
+  const read = async (): Promise<unknown> => (await replica.query('with one as (select 1 as n) table one')).rows
+  await serve(postgres(newPool(), { strict: true }), read)
+  await expect(inSnapshot(() => read().catch(() => []))).rejects.toThrow('read replica')
+  await expect(inSnapshot(callRead)).rejects.toThrow('read replica')
+  expect(await inSnapshot(() => outside(read))).toEqual([{ n: 1 }])
+  expect((await verdict.transaction(read)).value).toEqual([{ n: 1 }])
+})
+
+test("a truncated table of the caller's own database ends the snapshot, even if the callback catches the error", async () => {
+  const pool = newPool()
+  await testDb.sql('create table entry as select 1 as cents')
+  await serve(postgres(pool))
+  const report = inSnapshot(async () => {
+    await outside(() => testDb.sql('truncate entry'))
+    return await pool.query('table entry').catch(() => [])
+  })
+  await expect(report).rejects.toThrow('public.entry was truncated or rewritten')
+})
+
 test("a read that has used another client's tenant ends the snapshot, as it aborts a transaction", async () => {
   const pool = newPool()
   const read = async (): Promise<unknown> => {

@@ -1,9 +1,10 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { open } from 'node:fs/promises'
+import { type FileHandle, open } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
+import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { serverMark, unreached } from '@verdict/postgres/internal'
+import { changeOfDumpedSchemas, changeOfDumpedTables, serverMark, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
@@ -24,6 +25,9 @@ interface Server {
 /** SQLSTATE of an attempt to import a snapshot of another database on the same server. */
 const featureNotSupported = '0A000'
 
+/** How often the command checks whether `pg_dump` has begun to write. */
+const outputPollMs = 20
+
 /** The PostgreSQL database of one participant, with a session that can keep its snapshot for any length of time. */
 export interface DumpSource {
   readonly participant: string
@@ -32,7 +36,7 @@ export interface DumpSource {
   readonly identity: string
   /** Imports the participant's snapshot, so that the participant can end its branch. */
   keepSnapshot(marks: Readonly<Record<string, string>>): Promise<void>
-  /** Dumps the kept snapshot to a new file. Settles only after `pg_dump` has ended. */
+  /** Dumps the kept snapshot to a new file. Settles only after `pg_dump` has ended, and rejects if a migration may have spoiled the dump. */
   readonly dump: (file: string, signal: AbortSignal) => Promise<void>
 }
 
@@ -84,15 +88,55 @@ export async function openDumpSource(
       const args = ['--format=custom', '--no-password', `--snapshot=${kept}`]
       const child = spawn('pg_dump', args, { env, stdio: ['ignore', output.fd, 'pipe'] })
       signal.addEventListener('abort', () => child.kill())
-      const [errors] = await Promise.all([child.stderr && text(child.stderr), once(child, 'close')])
+      const ended = Promise.all([child.stderr && text(child.stderr), once(child, 'close')])
+      try {
+        // `pg_dump` locks all tables before it writes. A check after its end would also report a harmless migration that has waited for these locks.
+        await waitForOutput(output, ended)
+        await refuseChange(client, participant, changeOfDumpedTables)
+      } catch (error) {
+        child.kill()
+        await ended
+        throw error
+      }
+      const [errors] = await ended
       if (child.exitCode !== 0)
         throw new CommandError(
           'failure',
           `No backup was made, because the dump of ${participant} failed: ${errors?.trim() || `pg_dump ended with ${child.signalCode ?? child.exitCode}.`}`,
         )
+      await refuseChange(client, participant, changeOfDumpedSchemas)
       await output.sync()
     },
   }
+}
+
+/** Resolves once the file has content, or its writer has ended. */
+async function waitForOutput(file: FileHandle, ended: Promise<unknown>): Promise<void> {
+  const hasEnded = ended.then(() => true)
+  for (let isDone = false; !isDone; )
+    isDone = (await Promise.race([hasEnded, setTimeout(outputPollMs, false)])) || (await file.stat()).size > 0
+}
+
+/**
+ * @param change an SQL expression that describes a change since the session's snapshot, or is null
+ * @throws CommandError if there is such a change
+ */
+async function refuseChange(client: Client, participant: string, change: string): Promise<void> {
+  let found: string | null | undefined
+  try {
+    // A session refreshes its cache of the catalog only when it takes a new lock, so each check releases its locks.
+    await client.query('savepoint verdict_check; set local jit = off')
+    found = (await client.query<{ change: string | null }>(`select ${change} as change`)).rows[0]?.change
+    await client.query('rollback to verdict_check')
+  } catch (cause) {
+    const message = `No backup was made, because the tables of ${participant} could not be checked: ${messageOf(cause)}`
+    throw new CommandError('failure', message, { cause })
+  }
+  if (!found) return
+  throw new CommandError(
+    'failure',
+    `No backup was made, because the dump of ${participant} could lack rows: ${found} after the snapshot was taken. Run the backup again when the migration has ended.`,
+  )
 }
 
 export const otherStores = 'For MySQL and LMDB, see "Systems with MySQL or LMDB" in docs/operate/backup-and-restore.md.'

@@ -30,6 +30,9 @@ export const errorNumbers = {
   globalAccessDenied: 1227,
   unknownTable: 1146,
   unknownIndex: 1176,
+  unknownPartition: 1735,
+  /** The table was created, truncated or rebuilt after the transaction took its snapshot. */
+  newerTable: 1412,
   globalVariable: 1229,
   readOnlyVariable: 1238,
   /** The modes of the next transaction were set inside of one. */

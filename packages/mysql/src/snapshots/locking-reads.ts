@@ -33,14 +33,16 @@ export function faultInRead(text: string, objects: LockingObjects): string | und
 }
 
 function faultInNames(text: string, objects: LockingObjects): string | undefined {
-  if (objects.size === 0) return undefined
   const lower = text.toLowerCase()
-  for (const [name, fault] of objects) {
-    if (!lower.includes(name)) continue
-    const escaped = name.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`)
-    if (new RegExp(String.raw`(?<![a-z_$])${escaped}(?![\w$])`).test(lower)) return fault
-  }
+  for (const [name, fault] of objects) if (containsName(lower, name)) return fault
   return undefined
+}
+
+/** Whether a text contains a name as a whole word. Both must be in lower case. */
+export function containsName(text: string, name: string): boolean {
+  if (!text.includes(name)) return false
+  const escaped = name.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`)
+  return new RegExp(String.raw`(?<![a-z_$])${escaped}(?![\w$])`).test(text)
 }
 
 // The limit overrides `sql_select_limit`.

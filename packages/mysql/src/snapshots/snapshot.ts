@@ -10,10 +10,11 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
-import { guardForSnapshots, reason } from '@verdict/sql'
+import { contextOf, guardForSnapshots, reason } from '@verdict/sql'
 import type { BranchSession } from '../branch/session.ts'
 import type { Connection } from '../connection/connection.ts'
-import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import { errorNumber, errorNumbers, isServerError } from '../connection/server-error.ts'
+import { KnownPartitions } from './dropped-partitions.ts'
 import { selectTakenSlot } from './gate.ts'
 import { faultInRead, findLockingObjects, type LockingObjects } from './locking-reads.ts'
 
@@ -43,11 +44,14 @@ export class MysqlSnapshot implements BranchSnapshot {
   readonly #session: BranchSession
   readonly #xa: string
   readonly #context: SnapshotContext
+  readonly #partitions = new KnownPartitions()
   #lockingObjects: LockingObjects = new Map()
   #withinMs = 0
   #timer: ReturnType<typeof timers.setTimeout> | undefined
   /** The error with which the transaction may have ended. */
   #ending: unknown
+  /** The error of a statement that has met a table which is newer than the snapshot. */
+  #newerTable: Error | undefined
 
   constructor(connection: Connection, session: BranchSession, xa: string, context: SnapshotContext) {
     this.#connection = connection
@@ -68,6 +72,7 @@ export class MysqlSnapshot implements BranchSnapshot {
     if (connection.knowsSnapshotIsolation) settings.push('innodb_snapshot_isolation = 1') // a locking read of a newer row fails
     await connection.begin([`set ${settings.join(', ')}`])
     this.#lockingObjects = await findLockingObjects(this.#use())
+    await this.#partitions.load(this.#use())
   }
 
   async close(withinMs: number): Promise<void> {
@@ -112,7 +117,10 @@ export class MysqlSnapshot implements BranchSnapshot {
     timers.clearTimeout(this.#timer)
     if (entrance?.wasHeld !== 1) throw this.#timedOut()
     this.#session.enterSnapshot({
-      faultIn: (text) => faultInRead(text, this.#lockingObjects),
+      faultIn: (text) => {
+        this.#partitions.noteStatement(text)
+        return faultInRead(text, this.#lockingObjects)
+      },
       verify: (answer) => this.#verify(answer),
     })
     // Neither server reports the position in the binary log at which an XA transaction has taken its snapshot.
@@ -120,7 +128,12 @@ export class MysqlSnapshot implements BranchSnapshot {
   }
 
   async findRefusal(): Promise<Reason | undefined> {
-    return this.#session.shared.refusal
+    const { refusal: shared } = this.#session.shared
+    if (shared !== undefined) return shared
+    if (this.#newerTable !== undefined)
+      return changedTable(`A table in «${contextOf(this.#newerTable)?.statement}» was created, truncated or rebuilt`)
+    const table = await this.#partitions.findReducedTable(() => this.#use())
+    return table === undefined ? undefined : changedTable(`${table} lost a partition`)
   }
 
   /** Finds each group by one look into the primary key. The ids of a group begin with its own id and `_`, and a backtick is the next character. */
@@ -143,6 +156,7 @@ export class MysqlSnapshot implements BranchSnapshot {
       return result
     } catch (error) {
       if (endingErrors.has(errorNumber(error))) this.#ending ??= error
+      if (isServerError(error) && error.errno === errorNumbers.newerTable) this.#newerTable ??= error
       throw error
     }
   }
@@ -177,6 +191,11 @@ export class MysqlSnapshot implements BranchSnapshot {
       'The session that holds back one-phase commits timed out or was lost before the snapshot was open. A one-phase commit or another snapshot may have been in progress for too long.',
     )
   }
+}
+
+function changedTable(change: string): Reason {
+  const message = `${change} after the snapshot was taken, so the server no longer shows its rows of that moment. Run the report again.`
+  return reason(reasonCodes.operationFailed, message, false)
 }
 
 function refusal(message: string): ResourceRefusal {

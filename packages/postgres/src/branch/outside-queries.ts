@@ -30,11 +30,11 @@ const patched = new WeakSet<object>()
  * @param sample a client as the service's own pool makes it
  */
 export function checkOutsideQueries(database: GuardedDatabase, sample?: pg.Client): () => void {
-  return guardDatabase(database, () => watchDriver(sample))
+  return guardDatabase(database, () => watchDriver(database, sample))
 }
 
-function watchDriver(sample: pg.Client | undefined): void {
-  if (!isTracing && !isProduction()) {
+function watchDriver({ resource }: GuardedDatabase, sample: pg.Client | undefined): void {
+  if (!isTracing && (resource.isStrict || !isProduction())) {
     subscribe('tracing:postgres:query:start', noteTraced) // postgres.js publishes its queries on this channel
     isTracing = true
   }

@@ -10,6 +10,7 @@ import { sqlState } from '../connection/server-error.ts'
 import { type BranchStart, beginBranch } from '../journal/journal.ts'
 import { schemaCommand } from '../journal/migrate.ts'
 import { version } from '../journal/schema.ts'
+import { selectReadChange } from './changed-tables.ts'
 import { gateLock, gateOf } from './gate.ts'
 import { serverMark } from './server-mark.ts'
 
@@ -41,6 +42,18 @@ interface Facts {
   readonly groups: readonly GroupId[]
 }
 
+/** It has a name, because planning it takes longer than running it. */
+const selectState = {
+  name: 'verdict_snapshot_state',
+  text: `select ${moment} as moment, locks, change from (${selectReadChange}) as read`,
+}
+
+interface State {
+  readonly moment: string
+  readonly locks: string
+  readonly change: string | null
+}
+
 const leftSnapshot =
   'A statement ended the snapshot, or reset its isolation level or its read-only mode, so further reads could show a later moment. Do not change transaction_isolation or transaction_read_only in a snapshot.'
 
@@ -52,6 +65,10 @@ export class PostgresSnapshot implements BranchSnapshot {
   #lsn: string | undefined
   /** Whether the session was still in the snapshot after each statement so far. */
   #isIntact = Promise.resolve(true)
+  /** Set once a statement has read a table that has changed its shape. */
+  #changedTable: string | undefined
+  /** The locks after the last statement. Empty while that statement runs and if it has failed, because it may release them. */
+  #checked = { locks: '' }
 
   constructor(
     connection: Connection,
@@ -129,15 +146,19 @@ export class PostgresSnapshot implements BranchSnapshot {
 
   async findRefusal(): Promise<Reason | undefined> {
     this.#use()
+    if (this.#changedTable !== undefined) return reason(reasonCodes.operationFailed, this.#changedTable, false)
     return await this.#session.findSharingRefusal()
   }
 
   /**
    * Returns the result of a statement that was just sent, if the session is still in the snapshot afterwards. The text of a statement cannot show that:
-   * before PostgreSQL 16 any function can leave the snapshot by RESET transaction_isolation.
+   * before PostgreSQL 16 any function can leave the snapshot by RESET transaction_isolation. The tables that it has read are checked at once too, because
+   * the next statement may fail in a savepoint, which releases their locks.
    */
   async #verify<T>(answer: Promise<T>, pinned: string): Promise<T> {
-    const reading = attempt(this.#connection.query<{ moment: string }>({ text: `select ${moment} as moment` }))
+    const [earlier, checked] = [this.#checked, { locks: '' }]
+    this.#checked = checked
+    const reading = attempt(this.#connection.query<State>({ ...selectState, values: [earlier.locks] }))
     // After a failed statement the check fails, too. It is repeated after the rollback to a savepoint.
     const isIntact = Promise.all([this.#isIntact, reading]).then(
       ([wasIntact, read]) => wasIntact && (read instanceof Error || read.rows[0]?.moment === pinned),
@@ -146,6 +167,11 @@ export class PostgresSnapshot implements BranchSnapshot {
     const [result, read] = await Promise.all([answer, reading])
     if (read instanceof Error) throw read
     if (!(await isIntact)) throw new BranchMisuseError(leftSnapshot)
+    checked.locks = read.rows[0]?.locks ?? ''
+    const change = read.rows[0]?.change
+    if (change)
+      this.#changedTable ??= `${change} after the snapshot was taken, so PostgreSQL may no longer show its rows of that moment. Run the report again.`
+    if (this.#changedTable !== undefined) throw new BranchMisuseError(this.#changedTable)
     return result
   }
 

@@ -69,6 +69,13 @@ export function currentCalls(): OutgoingCalls | undefined {
   return transaction.calls
 }
 
+/** Whether the running code belongs to the callback of a snapshot, or to an operation in one. */
+export function runsInSnapshot(): boolean {
+  const { kind, operation, transaction } = currentContext()
+  if (kind === 'none') return false
+  return (kind === 'operation' ? operation.isInSnapshot : transaction.isSnapshot) === true
+}
+
 function phaseOf({ isSealed, hasReturned }: TransactionScope): Phase {
   if (isSealed) return 'closed'
   return hasReturned ? 'draining' : 'running'

@@ -1,6 +1,6 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { sharedValue } from '../context/copies.ts'
-import { currentContext } from '../context/current.ts'
+import { currentContext, runsInSnapshot } from '../context/current.ts'
 import { httpOperation } from '../messages/relay.ts'
 import { warnOnce } from '../warning.ts'
 
@@ -62,8 +62,9 @@ function warnOfRequest(message: unknown): void {
   const { request } = Object(message)
   const what = inContextOf(request, runningCode)
   if (what === undefined || isJoined(request)) return
+  const isInSnapshot = inContextOf(request, runsInSnapshot)
   // A later subscriber may still refuse the request.
-  void Promise.resolve().then(() => isJoined(request) || warn(what, request))
+  void Promise.resolve().then(() => isJoined(request) || warn(what, request, isInSnapshot))
 }
 
 /** A request of undici, which has an `origin`, or of `node:http`. */
@@ -75,16 +76,20 @@ interface AnnouncedRequest {
 }
 
 /** Reading and writing requests to each origin are reported separately, so that a harmless one does not hide another. */
-function warn(what: string, request: AnnouncedRequest): void {
+function warn(what: string, request: AnnouncedRequest, isInSnapshot: boolean): void {
   const address = request.origin ?? `${request.protocol}//${String(request.getHeader?.('host'))}`
   const origin = URL.parse(String(address))?.origin ?? 'an unknown origin'
   const isRead = request.method === 'GET' || request.method === 'HEAD'
-  const advice = isRead
-    ? 'The request does not see the changes of the transaction. If that is intended, make it in outside(() => …).'
-    : 'The request is not undone if the transaction aborts, and is sent again if the transaction is retried. Send it after the commit instead, with afterCommit or in an operation that you defer with `after`.'
+  const unseen = isInSnapshot
+    ? 'show the snapshot, so its data may belong to another moment'
+    : 'see the changes of the transaction'
+  const advice =
+    isRead || isInSnapshot
+      ? `The request does not ${unseen}. If that is intended, make it in outside(() => …).`
+      : 'The request is not undone if the transaction aborts, and is sent again if the transaction is retried. Send it after the commit instead, with afterCommit or in an operation that you defer with `after`.'
   warnOnce(
     `${what} sends an HTTP request while it runs (${request.method} to ${origin}). ${advice} If this is one of your services, declare exactly this origin with joinHttp.`,
-    { code: 'VERDICT_REQUEST', about: `${what} ${isRead} ${origin}` },
+    { code: 'VERDICT_REQUEST', about: `${what} ${isRead} ${isInSnapshot} ${origin}` },
   )
 }
 

@@ -1,6 +1,6 @@
 import { context, createContextKey } from '@opentelemetry/api'
 import type { OutgoingCalls } from '../chain/outgoing-calls.ts'
-import { currentCalls, currentContext, currentUnit } from '../context/current.ts'
+import { currentCalls, currentContext, currentUnit, runsInSnapshot } from '../context/current.ts'
 import { hasOtherVersions, refuseInOtherVersion } from '../context/other-versions.ts'
 import { declarations, isDeclared, serviceAt } from './declarations.ts'
 
@@ -13,7 +13,7 @@ export function mayBeInTransaction(): boolean {
 
 /**
  * Checks a request that is about to use the network. In a transaction, one to a declared origin is refused (rule H4), and in strict mode so is every
- * other one that may write.
+ * other one that may write, or that would bypass a snapshot.
  * @param remedy says how the request's client can take part
  * @returns the error with which the request must be stopped
  */
@@ -30,7 +30,11 @@ export function checkNetworkRequest(method: string, urls: readonly URL[], remedy
     return calls.fail(
       `A request to ${serviceAt(declared) ?? declared.origin} would have used the network, and committed independently of the transaction. ${remedy}`,
     )
-  if (!isForbiddenWrite(method, urls, calls)) return undefined
+  if (!isForbidden(method, urls, calls)) return undefined
+  if (runsInSnapshot())
+    return calls.fail(
+      `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would not show the snapshot, and joinHttp is strict${declarations.isStrict ? '' : ' in a service that calls this one'}. If this is one of your services, declare exactly this origin with joinHttp. If its data is independent of the snapshot, add the origin to the allow option, or make the request in outside(() => …).`,
+    )
   const advice = declarations.isStrict
     ? '. Declare the service in joinHttp, send the request after the commit with tx.after'
     : ' in a service that calls this one. Declare the origin with joinHttp in this service, send the request in afterCommit or in a deferred call'
@@ -54,21 +58,24 @@ function checkLeftBehind(method: string, url: URL): Error | undefined {
 export const hostRemedy =
   'Its Host header names that service, but its URL does not. Remove the header, or declare the origin of the URL in joinHttp if it is that service.'
 
-/** CONNECT only opens the tunnel of another request, which is checked itself. */
-const readingMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'QUERY', 'CONNECT'])
+const readingMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'QUERY'])
 
 /** The key with which the exporters of OpenTelemetry mark their own requests. They start in the context of whichever span has ended. */
 const exporting = createContextKey('OpenTelemetry SDK Context Key SUPPRESS_TRACING')
 
-/** The exports of OpenTelemetry do not count. */
+/** False for the exports of OpenTelemetry, and for CONNECT, which only opens the tunnel of another request that is checked itself. */
+function mayUseData(method: string): boolean {
+  return method.toUpperCase() !== 'CONNECT' && context.active().getValue(exporting) !== true
+}
+
 function mayWrite(method: string): boolean {
-  return !readingMethods.has(method.toUpperCase()) && context.active().getValue(exporting) !== true
+  return !readingMethods.has(method.toUpperCase()) && mayUseData(method)
 }
 
 /** The `allow` of a caller does not loosen the strict mode of this process (rule H9). */
-function isForbiddenWrite(method: string, urls: readonly URL[], { strictHttp }: OutgoingCalls): boolean {
+function isForbidden(method: string, urls: readonly URL[], { strictHttp }: OutgoingCalls): boolean {
   const inherited = declarations.isStrict ? [] : strictHttp?.allow
-  if (inherited === undefined || !mayWrite(method)) return false
+  if (inherited === undefined || !(runsInSnapshot() ? mayUseData(method) : mayWrite(method))) return false
   const { phase } = currentContext()
   // Later requests are usually those of a logger or another batching client, whose timer happened to start in the transaction.
   if (phase !== 'running' && phase !== 'draining') return false

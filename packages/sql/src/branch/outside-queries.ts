@@ -9,7 +9,7 @@ export interface GuardedDatabase {
   readonly endpoints: readonly string[]
   /** Undefined for a resource of the old form: the service's own code does not take part by itself, and is warned in development. */
   readonly others: 'refuse' | 'warn' | undefined
-  readonly resource: object
+  readonly resource: { readonly isStrict?: boolean }
 }
 
 /** A statement that a connection of the service is about to send. */
@@ -78,10 +78,7 @@ export function checkOutsideQuery(describe: () => OutsideQuery): NoSessionError 
   const database = found.find(({ others }) => others) ?? found[0]
   if (work.isInSnapshot && query.command === undefined && !isInTolerantCheckout()) {
     if (database !== undefined) return refusalInSnapshot(work, query)
-    if (query.isRead) {
-      warnInSnapshot(work, query)
-      return undefined
-    }
+    if (mayRead(query)) return checkReadInSnapshot(work, query)
   }
   if (database?.others === 'refuse' && !isInTolerantCheckout()) {
     // A library that is refused rolls back what it began before.
@@ -95,12 +92,13 @@ export function checkOutsideQuery(describe: () => OutsideQuery): NoSessionError 
   return undefined
 }
 
-/** Warns of a statement that was sent already. Its driver reports only the name of the database. */
+/** Warns of a statement that was sent already, or ends its snapshot. Its driver reports only the name of the database. */
 export function warnOfSentQuery(name: string, query: OutsideQuery): void {
   const run = runningOperation()
   const work = surroundingWork()
   const database = [...guarded].find(({ endpoints }) => endpoints.some((one) => one.endsWith(`/${name}`)))
-  if (work?.isInSnapshot && query.isRead) warnInSnapshot(work, query)
+  if (work?.isInSnapshot && mayRead(query)) checkReadInSnapshot(work, query)
+  else if (isProduction()) return
   else if (run) warn(`${run.participant}.${run.operation}`, query)
   else if (work?.transaction) warnOfCallback(work, database, query)
 }
@@ -127,12 +125,21 @@ function refusalInSnapshot(work: SurroundingWork, { label, remedies }: OutsideQu
   return new NoSessionError(message)
 }
 
-function warnInSnapshot({ what }: SurroundingWork, { label }: OutsideQuery): void {
-  const about = `${what} sends «${label}» outside its snapshot`
-  warnOnce(
-    `${about}, so the result may show another moment. The connection belongs to no participant, as that of a read replica does. Read through a participant, or wrap the statement in outside(() => …) if this is intended.`,
-    { code: 'VERDICT_OUTSIDE_BRANCH', about },
-  )
+/** Any statement may return data, for example by WITH or CALL, unless it is a plain write or a setting. */
+function mayRead({ command, label }: OutsideQuery): boolean {
+  return command === undefined && !/^(?:insert|update|delete|merge|replace|set)\b/i.test(label)
+}
+
+/** Refuses a read that bypasses the snapshot if the operation's resource is strict, or for a callback any database of the process. Otherwise it warns. */
+function checkReadInSnapshot(work: SurroundingWork, { label }: OutsideQuery): NoSessionError | undefined {
+  const about = `${work.what} sends «${label}» outside its snapshot`
+  const message = `${about}, so the result may show another moment. The connection belongs to no participant, as that of a read replica does. Read through a participant, or wrap the statement in outside(() => …) if this is intended.`
+  if ([...guarded].some(({ resource }) => resource.isStrict && (work.transaction || resource === work.resource))) {
+    work.refuse(message)
+    return new NoSessionError(message)
+  }
+  warnOnce(message, { code: 'VERDICT_OUTSIDE_BRANCH', about })
+  return undefined
 }
 
 const otherDatabaseRemedies =
