@@ -1,8 +1,16 @@
-import { ownerName, type Recalled } from '@verdict/protocol'
+import { ownerName, type Recall, type Recalled } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { storeOf } from '../src/core/machine/participant-stores.ts'
+import { raiseFormat } from '../src/core/machine/format.ts'
+import {
+  leaveStore,
+  leftStoresOf,
+  otherStoreOf,
+  rememberStore,
+  storeOf,
+} from '../src/core/machine/participant-stores.ts'
 import { type HarnessSettings, LeaderHarness, on, settled } from './leader-harness.ts'
 import { Log, resolution } from './log.ts'
+import { newGroup } from './memory-space.ts'
 import { group, inboxToken, instance, p, q, s, token } from './samples.ts'
 
 const [east, west, north] = [p, q, s].map((of, position) => ({
@@ -25,7 +33,6 @@ test('R9: the first store of a participant is remembered until an operator decla
   const log = new Log()
   expect([stand(log, east), stand(log, west)]).toEqual([east.text, east.text])
   leave(log, east)
-  // The old one may start again meanwhile: it is still left.
   expect([stand(log, east), stand(log, west), stand(log, east)]).toEqual([east.text, west.text, west.text])
   expect(storeOf(log.space, q)).toBeUndefined()
 })
@@ -39,9 +46,46 @@ test('R16: a late command does not release a store that has replaced the one tha
   expect([stand(log, north), storeOf(log.space, p)?.left]).toEqual([west.text, undefined])
 })
 
+test('R9: every store that was left is refused, also after a later move', () => {
+  const log = new Log()
+  stand(log, east)
+  leave(log, east)
+  stand(log, west)
+  leave(log, west)
+  expect([stand(log, east), stand(log, north)]).toEqual([west.text, north.text])
+  expect(leftStoresOf(log.space, p)).toEqual([east, west])
+})
+
+test('R16: taking a move back accepts the old store again and leaves its successor, and a late copy changes nothing', () => {
+  const log = new Log()
+  const back = (from: Store, to: Store): unknown[] => {
+    log.apply({ kind: 'return', participant: p, from: from.mark, to: to.mark, resolution })
+    return [storeOf(log.space, p), leftStoresOf(log.space, p)]
+  }
+  stand(log, east)
+  leave(log, east)
+  expect(back(east, east)).toEqual([east, []])
+  leave(log, east)
+  stand(log, west)
+  expect(back(east, east)).toEqual([west, [east]])
+  expect(back(west, north)).toEqual([west, [east]])
+  expect(back(west, east)).toEqual([east, [west]])
+})
+
+test('a group of format 3 stores a move as release 0.4.0 does, and an upgrade does not refuse the store', () => {
+  const space = newGroup(3)
+  rememberStore(space, p, east)
+  leaveStore(space, p, east.mark, resolution)
+  expect(space.list('left/', 1)).toEqual([])
+  raiseFormat(space, 4, 4)
+  expect(otherStoreOf(space, p, east.mark)).toBeUndefined()
+  rememberStore(space, p, west)
+  expect(leftStoresOf(space, p)).toEqual([east])
+})
+
 /** An instance of p reports its store. Returns the reply. */
-async function recall(harness: LeaderHarness, store: Store): Promise<unknown[]> {
-  harness.publish(on.recall(p), { type: 'recall', instance: instance(p), store })
+async function recall(harness: LeaderHarness, store: Store, more: Partial<Recall> = {}): Promise<unknown[]> {
+  harness.publish(on.recall(p), { type: 'recall', instance: instance(p), store, ...more })
   await settled()
   return harness.take('recalled').map(({ subject, message }) => {
     expect(subject).toBe(on.standingInstance(p, instance(p)))
@@ -82,9 +126,19 @@ test('R9: a refused store is shown until its instance is accepted, or has not co
   await recall(harness, west)
   expect(refusedStores.list()).toEqual([])
   await recall(harness, east)
-  expect(refusedStores.list()).toEqual([{ participant: p, known: west.text, found: east.text, ageMs: 0 }])
+  expect(refusedStores.list()).toEqual([
+    { participant: p, known: west.text, found: east.text, leftMark: east.mark, ageMs: 0 },
+  ])
   await harness.clock.pass(600_000)
   expect(refusedStores.list()).toEqual([])
+})
+
+test('R9: the periodic check of a running instance gets a reply only if its store is refused', async () => {
+  const harness = LeaderHarness.leading()
+  const periodic = { isRunning: true, onlyIfRefused: true } as const
+  await recall(harness, east)
+  expect([await recall(harness, east, periodic), await recall(harness, west, periodic)]).toEqual([[], [east]])
+  expect(harness.leader.refusedStores.list()).toEqual([])
 })
 
 test.each<[string, HarnessSettings]>([
@@ -105,11 +159,15 @@ test('R16: an operator sees which store is remembered, and lets the next store r
     await settled()
     return harness.answers(request)
   }
-  expect(await move()).toEqual([{ type: 'moved', store: east }])
-  expect(await move({ from: west.mark, by: 'alice', because: 'a slip' })).toEqual([{ type: 'moved', store: east }])
+  expect(await move()).toEqual([{ type: 'moved', store: east, leftStores: [] }])
+  expect(await move({ from: west.mark, by: 'alice', because: 'a slip' })).toEqual([
+    { type: 'moved', store: east, leftStores: [] },
+  ])
   const left = { by: 'alice', as: ops, because: 'a new cluster', atMs: expect.any(Number) }
   const order = { from: east.mark, by: 'alice', because: 'a new cluster' }
-  expect([await move(order), await move(order)]).toEqual(Array(2).fill([{ type: 'moved', store: { ...east, left } }]))
+  expect([await move(order), await move(order)]).toEqual(
+    Array(2).fill([{ type: 'moved', store: { ...east, left }, leftStores: [east] }]),
+  )
   expect(harness.proposals('leave')).toHaveLength(1)
   expect(harness.events).toContainEqual({ kind: 'moved', participant: p, from: east.text, by: 'alice', as: ops })
   expect([await recall(harness, west), await recall(harness, east)]).toEqual([['nothing else'], [west]])

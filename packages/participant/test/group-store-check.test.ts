@@ -49,7 +49,7 @@ class Setup {
     this.#questions = bus.subscribe(on.recall('*'), ({ payload }) => {
       const { message } = decodePacket(payload)
       if (message.type !== 'recall') throw new Error(`a ${message.type} was received`)
-      this.reportedStores.push(message.store.text)
+      if (!message.onlyIfRefused) this.reportedStores.push(message.store.text)
       this.#remembered ??= message.store
       const isOther = this.#remembered.mark !== message.store.mark
       const answer = { type: 'recalled', group, ...(isOther && { other: this.#remembered }) } as const
@@ -102,7 +102,7 @@ class Setup {
   }
 }
 
-test('R9: an instance queries a group again once it has a leader, and stops if the group has recorded another store', async () => {
+test('R9: an instance queries a group again once it has a leader, and pauses if the group has recorded another store', async () => {
   const setup = new Setup()
   const stop = await setup.start({ lineage: 'east' })
   await setup.lead(1)

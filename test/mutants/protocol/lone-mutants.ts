@@ -346,7 +346,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R16',
     fault: 'the command for a moved participant drops a store that it has used since',
     package: 'coordinator',
-    code: 'remembered.mark !== from || ',
+    code: ' || remembered.mark !== from',
     replacement: '',
     caughtBy: [
       test(
@@ -364,7 +364,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'participant/group-store-check',
-        'R9: an instance queries a group again once it has a leader, and stops if the group has recorded another store',
+        'R9: an instance queries a group again once it has a leader, and pauses if the group has recorded another store',
       ),
     ],
   },

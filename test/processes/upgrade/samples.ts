@@ -118,6 +118,7 @@ export const commands: { readonly [K in Command['kind']]: readonly Extract<Comma
     { kind: 'stand', participant: p, store: { mark: token(p), text: 'the store of p' } },
     { kind: 'stand', participant: q, store: { mark: token(q), text: 'the store of q' } },
   ],
+  return: [{ kind: 'return', participant: p, from: token(p), to: token(p), resolution }],
   leave: [{ kind: 'leave', participant: p, from: token(p), resolution }],
   enter: [{ kind: 'enter', owner, inbox: 'verdict.v1.ans.checkout.x', ttlMs: 10_000, clockUs: 1_000 }],
   act: [

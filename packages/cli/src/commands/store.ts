@@ -1,4 +1,11 @@
-import { type GroupId, type Move, type ParticipantName, participantName, type RememberedStore } from '@verdict/protocol'
+import {
+  type GroupId,
+  type KnownStore,
+  type Move,
+  type ParticipantName,
+  participantName,
+  type RememberedStore,
+} from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { type GroupClient, noReplyError } from '../requests/group-client.ts'
@@ -12,7 +19,11 @@ interface MovedOptions extends DecisionOptions {
   readonly group: string
 }
 
-/** Adds `verdict store moved`. */
+interface BackOptions extends MovedOptions {
+  readonly to?: string
+}
+
+/** Adds `verdict store moved` and `verdict store back`. */
 export function addStoreCommand(program: Command, context: CommandContext): void {
   const store = program.command('store').description('manage which database (store) each participant uses')
   withDecisionOptions(store.command('moved <participant>'))
@@ -23,26 +34,84 @@ export function addStoreCommand(program: Command, context: CommandContext): void
       '\nExample:\n  verdict store moved payments --by alice --because "new cluster, by pg_upgrade" --yes',
     )
     .action((participant: string, options: MovedOptions) => moved(context, participant, options))
+  withDecisionOptions(store.command('back <participant>'))
+    .description('take a move back, so that a participant may use a database that it has left')
+    .option('--to <id>', 'the id of the database to return to (default: the one that was left last)')
+    .addOption(groupOption())
+    .addHelpText(
+      'after',
+      '\nExample:\n  verdict store back payments --by alice --because "the upgrade was cancelled" --yes',
+    )
+    .action((participant: string, options: BackOptions) => back(context, participant, options))
 }
 
 async function moved(context: CommandContext, name: string, options: MovedOptions): Promise<void> {
   const { by, because, yes, json } = options
   const participant = participantName(typedName(name))
   const result = await withGroup(context, options, async (client, group) => {
-    const current = await requestStore(client, group, participant)
-    if (!yes) return showStore(group, participant, current)
+    const { store, leftStores } = await requestStore(client, group, participant)
+    if (leftStores === undefined)
+      context.terminal.err(
+        `This group will accept the old store again. To have it refused, first run: verdict group upgrade\n`,
+      )
+    if (!yes) return showStore(group, participant, store)
     // The command names the store that was shown. If it arrives again later, it forgets no newer one.
-    const order = { from: current.mark, by, because }
-    return showStore(group, participant, await requestStore(client, group, participant, order))
+    const order = { from: store.mark, by, because }
+    return showStore(group, participant, (await requestStore(client, group, participant, { order })).store)
   })
   print(context, json, result, (data) => describeStore(data, context.terminal.paint))
   if (!yes) {
-    const why = `This command allows ${participant} to start once on any store. Check the output above, then add --yes.`
+    const why = `After this command ${participant} cannot start on this store, and may start once on any other. Check the output above, then add --yes.`
     throw new CommandError('unsafe', `Nothing was done. ${why}`)
   }
 }
 
-/** What `verdict store moved --json` prints. */
+async function back(context: CommandContext, name: string, options: BackOptions): Promise<void> {
+  const { by, because, yes, json, to } = options
+  const participant = participantName(typedName(name))
+  const show = (shown: ShownStore): void =>
+    print(context, json, shown, (data) => describeStore(data, context.terminal.paint))
+  await withGroup(context, options, async (client, group) => {
+    const { store, leftStores = [] } = await requestStore(client, group, participant)
+    const target = to === undefined ? leftStores.at(-1) : leftStores.find(({ mark }) => mark === to)
+    if (target === undefined) {
+      if (to === store.mark) return show(showStore(group, participant, store))
+      const known = leftStores.map(({ mark, text }) => `\n  ${mark}  ${text}`).join('')
+      const problem =
+        known === ''
+          ? `${group} has no move of ${participant} to take back.`
+          : `${participant} has not left a store with the id ${to}.`
+      throw new CommandError('notFound', `${problem} Nothing was changed.${known && ` It has left:${known}`}`)
+    }
+    const replaces = target.mark !== store.mark
+    // Without an id, a repeated command would switch the two stores again.
+    if (!yes || (replaces && to === undefined)) {
+      show(showStore(group, participant, store))
+      const loss = replaces
+        ? ` ${participant} has started on the store above since then. Whatever it has committed there will be missing, unless you have copied it back.`
+        : ''
+      const next = `Check this, then ${replaces ? `run the command with --to ${target.mark} --yes` : 'add --yes'}.`
+      throw new CommandError(
+        'unsafe',
+        `Nothing was done. This command returns ${participant} to ${target.text}.${loss} ${next}`,
+      )
+    }
+    const after = await requestStore(client, group, participant, {
+      back: { from: store.mark, to: target.mark, by, because },
+    })
+    show(showStore(group, participant, after.store))
+    if (after.store.mark !== target.mark)
+      throw new CommandError('unsafe', `Nothing was done, because ${participant} has just started on the store above.`)
+  })
+}
+
+interface RecordedStores {
+  readonly store: RememberedStore
+  /** Undefined if the group's format is too old to refuse them. */
+  readonly leftStores: readonly KnownStore[] | undefined
+}
+
+/** What `verdict store moved` and `verdict store back` print with `--json`. */
 export interface ShownStore {
   readonly group: string
   readonly participant: string
@@ -60,16 +129,16 @@ async function requestStore(
   client: GroupClient,
   group: GroupId,
   participant: ParticipantName,
-  order?: Move['order'],
-): Promise<RememberedStore> {
-  const reply = await client.sendOrder(group, { type: 'move', participant, ...(order && { order }) }, 'moved')
+  order?: Pick<Move, 'order' | 'back'>,
+): Promise<RecordedStores> {
+  const reply = await client.sendOrder(group, { type: 'move', participant, ...order }, 'moved')
   if (reply === undefined) {
     const advice =
       'The command is safe to repeat. If there is still no reply, check with `verdict status` which replica leads.'
     throw noReplyError(client, group, order === undefined ? 'unavailable' : 'unknown', advice)
   }
-  const { store } = reply.message
-  if (store !== undefined) return store
+  const { store, leftStores } = reply.message
+  if (store !== undefined) return { store, leftStores }
   throw new CommandError(
     'notFound',
     `${group} has no store recorded for ${participant}, so its instances may start on any store. Nothing was changed.`,

@@ -5,16 +5,8 @@ import { leaderReport, type Observation, type Unreachable } from './observation.
 import { leaderless, silentReplicas } from './replicas.ts'
 import { failingTransactions, lockTimeouts, serviceFindings, servicesOf } from './services.ts'
 import { waitingCheck } from './store-checks.ts'
-import {
-  failedCalls,
-  hazards,
-  lateOutcomes,
-  lateVotes,
-  refusedStores,
-  stuck,
-  unaccounted,
-  unknownCalls,
-} from './transactions.ts'
+import { refusedStores } from './stores.ts'
+import { failedCalls, hazards, lateOutcomes, lateVotes, stuck, unaccounted, unknownCalls } from './transactions.ts'
 
 const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, well: 2 }
 

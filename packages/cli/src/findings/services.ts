@@ -2,6 +2,7 @@ import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
 import type { KnownService, RecentFailures } from '@verdict/protocol/internal'
 import { count, type Finding, manualFinishWarning } from './finding.ts'
 import { leaderReport, type Observation } from './observation.ts'
+import { pausedInstances } from './stores.ts'
 
 /** A service that was heard within this time may be restarting. */
 const restartMs = 10_000
@@ -82,6 +83,7 @@ export function findingsOfService(service: ObservedService): readonly Finding[] 
     return isExpected && service.awaited === 0 && !isFailing(service.transactions) ? [] : [stopped(service)]
   }
   const causes = [
+    ...pausedInstances(service.participant, working),
     ...lacking(service),
     ...databaseErrors(service),
     ...(service.silent > 0 ? [silent(service)] : []),

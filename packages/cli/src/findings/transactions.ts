@@ -295,30 +295,6 @@ export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[]
   })
 }
 
-/** Services whose instances do not start, because they use another store than the group remembers. */
-export function refusedStores({ refusedStores: stores = [] }: StatusReport): readonly Finding[] {
-  return stores.map(({ participant, known, found, ageMs }) => ({
-    key: `store ${participant}`,
-    services: [participant],
-    level: 'act',
-    summary: `The ${participant} service does not start, because it is connected to a different database than before.`,
-    sinceMs: ageMs,
-    quote: { by: participant, text: `before: ${known}. Now: ${found}.` },
-    data: 'Safe, as long as the service does not run on that database.',
-    blocked: `Every transaction with ${participant} is blocked, unless other instances of the service are running.`,
-    recovery: 'None. Verdict cannot tell which of the two databases is the right one.',
-    action: 'Correct the address, or mount the missing volume. If the service has moved permanently, record the move:',
-    command: {
-      text: `verdict store moved ${participant} --by NAME --because TEXT`,
-      effect:
-        `Lets ${participant} start once on a different database. Prepared transactions stay in the old database. ` +
-        'Without `--yes` it only shows the recorded store.',
-      about: { kind: 'store', name: participant },
-    },
-    manual: 'docs/operate/runbooks/other-store.md',
-  }))
-}
-
 /** Services that did not reply to the request for their deferred calls, some of which may have failed. */
 export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
   return calls.flatMap(({ participant, unknown }) =>

@@ -31,8 +31,13 @@ export type CoordinatorEvent =
   | { readonly kind: 'hazard'; readonly id: TransactionId; readonly hazard: RecordedHazard }
   /** An operator has repaired a participant's branch by hand. */
   | ({ readonly kind: 'resolved'; readonly id: TransactionId; readonly participant: ParticipantName } & Operator)
-  /** An operator has declared that a participant has left this store. */
-  | ({ readonly kind: 'moved'; readonly participant: ParticipantName; readonly from: string } & Operator)
+  /** An operator has declared that a participant has left this store, or has taken a move back, so that it returns to the store `backTo`. */
+  | ({
+      readonly kind: 'moved'
+      readonly participant: ParticipantName
+      readonly from: string
+      readonly backTo?: string
+    } & Operator)
   /** An operator has stopped or ended a deferred call that this participant stores. */
   | ({
       readonly kind: 'callEnded'

@@ -7,7 +7,7 @@ const maxRefused = 50
 /** How long a refusal is shown. A supervisor starts the instance again within minutes, and it is refused again. */
 const shownMs = 10 * 60_000
 
-interface Refusal extends Pick<RefusedStore, 'known' | 'found'> {
+interface Refusal extends Pick<RefusedStore, 'known' | 'found' | 'leftMark'> {
   readonly sinceMs: number
   readonly lastMs: number
 }
@@ -21,7 +21,7 @@ export class RefusedStores {
     this.#clock = clock
   }
 
-  refused(participant: ParticipantName, stores: Pick<RefusedStore, 'known' | 'found'>): void {
+  refused(participant: ParticipantName, stores: Pick<RefusedStore, 'known' | 'found' | 'leftMark'>): void {
     const nowMs = this.#clock.nowMs()
     const before = this.#refused.get(participant)
     const isSame = before !== undefined && before.found === stores.found && nowMs - before.lastMs < shownMs
@@ -40,8 +40,8 @@ export class RefusedStores {
     const nowMs = this.#clock.nowMs()
     return [...this.#refused]
       .filter(([, { lastMs }]) => nowMs - lastMs < shownMs)
-      .map(([participant, { known, found, sinceMs }]) => {
-        return { participant, known, found, ageMs: Math.round(nowMs - sinceMs) }
+      .map(([participant, { known, found, leftMark, sinceMs }]) => {
+        return { participant, known, found, ...(leftMark && { leftMark }), ageMs: Math.round(nowMs - sinceMs) }
       })
   }
 }

@@ -1,17 +1,17 @@
-import type { KnownStore, Move, OwnerName, ParticipantName, Recall, ReplyAddress } from '@verdict/protocol'
-import { formatOf } from '../core/machine/format.ts'
-import { otherStoreOf, storeOf } from '../core/machine/participant-stores.ts'
+import type { KnownStore, Move, OwnerName, ParticipantName, Recall, ReplyAddress, Token } from '@verdict/protocol'
+import { formatOf, leftStoresFormat } from '../core/machine/format.ts'
+import { hasLeftStore, leftStoresOf, otherStoreOf, storeOf } from '../core/machine/participant-stores.ts'
 import { type LeaderContext, unanswered } from './leader-context.ts'
 import type { RefusedStores } from './refused-stores.ts'
 
 /**
- * A starting instance reports its store, and learns whether the group remembers another one (rule R9). If the proposal fails no reply is sent: the
+ * An instance reports its store, and learns whether the group remembers another one (rule R9). If the proposal fails no reply is sent: the
  * instance sends its store again to the next leader.
  */
 export function recallStore(
   { group, publisher, space, settings, propose, afterLeadershipCheck }: LeaderContext,
   participant: ParticipantName,
-  { instance, store, onlyAsks: isQueryOnly }: Recall,
+  { instance, store, onlyAsks: isQueryOnly, isRunning, onlyIfRefused }: Recall,
   refusedStores: RefusedStores,
 ): void {
   if (isQueryOnly) {
@@ -24,37 +24,51 @@ export function recallStore(
   const other = (): KnownStore | undefined => otherStoreOf(space, participant, store.mark)
   const answer = (): void => {
     const found = other()
-    const conflict = found && { other: { mark: found.mark, text: found.text } }
+    const wasLeft = hasLeftStore(space, participant, store.mark)
+    const conflict = found && { other: { mark: found.mark, text: found.text }, ...(wasLeft && { wasLeft }) }
     if (found === undefined) refusedStores.accepted(participant, store.text)
-    else refusedStores.refused(participant, { known: found.text, found: store.text })
+    else if (!isRunning)
+      refusedStores.refused(participant, {
+        known: found.text,
+        found: store.text,
+        ...(wasLeft && { leftMark: store.mark }),
+      })
     publisher.recalled(participant, instance, { type: 'recalled', group, detectsDeadlocks: true, ...conflict })
   }
   const isNewStore = storeOf(space, participant)?.mark !== store.mark && other() === undefined
   if (isNewStore && settings.rememberStores && formatOf(space) >= 2) {
     propose({ kind: 'stand', participant, store }).then(answer, unanswered)
-  } else afterLeadershipCheck(answer)
+  } else if (!onlyIfRefused || other() !== undefined) afterLeadershipCheck(answer)
 }
 
-/** An operator declares that a participant has moved to another store. `as` is the owner's name that the command was sent under. */
+/** An operator declares that a participant has moved to another store, or takes that back. `as` is the owner's name that the command was sent under. */
 export function moveStore(
-  { publisher, clock, space, propose, afterLeadershipCheck, observe }: LeaderContext,
-  { participant, order }: Move,
+  { publisher, clock, space, propose, afterLeadershipCheck, observe, announce }: LeaderContext,
+  { participant, order, back }: Move,
   as: OwnerName,
   replyTo: ReplyAddress,
 ): void {
+  const keepsLeftStores = formatOf(space) >= leftStoresFormat
   const answer = (): void => {
     const store = storeOf(space, participant)
-    publisher.reply(replyTo, { type: 'moved', ...(store && { store }) })
+    const left = keepsLeftStores && { leftStores: leftStoresOf(space, participant) }
+    publisher.reply(replyTo, { type: 'moved', ...(store && { store }), ...left })
   }
   const remembered = storeOf(space, participant)
-  if (order === undefined || remembered?.mark !== order.from || remembered.left !== undefined) {
+  const given = back ?? order
+  const target = leftStoresOf(space, participant).find(({ mark }) => mark === back?.to)
+  const isLeft = (from: Token): boolean =>
+    keepsLeftStores ? hasLeftStore(space, participant, from) : remembered?.left !== undefined
+  if (given === undefined || remembered?.mark !== given.from || (back ? target === undefined : isLeft(given.from))) {
     afterLeadershipCheck(answer)
     return
   }
-  const { from, by, because } = order
-  const resolution = { by, as, because, atMs: Math.round(clock.wallMs()) }
-  propose({ kind: 'leave', participant, from, resolution }).then(() => {
-    observe({ kind: 'moved', participant, from: remembered.text, by, as })
+  const { from, by, because } = given
+  const move = { participant, from, resolution: { by, as, because, atMs: Math.round(clock.wallMs()) } }
+  propose(target ? { kind: 'return', ...move, to: target.mark } : { kind: 'leave', ...move }).then(() => {
+    observe({ kind: 'moved', participant, from: remembered.text, by, as, ...(target && { backTo: target.text }) })
+    // Instances check their store with each report, so they need not wait for their next periodic check.
+    announce({ report: true })
     answer()
   }, unanswered)
 }

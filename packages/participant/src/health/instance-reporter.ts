@@ -81,7 +81,7 @@ export class InstanceReporter {
     const { world, isDraining } = this.#context
     if (world.clock.nowMs() - this.#storeCheck.atMs >= metricsPauseMs && !isDraining()) void this.#checkStore()
     const trouble = world.bus.lacking?.() ?? world.bus.trouble?.(Infinity)
-    return { database: this.#storeCheck.isFailing, nats: trouble !== undefined }
+    return { database: this.#storeCheck.isFailing || this.#context.pause() !== undefined, nats: trouble !== undefined }
   }
 
   /** The failed attempts of the worst job, as of the latest check. */
@@ -102,6 +102,7 @@ export class InstanceReporter {
     const examined = isDraining() ? undefined : await this.#examine()
     if (this.#isStopped) return
     const { prepared, open, calls } = this.#readState()
+    const pause = this.#context.pause()
     const lacking = world.bus.lacking?.()
     const failing = isDraining() ? undefined : this.#failingJobs.worst
     publisher.describe(group, {
@@ -112,6 +113,7 @@ export class InstanceReporter {
       ...(isDraining() ? { isStopping: true } : examined),
       ...(world.process !== undefined && { process: cutText(world.process) }),
       ...(facts.store && { store: cutText(facts.store.text) }),
+      ...(pause && { pause }),
       ...(lacking !== undefined && { lacking: cutText(lacking) }),
       ...(calls && {
         calls: {

@@ -55,6 +55,7 @@ import type { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
 import type { JournalCleanup } from './journal-cleanup.ts'
 import { OnePhaseOutcomes } from './one-phase.ts'
+import { pausedReason } from './pauses.ts'
 import { StoreVoter } from './store-voter.ts'
 
 type Effect<K extends BranchEffect['kind']> = Extract<BranchEffect, { kind: K }>
@@ -115,6 +116,11 @@ export class Branches {
   /** How long owners may still send HTTP requests because of an offer of this instance. It is 0 or less once all offers have lapsed. */
   get offersLeftMs(): number {
     return this.#offeredAtMs + offerMs + offerTransitMs - this.#context.world.clock.nowMs()
+  }
+
+  /** Whether this instance has a branch of the transaction, or has lately ended one. */
+  knows(id: TransactionId): boolean {
+    return this.#table.find(id) !== undefined || this.#table.hasEnded(id)
   }
 
   call({ message, replyTo }: Arrived<'call'>): void {
@@ -256,7 +262,9 @@ export class Branches {
       void this.#onePhase.abortWithTombstone(inquiry, unknownBranch)
     } else {
       const reason = this.#refusalOf(id)
-      if (reason === draining && again) this.#context.publisher.onePhaseAnswer(replyTo, id, digest, { kind: 'busy' })
+      // An earlier copy may have committed at another instance.
+      const isUnavailable = reason === draining || (reason !== undefined && this.#context.pause() !== undefined)
+      if (isUnavailable && again) this.#context.publisher.onePhaseAnswer(replyTo, id, digest, { kind: 'busy' })
       else if (reason !== undefined) void this.#onePhase.abortWithTombstone(inquiry, reason)
       else this.#beginOneShot(message, operations, request)
     }
@@ -414,7 +422,8 @@ export class Branches {
 
   #wouldTake(id: TransactionId): boolean {
     const isKnown = this.#table.hasEnded(id) || this.#cleanup.isExpired(id)
-    return !isKnown && this.#context.takesCalls() && this.#admission.hasSlotFor(ownerOf(id))
+    const takesWork = this.#context.takesCalls() && this.#context.pause() === undefined
+    return !isKnown && takesWork && this.#admission.hasSlotFor(ownerOf(id))
   }
 
   /** Why no branch of this id may be opened now. Undefined if it may. An overload counts as a failed branch. */
@@ -423,6 +432,8 @@ export class Branches {
     const { isDraining, outbox, recentBranches, world } = this.#context
     // A stopping instance still accepts the transactions with which its relay forwards jobs.
     if (isDraining() && !(args !== undefined && outbox.isRelaying(args))) return draining
+    const pause = this.#context.pause()
+    if (pause !== undefined) return pausedReason(pause)
     const overloaded = this.#admission.refusal(ownerOf(id))
     if (overloaded !== undefined) recentBranches.refused(world.clock.nowMs(), overloaded)
     return overloaded
@@ -586,6 +597,8 @@ export class Branches {
   async #open(runner: BranchRunner, effect: Effect<'open'>): Promise<BranchEvent> {
     const { clock } = this.#context.world
     if (await this.#admission.admit(runner, effect.endsAtMs - clock.nowMs(), runner.inputBytes)) {
+      const pause = this.#context.pause() // it may have begun while the branch waited for its slot
+      if (pause !== undefined) return { kind: 'not-opened', reason: pausedReason(pause) }
       const admittedAtMs = clock.nowMs()
       const event = await runner.open(effect)
       if (event.kind === 'opened') this.#admission.opened(clock.nowMs() - admittedAtMs)

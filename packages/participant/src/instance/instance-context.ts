@@ -1,4 +1,5 @@
 import type { ParticipantName, TransactionId } from '@verdict/protocol'
+import type { Pause } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 import type { Around } from '../chain/around.ts'
 import type { Callers } from '../chain/callers.ts'
@@ -44,7 +45,9 @@ export interface InstanceContext {
   readonly dropped: (limit: keyof CompleteSettings) => void
   /** Whether the instance stops, and refuses new branches. */
   readonly isDraining: () => boolean
-  /** Whether the instance accepts first calls. */
+  /** Why the instance takes no new work, although it is running. Undefined if it does. */
+  readonly pause: () => Pause | undefined
+  /** Whether the instance receives first calls. A paused one does so only to refuse them. */
   readonly takesCalls: () => boolean
   /** Called when a branch or an outcome has ended. An instance that stops waits until all have. */
   readonly changed: () => void

@@ -24,6 +24,7 @@ import { makeInstanceId } from '../core/instance-id.ts'
 import { type Counters, count, noCounters, type Observer } from '../core/observer-event.ts'
 import { groupAnswerOf } from '../core/outcome-action.ts'
 import type { CompleteSettings } from '../core/settings.ts'
+import { errorOf } from '../core/store-differences.ts'
 import { WaitReporter } from '../deadlocks/wait-reporter.ts'
 import { InstanceReporter } from '../health/instance-reporter.ts'
 import { RecentBranches } from '../health/recent-branches.ts'
@@ -37,6 +38,7 @@ import { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
 import { JournalCleanup } from './journal-cleanup.ts'
 import { JournalSearch } from './journal-search.ts'
+import { Pauses } from './pauses.ts'
 import { PhaseTwo } from './phase-two.ts'
 import { Publisher } from './publisher.ts'
 import { startResource, stopResource } from './resource-use.ts'
@@ -89,8 +91,13 @@ export class Instance {
   /** Subscriptions to messages that any instance may take. */
   #queueSubscriptions: readonly Subscription[] = []
   readonly #instanceSubscriptions: readonly Subscription[]
-  /** Subscribes to these messages. From then on there are new branches. */
-  readonly #takeCalls: () => void
+  readonly #subscribeToQueues: () => readonly Subscription[]
+  readonly #pauses = new Pauses(() => {
+    this.#updateQueues()
+    this.#storeCheck?.queryPeers()
+  })
+  /** Whether the migration has run, so that there may be new branches. */
+  #hasStarted = false
   /** The error with which NATS refused a subscription. An instance without all of them must not start. */
   #refused: Error | undefined
   #isDraining = false
@@ -113,18 +120,14 @@ export class Instance {
     const floors = await resource.floors().catch(stopped)
     const { store } = facts
     const id = makeInstanceId(world.random.bytes(12), store)
-    const ports = store && { participant, instance: id, subjects: subjects(namespace), world, store }
+    const ports = store && { participant, instance: id, subjects: subjects(namespace), world, store, resource }
     const storeCheck = ports && (await StoreCheck.start(ports).catch(stopped))
     const instance = new Instance(id, options, facts, floors, storeCheck)
     const { migrate } = options
+    instance.#watchStore()
     if (migrate === undefined) instance.#takeCalls()
     await instance.#orStop(() => instance.#subscribed())
     await instance.#inDoubt.sweep(migrate && 0) // a migration may wait for the locks of the youngest branches, too
-    storeCheck?.onConflict((error) => {
-      // The process goes on without this instance. The event reports why.
-      instance.#context.emit({ kind: 'failed', what: 'checking the store of the participant', error })
-      void instance.stop()
-    })
     if (migrate !== undefined) {
       await instance.#orStop(async () => {
         await migrate()
@@ -212,6 +215,7 @@ export class Instance {
         instrumentation.refused(limit)
       },
       isDraining: () => this.#isDraining,
+      pause: () => this.#pauses.current,
       takesCalls: () => this.#queueSubscriptions.length > 0 && !this.#isDraining,
       changed: () => this.#checkIdle(),
     }
@@ -262,19 +266,56 @@ export class Instance {
       fairQueue.subscribe(of.controlAll('*', participant), groupsToAll, handlers),
       fairQueue.subscribe(of.news('*'), groups, handlers),
     ]
-    this.#takeCalls = () => {
-      outbox.start()
-      this.#queueSubscriptions = [
-        fairQueue.subscribe(of.firstCall(participant, '*'), clientsTo('any'), { queue, ...handlers }),
-        fairQueue.subscribe(of.control('*', participant), groups, { queue, ...handlers }),
-      ]
-    }
+    this.#subscribeToQueues = () => [
+      fairQueue.subscribe(of.firstCall(participant, '*'), clientsTo('any'), { queue, ...handlers }),
+      fairQueue.subscribe(of.control('*', participant), groups, { queue, ...handlers }),
+    ]
+  }
+
+  /** From now on there are new branches and jobs, unless the instance is paused. */
+  #takeCalls(): void {
+    this.#outbox.start()
+    this.#hasStarted = true
+    this.#updateQueues()
+  }
+
+  get #takesWork(): boolean {
+    return this.#context.takesCalls() && this.#pauses.current === undefined
+  }
+
+  /** A paused instance leaves the calls to the others. If none of them works, it stays in the queue group, so that callers learn the reason at once. */
+  #updateQueues(): void {
+    const givesWay = this.#pauses.current !== undefined && this.#storeCheck?.hasWorkingPeer === true
+    if (!this.#hasStarted || this.#isDraining || givesWay) {
+      for (const subscription of this.#queueSubscriptions) subscription.unsubscribe()
+      this.#queueSubscriptions = []
+    } else if (this.#queueSubscriptions.length === 0) this.#queueSubscriptions = this.#subscribeToQueues()
+  }
+
+  #watchStore(): void {
+    let reported: string | undefined
+    this.#storeCheck?.watch({
+      isPaused: () => this.#pauses.current !== undefined,
+      takesWork: () => this.#takesWork,
+      changed: () => {
+        const difference = this.#storeCheck?.difference
+        this.#pauses.set('store', difference)
+        this.#updateQueues()
+        if (difference !== undefined && difference.message !== reported)
+          this.#context.emit({
+            kind: 'failed',
+            what: 'checking the store of the participant',
+            error: errorOf(difference),
+          })
+        reported = difference?.message
+      },
+    })
   }
 
   /** Whether the instance accepts calls, and the connection is healthy. */
   get isReady(): boolean {
     // Errors of the past do not count.
-    return this.#context.takesCalls() && this.#options.world.bus.trouble?.(Infinity) === undefined
+    return this.#takesWork && this.#options.world.bus.trouble?.(Infinity) === undefined
   }
 
   /** Whether the instance takes no new branches any more. */
@@ -318,7 +359,7 @@ export class Instance {
 
   async #drainAndStop(): Promise<void> {
     this.#isDraining = true
-    for (const subscription of this.#queueSubscriptions) subscription.unsubscribe()
+    this.#updateQueues()
     this.#outbox.drain()
     const { world, settings } = this.#options
     // A request that is on its way when the subscription ends is lost, and its owner has to abort. So the instance stays to refuse requests until its offers
@@ -412,6 +453,8 @@ export class Instance {
         return
       case 'outcome': {
         const { id, outcome, digest, token, trace, unhurried, sentMs } = inbound.message
+        // The branch is in the right store, so an answer from this one would be false. The leader sends the outcome again.
+        if (this.#storeCheck?.isOnWrongStore && !this.#branches.knows(id)) return
         const origin = { trace, awaited: true, isUnhurried: unhurried, sentMs }
         this.#contain(id, () => this.#phaseTwo.apply(id, { kind: outcome, digest, token }, origin))
         return
@@ -428,8 +471,12 @@ export class Instance {
       case 'announce':
         this.#inDoubt.announced(inbound.group, inbound.message.term)
         this.#storeCheck?.announced(inbound.group, inbound.message.term)
-        if (inbound.message.report) void this.#reporter.report(inbound.group)
-        if (inbound.message.search !== undefined) this.#journalSearch.search(inbound.message.search)
+        if (inbound.message.report) {
+          this.#storeCheck?.recheckGroups()
+          void this.#reporter.report(inbound.group)
+        }
+        if (inbound.message.search !== undefined && !this.#storeCheck?.isOnWrongStore)
+          this.#journalSearch.search(inbound.message.search)
         this.#waits?.leaderSeen(inbound.group, inbound.message.detectsDeadlocks === true)
         if (inbound.message.waits) this.#waits?.queried(inbound.group, inbound.message.waits)
         return
@@ -478,9 +525,11 @@ function outboxHost(
   admission: AdmissionQueue<Admittable>,
   reporter: InstanceReporter,
 ): OutboxHost {
-  const { participant, operations, resource, facts, world, settings, instrumentation, emit, threw, changed } = context
+  const { participant, operations, resource, facts, world, settings, instrumentation, emit, threw, changed, pause } =
+    context
   return {
     ...{ participant, operations, resource, facts, world, settings, instrumentation, emit, threw, changed },
+    isPaused: () => pause() !== undefined,
     onAttemptFailed: (failed) => reporter.attemptFailed(failed),
     async admit(budgetMs) {
       const slot: Admittable = { owner: participant as string as OwnerName }

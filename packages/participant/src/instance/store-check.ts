@@ -4,7 +4,6 @@ import {
   encodePacket,
   type GroupId,
   type InstanceId,
-  type KnownStore,
   type Message,
   type ParticipantName,
   parseGroupId,
@@ -14,10 +13,18 @@ import {
   type Subjects,
   WireError,
 } from '@verdict/protocol'
-import type { Subscription, World } from '@verdict/runtime'
-import { ParticipantError } from '../core/errors.ts'
+import type { Subscription, Timer, World } from '@verdict/runtime'
+import type { Resource } from '../contract/resource.ts'
 import { fingerprintOf, makeInstanceId } from '../core/instance-id.ts'
 import type { StoreIdentity } from '../core/row.ts'
+import {
+  differenceFromAddress,
+  differenceFromGroup,
+  differenceFromPeer,
+  errorOf,
+  type StoreDifference,
+} from '../core/store-differences.ts'
+import { AddressCheck } from './address-check.ts'
 
 /** How long a starting instance waits for a reply. A leader may need a flush of its group for it. An instance that is slower hangs. */
 const answerMs = 1_000
@@ -25,8 +32,11 @@ const answerMs = 1_000
 /** Two instances that subscribed within this time of each other may have missed each other's request. */
 const newlyMs = 10_000
 
-const lossOfTables =
-  'Dropping the tables deletes the waiting deferred calls and the record of which transactions committed: docs/guides/libraries.md#schema-tools.'
+/** How often a running instance checks its address and asks the groups. Each check opens one connection to the store. */
+const checkMs = 5_000
+
+/** How often a paused instance asks the others, and after which time without a reply one of them counts as gone. */
+const [peerCheckMs, peerSilenceMs] = [1_000, 2_500]
 
 export interface StoreCheckPorts {
   readonly participant: ParticipantName
@@ -34,12 +44,29 @@ export interface StoreCheckPorts {
   readonly subjects: Subjects
   readonly world: World
   readonly store: StoreIdentity
+  readonly resource: Pick<Resource<object>, 'identify'>
+}
+
+/** The running instance, as its store check sees it. */
+export interface StoreWatcher {
+  readonly isPaused: () => boolean
+  readonly takesWork: () => boolean
+  /** Called whenever `difference` or `hasWorkingPeer` may have changed. */
+  readonly changed: () => void
+}
+
+/** The last message of another instance. */
+interface Peer {
+  readonly atMs: number
+  readonly takesWork: boolean
+  /** Present if this instance has to give way to the other one. */
+  readonly difference: StoreDifference | undefined
 }
 
 type Listener = Pick<Standing, 'instance' | 'listens'>
 
 /**
- * Whether this one of two instances on different stores has to stop: the one that started later. Both come to the same result. If both have
+ * Whether this one of two instances on different stores has to give way: the one that started later. Both come to the same result. If both have
  * just started, their ids decide.
  */
 export function mustStop(self: Listener, other: Listener): boolean {
@@ -54,7 +81,7 @@ export function mustStop(self: Listener, other: Listener): boolean {
  * find. And each instance has to be able to end the prepared branches of the others.
  *
  * An instance asks the others before it takes calls, and answers those that start later. It also asks the groups which store they have
- * recorded, since it may be the only instance: at its start, and again each new leader, since a group may have been down at the start.
+ * recorded, since it may be the only instance. While it runs, it asks the groups again, and checks which store its address reaches.
  */
 export class StoreCheck {
   readonly #ports: StoreCheckPorts
@@ -66,8 +93,14 @@ export class StoreCheck {
   #awaited: { readonly reply: Message['type']; readonly resolve: () => void } | undefined
   /** The last term of each group whose leader was asked. */
   readonly #terms = new Map<GroupId, number>()
-  #conflict: ParticipantError | undefined
-  #onConflict: (conflict: ParticipantError) => void = () => {}
+  readonly #address: AddressCheck
+  readonly #peers = new Map<InstanceId, Peer>()
+  /** The groups that refuse the store, by their names. */
+  readonly #refusals = new Map<string, StoreDifference>()
+  readonly #acceptedBy = new Set<GroupId>()
+  #watcher: StoreWatcher | undefined
+  #checkTimer: Timer | undefined
+  #peerTimer: Timer | undefined
   /** The groups that have replied. */
   readonly #repliedGroups = new Map<GroupId, Recalled>()
   #onGroup: (reply: Recalled) => void = (reply) => this.#repliedGroups.set(reply.group, reply)
@@ -92,6 +125,7 @@ export class StoreCheck {
     const { subjects, participant, instance, world, store } = ports
     const { lineage, endsWithProcess, text } = store
     this.#ports = ports
+    this.#address = new AddressCheck(ports.resource, store, world.clock)
     if (lineage !== undefined && !endsWithProcess)
       this.#recall = { type: 'recall', instance, store: { mark: fingerprintOf(lineage), text: cutText(text) } }
     this.#replies = world.bus.subscribe(subjects.standingInstance(participant, instance), ({ payload }) => {
@@ -99,10 +133,62 @@ export class StoreCheck {
     })
   }
 
-  /** Calls `listener` if a conflict is found later, while this instance runs. The instance then has to stop. */
-  onConflict(listener: (conflict: ParticipantError) => void): void {
-    this.#onConflict = listener
-    if (this.#conflict !== undefined) listener(this.#conflict)
+  /** Why the instance must take no new work. Undefined if it may. */
+  get difference(): StoreDifference | undefined {
+    const { participant, store } = this.#ports
+    const { other } = this.#address
+    const [refusal] = this.#refusals.values()
+    return refusal ?? this.#peerDifference ?? (other && differenceFromAddress(participant, store, other))
+  }
+
+  /** Whether the participant works on another store than this instance, so that a missing row here proves nothing. */
+  get isOnWrongStore(): boolean {
+    return [...this.#refusals.values()].some(({ isReplaced }) => isReplaced) || this.#peerDifference !== undefined
+  }
+
+  /** Whether another instance takes new work. It is current only while this instance is paused. */
+  get hasWorkingPeer(): boolean {
+    return [...this.#peers.values()].some(({ takesWork }) => takesWork)
+  }
+
+  get #peerDifference(): StoreDifference | undefined {
+    return [...this.#peers.values()].find(({ difference }) => difference !== undefined)?.difference
+  }
+
+  /** Repeats the checks from now on. */
+  watch(watcher: StoreWatcher): void {
+    this.#watcher = watcher
+    this.#checkLater()
+    watcher.changed()
+  }
+
+  /** Asks whether a group now refuses the store, or accepts it again. */
+  recheckGroups(): void {
+    if (this.#refusals.size > 0) this.queryGroups()
+    else if (this.#recall !== undefined)
+      this.#request(this.#groups, { ...this.#recall, isRunning: true, onlyIfRefused: true })
+  }
+
+  /** Asks the other instances for their stores and whether they take work, now and for as long as this instance is paused. */
+  queryPeers(): void {
+    const { subjects, participant, world } = this.#ports
+    this.#peerTimer?.cancel()
+    if (this.#watcher === undefined) return
+    this.#send(subjects.standing(participant))
+    if (!this.#watcher.isPaused()) return
+    this.#peerTimer = world.clock.after(peerCheckMs, () => {
+      this.#forgetSilentPeers()
+      this.#watcher?.changed()
+      this.queryPeers()
+    })
+  }
+
+  #checkLater(): void {
+    this.#checkTimer = this.#ports.world.clock.after(checkMs, () => {
+      this.#checkLater()
+      this.recheckGroups()
+      void this.#address.run().then(() => this.#watcher?.changed())
+    })
   }
 
   /** Calls `listener` for each group that has replied, or replies later. */
@@ -120,11 +206,14 @@ export class StoreCheck {
 
   /** Asks all groups again. An idle group sends nothing by itself, so an instance that has missed its reply would never learn of it. */
   queryGroups(): void {
-    if (this.#recall !== undefined) this.#request(this.#groups, this.#recall)
+    if (this.#recall !== undefined) this.#request(this.#groups, { ...this.#recall, isRunning: true })
   }
 
   /** Stops answering, since the next instance may use another store. Idempotent. */
   stop(): void {
+    this.#watcher = undefined
+    this.#checkTimer?.cancel()
+    this.#peerTimer?.cancel()
     this.#replies.unsubscribe()
     this.#requests?.unsubscribe()
   }
@@ -161,7 +250,7 @@ export class StoreCheck {
   }
 
   #check(): void {
-    if (this.#conflict !== undefined) throw this.#conflict
+    if (this.difference !== undefined) throw errorOf(this.difference)
   }
 
   #request(subject: string, message: Message): void {
@@ -180,45 +269,40 @@ export class StoreCheck {
       this.#send(subjects.standingInstance(participant, message.instance))
   }
 
-  /** Compares this store with that of another instance, or with the one that a group has recorded. The first conflict counts. */
+  /** Compares this store with that of another instance, or with the one that a group has recorded. */
   #received(payload: Uint8Array): Message | undefined {
+    const { participant, instance, store, world } = this.#ports
     const message = readMessage(payload)
-    if (message?.type === 'recalled') this.#onGroup(message)
-    const conflict = message && this.#conflictIn(message)
-    if (conflict !== undefined && this.#conflict === undefined) {
-      this.#conflict = conflict
-      this.#onConflict(conflict)
+    if (message?.type === 'standing' && message.instance !== instance) {
+      const difference = mustStop(this.#listener(), message)
+        ? differenceFromPeer(participant, store, message)
+        : undefined
+      const takesWork = message.listens !== 'not-yet' && !message.isUnavailable
+      this.#forgetSilentPeers()
+      this.#peers.set(message.instance, { atMs: world.clock.nowMs(), difference, takesWork })
     }
+    if (message?.type === 'recalled') this.#groupReplied(message)
+    this.#watcher?.changed()
     if (message?.type === this.#awaited?.reply) this.#awaited?.resolve()
     return message
   }
 
-  #conflictIn(message: Message): ParticipantError | undefined {
-    if (message.type === 'standing')
-      return mustStop(this.#listener(), message) ? this.#conflictWith(message) : undefined
-    if (message.type !== 'recalled' || message.other === undefined || this.#recall === undefined) return undefined
-    return movedError(this.#ports.participant, message.group, message.other, this.#recall.store)
+  #groupReplied(reply: Recalled): void {
+    const { participant, resource } = this.#ports
+    const difference = this.#recall && differenceFromGroup(participant, this.#recall.store, reply)
+    // A group that was restored replaces the one with the same name.
+    const { name } = parseGroupId(reply.group)
+    if (difference === undefined) this.#acceptedBy.add(reply.group)
+    // Released programs rely on this: an embedded store, which has no address, stays in use until its process stops or another store replaces it.
+    const mayStay = resource.identify === undefined && this.#acceptedBy.has(reply.group) && !difference?.isReplaced
+    if (difference === undefined || mayStay) this.#refusals.delete(name)
+    else this.#refusals.set(name, difference)
+    this.#onGroup(reply)
   }
 
-  /** Why the two instances must not run at the same time. Undefined if they may. */
-  #conflictWith({ instance, place, store, owner }: Standing): ParticipantError | undefined {
-    const { participant, store: ownStore } = this.#ports
-    if (place !== cutText(ownStore.place) && store === cutText(ownStore.text))
-      return new ParticipantError(
-        'other-store',
-        `${participant} already uses another store: its instance ${instance} started on ${store} before that store was replaced, or before Verdict's tables in it were dropped. ${lossOfTables} Stop all instances, then start them again. If they use different stores with the same address, correct the address.`,
-      )
-    if (place !== cutText(ownStore.place))
-      return new ParticipantError(
-        'other-store',
-        `${participant} already uses another store: its instance ${instance} uses ${store}, but this instance uses ${ownStore.text}. All instances of a participant must share one store. Correct the address of the store, or give this service a unique name. To move to another store, stop all instances first.`,
-      )
-    // An instance of an earlier version does not send its role.
-    if (owner === undefined || ownStore.owner === undefined || owner === cutText(ownStore.owner)) return undefined
-    return new ParticipantError(
-      'other-role',
-      `${participant} already runs as ${owner} at its instance ${instance}, but this instance runs as ${ownStore.owner}. Neither role may finish what the other has prepared, so if one instance stopped, part of a committed transaction would stay locked. Make both logins act as one role that they are members of: run ALTER ROLE … SET role = … for each login, or add ?options=-c%20role%3D… to connectionString.`,
-    )
+  #forgetSilentPeers(): void {
+    const nowMs = this.#ports.world.clock.nowMs()
+    for (const [id, { atMs }] of this.#peers) if (nowMs - atMs >= peerSilenceMs) this.#peers.delete(id)
   }
 
   #send(subject: string): void {
@@ -232,27 +316,17 @@ export class StoreCheck {
       store: cutText(text),
       ...(owner !== undefined && { owner: cutText(owner) }),
     }
-    return { type: 'standing', ...this.#listener(), ...identity }
+    const isUnavailable = this.#watcher?.takesWork() !== true
+    return { type: 'standing', ...this.#listener(), ...identity, ...(isUnavailable && { isUnavailable }) }
   }
 
   #listener(): Listener {
     const { instance, world } = this.#ports
     const sinceMs = this.#listensSinceMs
-    if (sinceMs === undefined) return { instance, listens: 'not-yet' }
+    // An instance on the wrong store must not keep one on the right store from working.
+    if (sinceMs === undefined || this.isOnWrongStore) return { instance, listens: 'not-yet' }
     return { instance, listens: world.clock.nowMs() - sinceMs < newlyMs ? 'newly' : 'long' }
   }
-}
-
-function movedError(participant: string, group: GroupId, other: KnownStore, { text }: KnownStore): ParticipantError {
-  const { name } = parseGroupId(group)
-  const found =
-    other.text === text
-      ? `${text} is no longer the same store: it was replaced, or Verdict's tables in it were dropped. ${lossOfTables} If it is the wrong store, correct its address. If you accept the loss`
-      : `it used ${other.text}, and now uses ${text}. Correct the address of the store. If ${participant} has moved permanently`
-  return new ParticipantError(
-    'other-store',
-    `${participant} previously used another store, according to the group ${name}: ${found}, run this command and start the service again: verdict store moved ${participant} --group ${name} --by NAME --because TEXT --yes`,
-  )
 }
 
 /** Returns undefined for a message that is damaged, or of a later version. It must not keep an instance from starting. */

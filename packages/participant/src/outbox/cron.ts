@@ -97,7 +97,8 @@ export class Cron {
     const group = this.#isCopyable ? scheduleGroup(this.#worker.groups) : noGroup
     let pause: number | undefined
     try {
-      if (facts.schedules !== undefined && group !== undefined) pause = await this.#checkAll(facts.schedules, group)
+      if (facts.schedules !== undefined && group !== undefined && !this.#context.isPaused())
+        pause = await this.#checkAll(facts.schedules, group)
     } catch (error) {
       this.#reportError(error)
     }

@@ -23,6 +23,8 @@ export interface OutboxHost {
   readonly emit: (event: ParticipantEvent) => void
   /** Reports an unexpected error of user code or of the resource. */
   readonly threw: (id: TransactionId, what: string, error: unknown) => void
+  /** Whether the instance takes no new work at the moment. Jobs and schedules then wait in the store. */
+  readonly isPaused: () => boolean
   /** Notes a failure for the instance's health report. */
   readonly onAttemptFailed: (failed: FailedAttempt) => void
   /** Called when work has ended, because a stopping instance waits until it is idle. */

@@ -131,7 +131,7 @@ export class Worker {
       await this.#quiet()
       if (isFirst && upTo !== undefined) await store.advance([...this.#groups], upTo)
       const poll = await this.#poll(store)
-      if (poll.due.size === 0 || this.#state.isDraining) return !isFirst
+      if (poll.due.size === 0 || this.#state.isDraining || this.#context.isPaused()) return !isFirst
       this.#apply({ kind: 'polled', ...poll })
     }
   }
@@ -238,7 +238,7 @@ export class Worker {
     const release = await this.#context.admit(limits.budgetMs)
     let attempt: Attempt | undefined
     try {
-      if (release === undefined || this.#state.isStopped) return { wasClaimed: false }
+      if (release === undefined || this.#state.isStopped || this.#context.isPaused()) return { wasClaimed: false }
       const claim = await this.#claim(store, job, limits)
       if (claim === undefined) return { wasClaimed: false }
       const claimed = { claim, operation, ...limits, wasInterrupted: kind === 'interrupted' || kind === 'suspect' }

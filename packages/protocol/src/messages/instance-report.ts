@@ -95,6 +95,19 @@ export interface InstanceFacts {
    * @since 0.5
    */
   readonly hasStopped?: true
+  /**
+   * Why the instance takes no new work.
+   * @since 0.5
+   */
+  readonly pause?: Pause
+}
+
+/** A reason for which a running instance opens no new branch and runs no job. */
+export interface Pause {
+  /** The kind of reason, such as `address-moved`. Later releases may add kinds. */
+  readonly code: string
+  /** What has happened, and what to do next. */
+  readonly message: string
 }
 
 /** Recent errors in the report of one instance. */
@@ -199,6 +212,7 @@ const facts = {
   lacking: z.exactOptional(note),
   isStopping: z.exactOptional(z.literal(true)),
   hasStopped: z.exactOptional(z.literal(true)),
+  pause: z.exactOptional(objectOf<Pause>()({ code: label(), message: note })),
 }
 
 export const instanceReport: MessageSchema<InstanceReport> = objectOf<InstanceReport>()({

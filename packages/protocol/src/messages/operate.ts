@@ -3,12 +3,14 @@ import {
   type HazardKind,
   hazardKind,
   hazardKinds,
+  type KnownStore,
+  knownStore,
   type RememberedStore,
   rememberedStore,
 } from '../model/decision-record.ts'
 import { type DecisionRisk, decisionRisk } from '../model/decision-risk.ts'
 import { id, type TransactionId } from '../model/id.ts'
-import { maxMembers, maxReplicas, maxTextLength } from '../model/limits.ts'
+import { maxLeftStores, maxMembers, maxReplicas, maxTextLength } from '../model/limits.ts'
 import { type ParticipantName, participant, replica, type Token, token } from '../model/names.ts'
 import { boundedText, type Kind, label, listOf, type MessageSchema, objectOf, wholeNumber } from '../model/schema.ts'
 import { type Found, found } from './look.ts'
@@ -147,6 +149,16 @@ export interface Move {
     readonly by: string
     readonly because: string
   }
+  /**
+   * Takes a move back: the participant returns from the recorded store to one that it has left.
+   * @since 0.5
+   */
+  readonly back?: {
+    readonly from: Token
+    readonly to: Token
+    readonly by: string
+    readonly because: string
+  }
 }
 
 export const move: MessageSchema<Move> = objectOf<Move>()({
@@ -154,6 +166,9 @@ export const move: MessageSchema<Move> = objectOf<Move>()({
   participant,
   order: z.exactOptional(
     objectOf<Required<Move>['order']>()({ from: token, by: label(), because: boundedText(1, maxTextLength) }),
+  ),
+  back: z.exactOptional(
+    objectOf<Required<Move>['back']>()({ from: token, to: token, by: label(), because: boundedText(1, maxTextLength) }),
   ),
 })
 
@@ -165,11 +180,17 @@ export interface Moved {
   readonly type: 'moved'
   /** The store that the group remembers after the command. */
   readonly store?: RememberedStore
+  /**
+   * The stores that the group refuses because the participant has left them, the latest last. Absent if the group's format is below 4.
+   * @since 0.5
+   */
+  readonly leftStores?: readonly KnownStore[]
 }
 
 export const moved: MessageSchema<Moved> = objectOf<Moved>()({
   type: z.literal('moved'),
   store: z.exactOptional(rememberedStore),
+  leftStores: z.exactOptional(listOf(knownStore, 0, maxLeftStores)),
 })
 
 /** An operator adds, promotes or removes a replica, or transfers leadership to a replica. */

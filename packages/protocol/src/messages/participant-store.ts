@@ -15,6 +15,11 @@ export interface Standing {
   readonly store: string
   /** The database role that prepares its branches, for databases in which only that role may finish them. */
   readonly owner?: string
+  /**
+   * The instance takes no new work, so the others cannot leave calls to it.
+   * @since 0.5
+   */
+  readonly isUnavailable?: true
 }
 
 export const standing: MessageSchema<Standing> = objectOf<Standing>()({
@@ -24,6 +29,7 @@ export const standing: MessageSchema<Standing> = objectOf<Standing>()({
   place: note,
   store: note,
   owner: z.exactOptional(note),
+  isUnavailable: z.exactOptional(z.literal(true)),
 })
 
 /** An instance reports its store to all groups. A group records the store, unless it has already recorded a different one (rule R9). */
@@ -37,6 +43,16 @@ export interface Recall {
    * @since 0.4
    */
   readonly onlyAsks?: true
+  /**
+   * The instance has started, and reports a refusal to operators itself.
+   * @since 0.5
+   */
+  readonly isRunning?: true
+  /**
+   * The instance needs no reply if the group accepts the store, so its periodic check does not wake an idle group.
+   * @since 0.5
+   */
+  readonly onlyIfRefused?: true
 }
 
 export const recall: MessageSchema<Recall> = objectOf<Recall>()({
@@ -44,6 +60,8 @@ export const recall: MessageSchema<Recall> = objectOf<Recall>()({
   instance,
   store: knownStore,
   onlyAsks: z.exactOptional(z.literal(true)),
+  isRunning: z.exactOptional(z.literal(true)),
+  onlyIfRefused: z.exactOptional(z.literal(true)),
 })
 
 /**
@@ -53,8 +71,13 @@ export const recall: MessageSchema<Recall> = objectOf<Recall>()({
 export interface Recalled {
   readonly type: 'recalled'
   readonly group: GroupId
-  /** A different store that the group has recorded for this participant. If it is present, the instance must stop. */
+  /** The store that the group has recorded for this participant. It is present only if the group refuses the instance, which must then take no work. */
   readonly other?: KnownStore
+  /**
+   * The reason for the refusal is that an operator has declared the instance's store as left.
+   * @since 0.5
+   */
+  readonly wasLeft?: true
   /**
    * In reply to `onlyAsks`: the group remembers this store, so the store has had a journal before.
    * @since 0.4
@@ -71,6 +94,7 @@ export const recalled: MessageSchema<Recalled> = objectOf<Recalled>()({
   type: z.literal('recalled'),
   group,
   other: z.exactOptional(knownStore),
+  wasLeft: z.exactOptional(z.literal(true)),
   isRemembered: z.exactOptional(z.literal(true)),
   detectsDeadlocks: z.exactOptional(z.literal(true)),
 })

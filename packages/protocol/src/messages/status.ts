@@ -239,6 +239,11 @@ export interface RefusedStore {
   /** Human-readable descriptions of the recorded store and of the reported store. */
   readonly known: string
   readonly found: string
+  /**
+   * The fingerprint of the reported store, if an operator has declared that store as left.
+   * @since 0.5
+   */
+  readonly leftMark?: string
   /** How long ago an instance was first refused for it. */
   readonly ageMs: number
 }
@@ -317,7 +322,17 @@ export const statusReport: MessageSchema<StatusReport> = objectOf<StatusReport>(
   voters: z.exactOptional(listOf(replica, 0, maxMembers)),
   learners: z.exactOptional(listOf(replica, 0, maxMembers)),
   refusedStores: z.exactOptional(
-    listOf(objectOf<RefusedStore>()({ participant, known: note, found: note, ageMs: index }), 0, maxIdsPerMessage),
+    listOf(
+      objectOf<RefusedStore>()({
+        participant,
+        known: note,
+        found: note,
+        leftMark: z.exactOptional(note),
+        ageMs: index,
+      }),
+      0,
+      maxIdsPerMessage,
+    ),
   ),
   instances: z.exactOptional(listOf(runningInstance, 0, maxIdsPerMessage)),
   survey: z.exactOptional(serviceSurvey),

@@ -109,3 +109,6 @@ export const maxDeferredBytesPerBranch: number = 4 * 1024 * 1024
 
 /** Longest delay of a deferred call: a year. A time in microseconds, given by mistake, is beyond it. */
 export const maxDelayMs: number = 366 * 24 * 60 * 60 * 1000
+
+/** Left stores that a group remembers for one participant. An older one is refused like any other store, except directly after a move. */
+export const maxLeftStores = 64

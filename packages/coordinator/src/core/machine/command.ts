@@ -78,6 +78,14 @@ export type Command =
       readonly from: Token
       readonly resolution: Resolution
     }
+  /** An operator has taken a move back: the participant returns from the recorded store to one that it has left (rule R16). */
+  | {
+      readonly kind: 'return'
+      readonly participant: ParticipantName
+      readonly from: Token
+      readonly to: Token
+      readonly resolution: Resolution
+    }
   /** The group continues from a backup, in an epoch that no earlier id can have (rule R13). */
   | {
       readonly kind: 'restore'
@@ -207,6 +215,7 @@ export const commandFormats: Readonly<Record<Command['kind'], number>> = {
   release: 1,
   stand: 2,
   leave: 2,
+  return: 4,
   restore: 2,
   recover: 2,
   upgrade: 1,

@@ -24,7 +24,7 @@ import { forceRollback } from './forced-rollbacks.ts'
 import { startForgottenCommits } from './forgotten-commits.ts'
 import { checkFormat, checkUpgrade, coordinatingFormat, formatOf, newestFormat, raiseFormat } from './format.ts'
 import { receivesOutcome, resolvedHazards } from './hazards.ts'
-import { leaveStore, markStopped, rememberStore } from './participant-stores.ts'
+import { leaveStore, markStopped, rememberStore, returnToStore } from './participant-stores.ts'
 import { isEndAwaited, putRecord, recordOf, type StoredRecord } from './records.ts'
 import { mayLackRow, recover, restore } from './restore-commands.ts'
 import { advance, deleteOldRecords, epochOf, epochsOfFreshIds, horizonOf, isUnaccounted } from './retention.ts'
@@ -111,6 +111,9 @@ function applyCommand(space: StateSpace, index: LogIndex, command: Command): App
       return { kind: 'done' }
     case 'leave':
       leaveStore(space, command.participant, command.from, command.resolution)
+      return { kind: 'done' }
+    case 'return':
+      returnToStore(space, command.participant, command.from, command.to)
       return { kind: 'done' }
     case 'restore':
       restore(space, command)

@@ -5,13 +5,16 @@ import { StoredValue } from './stored-value.ts'
  * The newest format that this program reads. A format defines the kinds of commands in a log, the fields that have a meaning in them, and the form of
  * stored records. A release that adds to any of these takes the next number.
  */
-export const newestFormat = 3
+export const newestFormat = 4
 
 /** The format of every group that was never raised. The first leader of a new group raises it to the format in the manifest. */
 export const firstFormat = 1
 
 /** From this format on the log has sessions, claims and settings. */
 export const coordinatingFormat = 3
+
+/** From this format on a group refuses the stores that a participant has left, and a move can be taken back. */
+export const leftStoresFormat = 4
 
 /** Replicas that read this format support the quiescence of a group (`@verdict/raft`). */
 export const restingFormat = 2

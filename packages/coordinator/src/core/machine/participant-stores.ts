@@ -1,10 +1,15 @@
 import type { KnownStore, ParticipantName, RememberedStore, Resolution, Token } from '@verdict/protocol'
+import { maxLeftStores } from '@verdict/protocol/internal'
 import type { StateSpace } from '@verdict/raft'
+import { formatOf, leftStoresFormat } from './format.ts'
 import { type ReadableSpace, StoredValue } from './stored-value.ts'
 
 const prefix = 'store/'
 
 const stores = new StoredValue<RememberedStore, [ParticipantName]>((participant) => `${prefix}${participant}`)
+
+/** Only moves in format 4 or later count. A service may still run on a store that was marked as left before, and an upgrade must not stop it. */
+const leftStores = new StoredValue<readonly KnownStore[], [ParticipantName]>((participant) => `left/${participant}`)
 
 const stopMarks = new StoredValue<true, [ParticipantName]>((participant) => `stopped/${participant}`)
 
@@ -18,27 +23,59 @@ export function storeOf(space: ReadableSpace, participant: ParticipantName): Rem
   return stores.get(space, participant)
 }
 
-/** The store that keeps a participant from using the one with this fingerprint: another one, which it has not left. */
+/** The stores that a participant has left, the latest last. */
+export function leftStoresOf(space: ReadableSpace, participant: ParticipantName): readonly KnownStore[] {
+  return leftStores.get(space, participant) ?? []
+}
+
+export function hasLeftStore(space: ReadableSpace, participant: ParticipantName, mark: Token): boolean {
+  return leftStoresOf(space, participant).some((left) => left.mark === mark)
+}
+
+/** The remembered store, if the participant may not use the one with this fingerprint: it has left that store, or has not left the remembered one. */
 export function otherStoreOf(
   space: ReadableSpace,
   participant: ParticipantName,
   mark: Token,
 ): RememberedStore | undefined {
   const remembered = storeOf(space, participant)
+  if (hasLeftStore(space, participant, mark)) return remembered
   return remembered?.mark === mark || remembered?.left !== undefined ? undefined : remembered
 }
 
-/** Remembers a store, unless the group remembers another one. The mark that the last one was left stays until another store replaces it. */
+/** Remembers a store, unless the group refuses it. The mark that the last one was left stays until another store replaces it. */
 export function rememberStore(space: StateSpace, participant: ParticipantName, { mark, text }: KnownStore): void {
-  if (storeOf(space, participant)?.mark === mark || otherStoreOf(space, participant, mark) !== undefined) return
+  const remembered = storeOf(space, participant)
+  if (remembered?.mark === mark || otherStoreOf(space, participant, mark) !== undefined) return
+  if (remembered !== undefined) addLeftStore(space, participant, remembered)
   stores.put(space, { mark, text }, participant)
 }
 
 /** Records an operator's statement that the participant has left this store. It does not affect any other store. */
 export function leaveStore(space: StateSpace, participant: ParticipantName, from: Token, left: Resolution): void {
   const remembered = storeOf(space, participant)
-  if (remembered === undefined || remembered.mark !== from || remembered.left !== undefined) return
-  stores.put(space, { ...remembered, left }, participant)
+  if (remembered === undefined || remembered.mark !== from) return
+  addLeftStore(space, participant, remembered)
+  if (remembered.left === undefined) stores.put(space, { ...remembered, left }, participant)
+}
+
+/** Makes a store that was left the remembered one again. If another store has replaced it, that one is now left. */
+export function returnToStore(space: StateSpace, participant: ParticipantName, from: Token, to: Token): void {
+  const [remembered, left] = [storeOf(space, participant), leftStoresOf(space, participant)]
+  const target = left.find(({ mark }) => mark === to)
+  if (target === undefined || remembered?.mark !== from) return
+  leftStores.put(
+    space,
+    left.filter((store) => store !== target),
+    participant,
+  )
+  if (from !== to) addLeftStore(space, participant, remembered)
+  stores.put(space, target, participant)
+}
+
+function addLeftStore(space: StateSpace, participant: ParticipantName, { mark, text }: KnownStore): void {
+  if (formatOf(space) < leftStoresFormat || hasLeftStore(space, participant, mark)) return
+  leftStores.put(space, [...leftStoresOf(space, participant), { mark, text }].slice(-maxLeftStores), participant)
 }
 
 /** Whether the last instance of a participant has stopped as planned. No decision may depend on this, because replicas of earlier releases lack the mark. */

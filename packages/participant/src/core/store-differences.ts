@@ -1,0 +1,82 @@
+import { cutText, type KnownStore, parseGroupId, type Recalled, type Standing } from '@verdict/protocol'
+import { ParticipantError } from './errors.ts'
+import type { StoreIdentity } from './row.ts'
+
+/** Why an instance must not work on its store (rule R9). The message names the likely cause and the next step. */
+export interface StoreDifference {
+  readonly code: 'other-store' | 'other-role' | 'store-left' | 'address-moved'
+  readonly message: string
+  /** Whether a group has recorded another store in its place. */
+  readonly isReplaced?: boolean
+}
+
+export function errorOf({ code, message }: StoreDifference): ParticipantError {
+  return new ParticipantError(code === 'other-role' ? code : 'other-store', message)
+}
+
+const lossOfTables =
+  'Dropping the tables deletes the waiting deferred calls and the record of which transactions committed: docs/guides/libraries.md#schema-tools.'
+
+const decision = '--by NAME --because TEXT --yes'
+
+/** Why two instances must not run at the same time. Undefined if they may. */
+export function differenceFromPeer(
+  participant: string,
+  ownStore: StoreIdentity,
+  { instance, place, store, owner }: Standing,
+): StoreDifference | undefined {
+  if (place !== cutText(ownStore.place) && store === cutText(ownStore.text))
+    return {
+      code: 'other-store',
+      message: `${participant} already uses another store: its instance ${instance} started on ${store} before that store was replaced, or before Verdict's tables in it were dropped. ${lossOfTables} Stop all instances, then start them again. If they use different stores with the same address, correct the address.`,
+    }
+  if (place !== cutText(ownStore.place))
+    return {
+      code: 'other-store',
+      message: `${participant} already uses another store: its instance ${instance} uses ${store}, but this instance uses ${ownStore.text}. All instances of a participant must share one store. Correct the address of the store, or give this service a unique name. To move to another store, stop all instances first.`,
+    }
+  // An instance of an earlier version does not send its role.
+  if (owner === undefined || ownStore.owner === undefined || owner === cutText(ownStore.owner)) return undefined
+  return {
+    code: 'other-role',
+    message: `${participant} already runs as ${owner} at its instance ${instance}, but this instance runs as ${ownStore.owner}. Neither role may finish what the other has prepared, so if one instance stopped, part of a committed transaction would stay locked. Make both logins act as one role that they are members of: run ALTER ROLE … SET role = … for each login, or add ?options=-c%20role%3D… to connectionString.`,
+  }
+}
+
+/** Why a group refuses a store. Undefined if it does not. */
+export function differenceFromGroup(
+  participant: string,
+  { mark, text }: KnownStore,
+  { group, other, wasLeft }: Recalled,
+): StoreDifference | undefined {
+  if (other === undefined) return undefined
+  const { name } = parseGroupId(group)
+  if (wasLeft)
+    return {
+      code: 'store-left',
+      isReplaced: other.mark !== mark,
+      message: `${participant} uses ${text}, which was declared as left with verdict store moved. Start it on its new store. If this store is the right one, take the move back: verdict store back ${participant} --to ${mark} --group ${name} ${decision}`,
+    }
+  const found =
+    other.text === text
+      ? `${text} is no longer the same store: it was replaced, or Verdict's tables in it were dropped. ${lossOfTables} If it is the wrong store, correct its address. If you accept the loss`
+      : `it used ${other.text}, and now uses ${text}. Correct the address of the store. If ${participant} has moved permanently`
+  return {
+    code: 'other-store',
+    isReplaced: true,
+    message: `${participant} previously used another store, according to the group ${name}: ${found}, run this command and start the service again: verdict store moved ${participant} --group ${name} ${decision}`,
+  }
+}
+
+/** The address of an instance's store reaches something else. */
+export function differenceFromAddress(
+  participant: string,
+  { text }: StoreIdentity,
+  reached: 'another-store' | 'no-tables',
+): StoreDifference {
+  const found = reached === 'no-tables' ? "a database without Verdict's tables" : 'a different database'
+  return {
+    code: 'address-moved',
+    message: `${participant} started on ${text}, but that address now reaches ${found}: it was switched to a copy, the database was restored, or Verdict's tables in it were dropped. Point the address back, or stop all instances, run this command and start them again: verdict store moved ${participant} ${decision}`,
+  }
+}

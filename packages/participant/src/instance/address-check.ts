@@ -1,0 +1,41 @@
+import type { World } from '@verdict/runtime'
+import type { Resource } from '../contract/resource.ts'
+import type { StoreIdentity } from '../core/row.ts'
+
+/** A check that takes longer is given up, so that one connection that hangs does not end all checks. */
+const giveUpMs = 15_000
+
+/** Finds out whether the address of a store has begun to reach another one. Open connections do not show that, because they stay with the old store. */
+export class AddressCheck {
+  readonly #resource: Pick<Resource<object>, 'identify'>
+  readonly #store: StoreIdentity
+  readonly #clock: World['clock']
+  #running: { readonly sinceMs: number } | undefined
+  /** What the address reached at the last successful check, if that was not the instance's store. */
+  other: 'another-store' | 'no-tables' | undefined
+
+  constructor(resource: Pick<Resource<object>, 'identify'>, store: StoreIdentity, clock: World['clock']) {
+    this.#resource = resource
+    this.#store = store
+    this.#clock = clock
+  }
+
+  /** Never rejects. An unreachable address changes nothing: it is no difference, and does not end one. */
+  async run(): Promise<void> {
+    const [{ lineage }, sinceMs] = [this.#store, this.#clock.nowMs()]
+    if (this.#resource.identify === undefined || lineage === undefined) return
+    if (this.#running !== undefined && sinceMs - this.#running.sinceMs < giveUpMs) return
+    const check = { sinceMs }
+    this.#running = check
+    try {
+      const reached = await this.#resource.identify()
+      if (this.#running !== check) return
+      if (reached === undefined) this.other = 'no-tables'
+      else this.other = reached.lineage === lineage ? undefined : 'another-store'
+    } catch {
+      // The health check reports a store that cannot be reached.
+    } finally {
+      if (this.#running === check) this.#running = undefined
+    }
+  }
+}
