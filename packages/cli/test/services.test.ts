@@ -94,6 +94,14 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
     { ...service([], { silent: 1, isConnected: true }), ...clientsSee(failures(50, 'budget-spent')) },
     ...(['unhealthy', 'act unresponsive payments'] as const),
   ],
+  'an instance whose address has moved': [
+    service([instance(), instance({ pause: { code: 'address-moved', message: 'It reaches db7.' } })]),
+    ...(['unhealthy', 'act paused payments address-moved'] as const),
+  ],
+  'a pause of a later release': [
+    running({ pause: { code: 'later', message: 'Do this.' } }),
+    ...(['unhealthy', 'act paused payments later'] as const),
+  ],
   'a missing permission': [
     running({ lacking: 'It may not subscribe.' }),
     'unhealthy',

@@ -139,6 +139,7 @@ const optionalFacts = [
   'lacking',
   'isStopping',
   'hasStopped',
+  'pause',
 ] as const
 const instanceFacts = {
   calls: some(
@@ -161,6 +162,7 @@ const instanceFacts = {
   lacking: fc.string(),
   isStopping: isTrue,
   hasStopped: isTrue,
+  pause: fc.record({ code: of('address-moved'), message: fc.string() }),
   instance: instances,
   version: of('0.3.0'),
   prepared: counts,
@@ -608,7 +610,10 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       lacking: fc.string(),
       startedBy: fc.constantFrom('systemd', 'kubernetes'),
       refusedStores: fc.array(
-        fc.record({ participant: participants, known: fc.string(), found: fc.string(), ageMs: counts }),
+        some(
+          { participant: participants, known: fc.string(), found: fc.string(), leftMark: tokens(), ageMs: counts },
+          'leftMark',
+        ),
         { maxLength: 2 },
       ),
       instances: fc.array(some({ participant: participants, ageMs: counts, ...instanceFacts }, ...optionalFacts), {
@@ -740,15 +745,23 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   ),
   upgraded: fc.record({ type: of('upgraded'), format: fc.integer({ min: 1, max: 255 }) }),
   move: some(
-    { type: of('move'), participant: participants, order: fc.record({ from: tokens(), by: operator.by, because }) },
+    {
+      type: of('move'),
+      participant: participants,
+      order: fc.record({ from: tokens(), by: operator.by, because }),
+      back: fc.record({ from: tokens(), to: tokens(), by: operator.by, because }),
+    },
     'order',
+    'back',
   ),
   moved: some(
     {
       type: of('moved'),
       store: some({ ...storeFields, left: fc.record({ ...operator, because, atMs: counts }) }, 'left'),
+      leftStores: fc.array(stores, { maxLength: 2 }),
     },
     'store',
+    'leftStores',
   ),
   endCall: some(
     {
@@ -1021,13 +1034,35 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       place: fc.string(),
       store: fc.string(),
       owner: fc.string(),
+      isUnavailable: isTrue,
     },
     'owner',
+    'isUnavailable',
   ),
-  recall: some({ type: of('recall'), instance: instances, store: stores, onlyAsks: isTrue }, 'onlyAsks'),
+  recall: some(
+    {
+      type: of('recall'),
+      instance: instances,
+      store: stores,
+      onlyAsks: isTrue,
+      isRunning: isTrue,
+      onlyIfRefused: isTrue,
+    },
+    'onlyAsks',
+    'isRunning',
+    'onlyIfRefused',
+  ),
   recalled: some(
-    { type: of('recalled'), group: groupIds, other: stores, isRemembered: isTrue, detectsDeadlocks: isTrue },
+    {
+      type: of('recalled'),
+      group: groupIds,
+      other: stores,
+      wasLeft: isTrue,
+      isRemembered: isTrue,
+      detectsDeadlocks: isTrue,
+    },
     'other',
+    'wasLeft',
     'detectsDeadlocks',
     'isRemembered',
   ),

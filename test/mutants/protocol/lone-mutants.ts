@@ -357,6 +357,61 @@ export const loneMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R9',
+    fault: 'a group accepts a store that was left',
+    package: 'coordinator',
+    code: 'if (hasLeftStore(space, participant, mark)) return remembered',
+    replacement: '',
+    caughtBy: [test('coordinator/store-registry', 'R9: every store that was left is refused, also after a later move')],
+  },
+  {
+    rule: 'R9',
+    fault: 'a group of format 3 stores more than its older replicas do',
+    package: 'coordinator',
+    code: 'formatOf(space) < leftStoresFormat || ',
+    replacement: '',
+    caughtBy: [
+      test(
+        'coordinator/store-registry',
+        'a group of format 3 stores a move as release 0.4.0 does, and an upgrade does not refuse the store',
+      ),
+    ],
+  },
+  {
+    rule: 'R9',
+    fault: 'a running instance does not check its address',
+    package: 'participant',
+    code: 'void this.#address.run().then(() => this.#watcher?.changed())',
+    replacement: '',
+    caughtBy: [test('attacks/stores', 'refuses branches at once, until the address is back')],
+  },
+  {
+    rule: 'R9',
+    fault: 'a paused instance runs jobs',
+    package: 'participant',
+    code: 'this.#state.isStopped || this.#context.isPaused()',
+    replacement: 'this.#state.isStopped',
+    caughtBy: [
+      test(
+        'attacks/stores',
+        'R9: an instance on a store that was left finishes its branch, and runs no branch or job until the move is taken back',
+      ),
+    ],
+  },
+  {
+    rule: 'R9',
+    fault: 'an instance on the wrong store answers the outcomes of the right one',
+    package: 'participant',
+    code: 'if (this.#storeCheck?.isOnWrongStore && !this.#branches.knows(id)) return',
+    replacement: '',
+    caughtBy: [
+      test(
+        'attacks/stores',
+        'R9: an instance on the wrong store does not answer the outcome of a branch that is prepared in the right one',
+      ),
+    ],
+  },
+  {
+    rule: 'R9',
     fault: 'an instance does not query a group that had no leader when it started',
     package: 'participant',
     code: `if ((this.#terms.get(group) ?? 0) >= term) return`,

@@ -93,7 +93,18 @@ test('R9: a service that restarts on another store is refused until an operator 
   expect(await payOn('wrong')).toBe(refusal)
   expect(await verdict(...moved)).toMatchObject({ code: 0, out: expect.stringContaining('alice (as ops)') })
   expect([await payOn('wrong'), await payOn('wrong')]).toEqual(['paid', 'paid'])
-  expect(await payOn('right')).toMatch(/it used .*\/wrong on .*, and now .*\/right on /)
+  const left = await payOn('right')
+  expect(left).toMatch(/\/right on .*, which was declared as left/)
+
+  const [, ...back] = documentedCommands('store back')[0] ?? []
+  const [, id = ''] = /--to (\w+)/.exec(left) ?? []
+  expect(await verdict(...back)).toMatchObject({
+    code: 5,
+    out: expect.stringMatching(`will be missing.*--to ${id} --yes`),
+  })
+  expect(await verdict(...back, '--to', 'nothing')).toMatchObject({ code: 3, out: expect.stringContaining(id) })
+  for (const _ of ['once', 'again']) expect(await verdict(...back, '--to', id)).toMatchObject({ code: 0 })
+  expect([await payOn('wrong'), await payOn('right')]).toEqual([expect.stringContaining('declared as left'), 'paid'])
 })
 
 test('R9: a one-shot whose only answer was lost is paid once, though its service comes back on another store', async () => {
