@@ -382,7 +382,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'void this.#address.run().then(() => this.#watcher?.changed())',
     replacement: '',
-    caughtBy: [test('attacks/stores', 'refuses branches at once, until the address is back')],
+    caughtBy: [attack('stores', 'refuses branches at once, until the address is back')],
   },
   {
     rule: 'R9',
@@ -391,8 +391,8 @@ export const loneMutants: readonly ProtocolMutant[] = [
     code: 'this.#state.isStopped || this.#context.isPaused()',
     replacement: 'this.#state.isStopped',
     caughtBy: [
-      test(
-        'attacks/stores',
+      attack(
+        'stores',
         'R9: an instance on a store that was left finishes its branch, and runs no branch or job until the move is taken back',
       ),
     ],
@@ -404,8 +404,8 @@ export const loneMutants: readonly ProtocolMutant[] = [
     code: 'if (this.#storeCheck?.isOnWrongStore && !this.#branches.knows(id)) return',
     replacement: '',
     caughtBy: [
-      test(
-        'attacks/stores',
+      attack(
+        'stores',
         'R9: an instance on the wrong store does not answer the outcome of a branch that is prepared in the right one',
       ),
     ],
