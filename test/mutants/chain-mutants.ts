@@ -171,14 +171,14 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'callers does not apply to forwarded calls',
     package: 'participant',
-    code: '= [localName, callsOperation]',
+    code: '= [localName, callsOperation, snapshotOperation]',
     replacement: '= [localName, callsOperation, receiveOperation]',
     caughtBy: caught('callers', 'which keeps the call until then'),
   },
   {
     fault: 'callers locks operators out',
     package: 'participant',
-    code: '= [localName, callsOperation]',
+    code: '= [localName, callsOperation, snapshotOperation]',
     replacement: '= [localName]',
     caughtBy: caught('callers', 'to tx.local, or to operators'),
   },

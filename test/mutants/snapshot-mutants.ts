@@ -38,7 +38,7 @@ export const snapshotMutants: readonly Mutant[] = [
   mutant(
     'coordinator',
     'S4: a barrier is confirmed without a leadership check',
-    "afterLeadershipCheck(() => reply({ kind: 'confirmed', heldMs }), replyTo)",
+    "afterLeadershipCheck(() => reply({ kind: 'confirmed', heldMs }, { position }), replyTo)",
     "reply({ kind: 'confirmed', heldMs })",
     rule('a deposed leader does not confirm its barrier while its successor commits'),
   ),
@@ -54,7 +54,7 @@ export const snapshotMutants: readonly Mutant[] = [
     'S6: the prepared branches are listed after the pin',
     "return step === 'close' ? await this.#close(this.#snapshot) : await this.#snapshot[step]()",
     `if (step !== 'close') return step === 'pin' ? undefined : await this.#snapshot.reopen()
-    await this.#snapshot.close(maxBarrierMs)
+    await this.#snapshot.close(this.#maxPauseMs)
     await this.#snapshot.pin()
     return (await this.#resource.inDoubt(0, maxPreparedPerParticipant + 1)).map(({ id }) => id)`,
     rule('a branch that commits just before the list is read is in the snapshot'),
@@ -180,6 +180,41 @@ export const snapshotMutants: readonly Mutant[] = [
     'if (!work?.isInSnapshot) {',
     'if (true) {',
     otherRead('an EntityManager of MikroORM cannot bring objects of another moment into a snapshot'),
+  ),
+  mutant(
+    'client',
+    'backup: the gates reopen before the leader has read its position',
+    'if (plan.onPosition !== undefined) await lifting',
+    '',
+    attack('snapshot-client', 'for a backup keeps its gates closed until the leader has read its position in the log'),
+  ),
+  mutant(
+    'coordinator',
+    'backup: a replica that is behind is saved',
+    'appliedIndex < index || hardState.term < term',
+    'hardState.term < term',
+    test('coordinator/replay-log', 'a replica that has not applied the position is behind'),
+  ),
+  mutant(
+    'coordinator',
+    'backup: a store from before a restore is saved',
+    'appliedIndex < index || hardState.term < term',
+    'appliedIndex < index',
+    test('coordinator/replay-log', 'a store from before a restore is behind, however long its log is'),
+  ),
+  mutant(
+    'coordinator',
+    'backup: the saved group keeps entries that follow the snapshot',
+    "earlier.lastIndex === index ? 'replayed' : 'diverged'",
+    "'replayed'",
+    test('coordinator/replay-log', 'a saved store with entries that follow the position is refused'),
+  ),
+  mutant(
+    'participant',
+    'backup: a snapshot lets an owner that callers does not list run operations',
+    'checkCaller(context.participant, callers, run)',
+    'if (!run.branch.isSnapshot) checkCaller(context.participant, callers, run)',
+    attack('snapshot-client', 'of an owner that callers does not list runs, but cannot call an operation'),
   ),
   mutant(
     'coordinator',

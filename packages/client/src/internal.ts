@@ -12,3 +12,4 @@ export {
 export { type BranchEnd, branchesLeft, branchesToEnd, branchForLastCall } from './core/read-only-branches.ts'
 export { advanceResending, newResending, type Resending, type ResendTiming } from './core/resend.ts'
 export { connectCallPassing } from './outbox/relay.ts'
+export { type BackupSnapshotOptions, onLogPosition } from './snapshots/snapshot-api.ts'

@@ -179,6 +179,10 @@ export class ScriptedReplica implements LeadingReplica {
     )
   }
 
+  status(): { readonly appliedIndex: number } {
+    return { appliedIndex: this.log.index }
+  }
+
   membership(): Membership {
     return this.members
   }

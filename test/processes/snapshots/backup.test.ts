@@ -59,6 +59,12 @@ function service(name: keyof typeof databases) {
           await sql.query(`insert into ${name} values ($1)`, [transfer])
         },
       }),
+      pay: operation({
+        input: z.number(),
+        async run(employee, { sql }: PostgresSession) {
+          await sql.query('insert into paid values ($1)', [employee])
+        },
+      }),
       mail: operation({
         input: z.number(),
         async run(transfer, { sql, key }: PostgresSession & { readonly key: string }) {
@@ -84,6 +90,21 @@ async function transfer(job?: { readonly delayMs: number }): Promise<void> {
     },
     { budgetMs: 60_000 },
   )
+}
+
+/** Pays the next employee, and marks that in a setting. */
+async function payNext(): Promise<number> {
+  const paid = verdict.setting<number>('paid')
+  const { value } = await verdict.transaction(
+    async (tx) => {
+      const employee = ((await tx.get(paid)) ?? 0) + 1
+      await tx.on<Service>('orders').pay(employee)
+      await tx.set(paid, employee)
+      return employee
+    },
+    { budgetMs: 60_000 },
+  )
+  return value
 }
 
 const idsIn = async (database: string, table: string): Promise<number[]> =>
@@ -189,7 +210,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     servers = `nats://127.0.0.1:${stack.use(await startConfiguredNats(natsUsers)).port}`
     for (const path of [backups, tools]) mkdirSync(path)
     for (const name of ['orders', 'payments']) await query(server, `create database ${name}`)
-    await query(at('orders'), 'create table orders (id int); create table mailed (id int)')
+    await query(at('orders'), 'create table orders (id int); create table mailed (id int); create table paid (id int)')
     await query(at('payments'), 'create table payments (id int); create table ledger (id int)')
     await verdictUnder({}, 'group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', data)
     await startReplica()
@@ -241,6 +262,19 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     expect(JSON.parse(out)).toMatchObject({ excluded: ['payments', 'ledger'], ignoredGroups: [other] })
   })
 
+  test('refuses a replica that has stopped before the snapshot', async () => {
+    const stopped = join(folder, 'stopped')
+    await verdictUnder(environment(), 'group', 'save', '--to', stopped)
+    await payNext()
+    const running = verdictUnder(
+      environment(),
+      ...backupOf(orders, payments, ledger),
+      '--data-folder',
+      join(stopped, 'store'),
+    )
+    await expectRefusal(running, 5, 'is stopped or lags behind its group')
+  })
+
   test('a failed dump stops the other dumps, and leaves nothing behind', async () => {
     beforeDump('if [ $PGDATABASE = orders ]; then exec sleep 600; fi; echo "disk full" >&2; exit 1')
     const running = verdictUnder(environment(), ...backupOf(orders, payments, ledger))
@@ -283,14 +317,14 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     await query(at('orders'), `rollback prepared 'migration'`)
   })
 
-  test('a backup that was taken under load restores balanced books, and the jobs that were waiting', async () => {
+  test('a backup that was taken under load restores balanced books, their settings, and the jobs that were waiting', async () => {
     const [started, mayDump] = [join(folder, 'started'), join(folder, 'may-dump')]
     beforeDump(`echo "$PGPASSWORD $*" > ${started}; while [ ! -e ${mayDump} ] && [ -e ${folder} ]; do sleep 0.1; done`)
     const waiting = [lastTransfer + 1, lastTransfer + 2]
     for (const _ of waiting) await transfer({ delayMs: 3_600_000 })
     let isLoaded = true
-    const load = [1, 2].map(async () => {
-      for (let isFirst = true; isFirst || isLoaded; isFirst = false) await transfer()
+    const load = [transfer, transfer, payNext].map(async (work) => {
+      for (let isFirst = true; isFirst || isLoaded; isFirst = false) await work()
     })
     const backingUp = follow('system backup')
     await Promise.race([backingUp, vi.waitFor(() => expect(existsSync(started)).toBe(true), patience)])
@@ -302,6 +336,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     await vi.waitFor(async () => expect(await sessions(isInSnapshot)).toBe(0), patience)
     await transfer({ delayMs: 3_600_000 })
     const late = lastTransfer
+    await payNext()
     await makeJobsDue()
     await vi.waitFor(async () => expect(await idsIn('orders', 'mailed')).toEqual([...waiting, late]), patience)
     expect(readdirSync(backups)).toEqual([expect.stringContaining('.draft-')])
@@ -311,6 +346,8 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     const [name = ''] = readdirSync(backups)
     const manifest = JSON.parse(readFileSync(join(backups, name, 'backup.json'), 'utf8')) as SystemBackup
     expect(Object.keys(manifest)).toEqual(documentedFields('SystemBackup'))
+    const lsn = expect.stringMatching(/^[\dA-F]+\/[\dA-F]+$/)
+    expect(manifest).toMatchObject({ version: 1, dumps: [{ lsn }, { lsn }] })
     expect(readdirSync(join(backups, name))).toEqual(['backup.json', 'group', 'orders.dump', 'payments.dump'])
 
     await system.disposeAsync()
@@ -331,6 +368,8 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     await startServices()
     await transfer()
     expect(await balancedBooks()).toEqual([...restored, lastTransfer])
+    const paid = await idsIn('orders', 'paid')
+    expect(await payNext()).toBe(paid.length + 1)
 
     await vi.waitFor(async () => expect(await query(at('orders'), 'select from verdict.call')).toEqual([]), patience)
     expect(await idsIn('orders', 'mailed')).toEqual(waiting)
@@ -340,5 +379,20 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
       expect.stringContaining('has an outcome for every transaction'),
       expect.stringContaining(': 0 with an open hazard, 0 in trouble'),
     ])
+  })
+
+  test('a database named postgres is restored on a new server', async () => {
+    await query(at('postgres'), 'create table audit as select 7 as id')
+    const resource = postgres({ connectionString: at('postgres').url })
+    system.use(await defineParticipant({ name: 'audit', resource, callers: ['shop'] }).serve({ servers, onEvent() {} }))
+    const to = join(backups, 'shop-2026-03-01')
+    rmSync(to, { recursive: true, force: true })
+    const words = backupOf('audit=AUDIT_URL', '--exclude', 'orders,payments,ledger', '--to', to, '--max-pause', '1000')
+    const ended = await verdictUnder({ ...environment(), AUDIT_URL: at('postgres').url }, ...words)
+    expect(ended).toMatchObject({ code: 0, err: '' })
+    await system.disposeAsync()
+    server = stack.use(await startPostgres())
+    await follow('system restore postgres')
+    expect(await idsIn('postgres', 'audit')).toEqual([7])
   })
 })

@@ -1,4 +1,5 @@
 import { connect, type Snapshot, type Verdict } from '@verdict/client'
+import { type BackupSnapshotOptions, onLogPosition } from '@verdict/client/internal'
 import {
   type CallContext,
   type DeferringContext,
@@ -7,8 +8,8 @@ import {
   type ParticipantEvent,
   ResourceRefusal,
 } from '@verdict/participant'
-import type { Message } from '@verdict/protocol'
-import { afterCommit, outside } from '@verdict/protocol/internal'
+import type { Message, TransactionId } from '@verdict/protocol'
+import { afterCommit, type LogPosition, outside } from '@verdict/protocol/internal'
 import { SimulatedDatabase, type SimulatedSession, simulatedResource } from '@verdict/testing'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
@@ -101,6 +102,34 @@ describe('the callback of a snapshot', () => {
     await stage.pass(50)
     outcomes.release()
     expect(await resultOf(stage, reading)).toMatchObject({ value: [90, 110], attempts: 1 })
+  })
+
+  test('may leave a participant without a call for longer than idleMs, until the budget ends', async () => {
+    const stage = await Stage.set({ services: { alpha: {}, beta: { capacity: 1, settings: { idleMs: 500 } } } })
+    const report = async (s: Snapshot) => {
+      await at(stage, 2_000, () => {})
+      return await s.on<ServiceContract>('beta').glance(key)
+    }
+    const reading = stage.client.begin((verdict) => verdict.snapshot(['beta'], report))
+    expect(await resultOf(stage, reading)).toMatchObject({ value: 100 })
+
+    stage.wire.lose('release')
+    await resultOf(
+      stage,
+      stage.client.begin((verdict) => verdict.snapshot(['beta'], () => 1, { budgetMs: 2_000 })),
+    )
+    await stage.pass(8_000)
+    const transfer = stage.client.transfer('alpha', 'beta')
+    await resultOf(stage, transfer)
+    expect(transfer.result).toBe('committed')
+  })
+
+  test('of an owner that callers does not list runs, but cannot call an operation', async () => {
+    const stage = await Stage.set({ services: { alpha: {}, beta: { hasRoute: true } } })
+    const { verdict } = await startShop(stage)
+    expect(await resultOf(stage, new Run(verdict.snapshot(['beta'], () => 1)))).toMatchObject({ value: 1 })
+    const reading = new Run(verdict.snapshot(['beta'], (s) => s.on<ServiceContract>('beta').glance(key)))
+    expect(await resultOf(stage, reading)).toMatchObject({ reason: { code: 'call-not-allowed' } })
   })
 
   test('is not repeated if an instance dies while it runs', async () => {
@@ -265,6 +294,17 @@ describe('a snapshot that cannot be opened names the participant and the reason 
     )
   })
 
+  test('an instance does not know maxPauseMs', async () => {
+    const stage = await Stage.set()
+    const join = holdStep(stage, 'join')
+    const reading = readBoth(stage, { maxPauseMs: 500 })
+    await stage.until(() => join.messages.length > 0)
+    const reason = { code: 'invalid-input', message: 'Call 1 of a snapshot must be the step join.', retryable: false }
+    const [id, instance] = [stage.wire.idOf('call'), stage.beta.instanceId()]
+    reply(stage, join.messages, 'p.beta', { type: 'result', id, n: 1, instance, result: { kind: 'refused', reason } })
+    expect(await resultOf(stage, reading)).toMatchObject(error('snapshot-refused', /beta runs a release .* before 0.5/))
+  })
+
   test('the leader runs an earlier release', async () => {
     const stage = await Stage.set()
     const hold = stage.wire.hold('hold')
@@ -297,6 +337,42 @@ describe('snapshot', () => {
       'committed',
       'committed',
     ])
+  })
+
+  test('opens a slow participant only with a longer maxPauseMs, and its error says so', async () => {
+    const beta = withSteps((steps) => ({
+      join: () => steps.join(),
+      close: (withinMs) => steps.close(withinMs),
+      pin: () => at(stage, 800, () => steps.pin()),
+      reopen: () => steps.reopen(),
+    }))
+    const stage: Stage = await Stage.set({ services: { alpha: {}, beta } })
+    expect(await resultOf(stage, readBoth(stage))).toMatchObject(error('snapshot-unavailable', /raise maxPauseMs/))
+    await stage.pass(2_000)
+    const opened = await resultOf(stage, readBoth(stage, { maxPauseMs: 1_000 }))
+    expect(opened).toMatchObject({ value: [100, 100], attempts: 1 })
+  })
+
+  test('for a backup keeps its gates closed until the leader has read its position in the log', async () => {
+    const stage = await Stage.set()
+    const positions: (LogPosition | undefined)[] = []
+    const options: BackupSnapshotOptions = { [onLogPosition]: (position) => void positions.push(position) }
+    await resultOf(stage, stage.client.transfer('alpha', 'beta'))
+    const indexOf = (id: TransactionId) => (stage.group.record(id) as { index?: number } | undefined)?.index
+    const before = indexOf(stage.wire.idOf('commit from client'))
+    const lift = stage.wire.hold('lift')
+    const reading = readBoth(stage, options)
+    await stage.until(() => lift.messages.length > 0)
+    const [onePhase, logged] = [stage.client.add('beta', 1, { key: 'b' }), stage.client.transfer('alpha', 'beta')]
+    await stage.pass(100)
+    expect(onePhase.done).toBe(false)
+    lift.release()
+    await stage.until(() => reading.done && logged.done && onePhase.done)
+    const ids = stage.wire.all('commit from client').flatMap(({ message }) => ('id' in message ? [message.id] : []))
+    const indexes = ids.flatMap((id) => indexOf(id) ?? [])
+    expect([reading.value?.value, positions.length]).toEqual([[90, 110], 1])
+    expect(positions[0]?.index).toBeGreaterThanOrEqual(before ?? Infinity)
+    expect(positions[0]?.index).toBeLessThan(Math.max(...indexes))
   })
 
   test('is aborted if its callback outlasts the budget', async () => {
@@ -343,6 +419,7 @@ describe('snapshot', () => {
       ['alpha', () => 1, {}, /first argument/],
       [['alpha'], undefined, {}, /second argument/],
       [['alpha'], () => 1, { budgetMs: 0 }, /budgetMs/],
+      [['alpha'], () => 1, { maxPauseMs: 1_001 }, /maxPauseMs/],
       [['alpha'], () => 1, { ignoreGroups: 'main' }, /ignoreGroups/],
     ] as const
     for (const [names, work, options, message] of wrong)

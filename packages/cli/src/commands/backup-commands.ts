@@ -111,7 +111,7 @@ export function oldestDecisionMs(context: CommandContext, { maxAge }: SaveOption
   return maxAge === undefined ? undefined : context.wallMs() - maxAge * 60_000
 }
 
-export function warnIfStale(context: CommandContext, saved: SavedGroup): void {
+function warnIfStale(context: CommandContext, saved: SavedGroup): void {
   const ageMs = context.wallMs() - Date.parse(saved.lastDecision ?? '')
   if (ageMs > staleBackupMs) {
     context.terminal.err(

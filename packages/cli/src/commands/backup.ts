@@ -14,6 +14,7 @@ import {
 import { describeDiskError, type Random } from '@verdict/runtime'
 import { newReplicaId } from '../replica/replica-id.ts'
 import { readManifest } from '../requests/manifest.ts'
+import { checkBackupVersion, groupFolder } from '../snapshots/backup-version.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { ignoreMissing, moveIntoPlace, withStagingFolder } from '../terminal/staging-folder.ts'
 import { manifestFile } from './group-init.ts'
@@ -21,7 +22,7 @@ import { startCommand } from './start-command.ts'
 import { checkLocation, installStore, storeLocation, withStagedStore } from './store-location.ts'
 
 /** The folder inside a backup that has the copy of a replica's store. */
-const storeFolder = 'store'
+export const storeFolder = 'store'
 
 /** What `verdict group save --json` prints. */
 export interface SavedGroup {
@@ -138,7 +139,7 @@ async function lastDecisionIn(path: string, identity: StoreIdentity): Promise<st
   )
 }
 
-function toIsoTime(wallMs: number | undefined): string | null {
+export function toIsoTime(wallMs: number | undefined): string | null {
   return wallMs === undefined ? null : new Date(wallMs).toISOString()
 }
 
@@ -212,6 +213,7 @@ async function restoreStore(
  * @throws CommandError
  */
 async function sourceIn(folder: string): Promise<Source> {
+  if (basename(folder) === groupFolder) checkBackupVersion(dirname(folder))
   const saved = join(folder, storeFolder)
   if (existsSync(saved)) return { store: saved, manifest: readManifest(join(folder, manifestFile)) }
   const beside = join(dirname(folder), manifestFile)

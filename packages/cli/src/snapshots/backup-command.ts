@@ -1,19 +1,21 @@
 import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { ClientError, isTransactionAborted, outside } from '@verdict/client'
+import { ClientError, isTransactionAborted, outside, type Snapshot } from '@verdict/client'
+import { type BackupSnapshotOptions, onLogPosition } from '@verdict/client/internal'
 import { groupIdOf } from '@verdict/coordinator'
 import { type GroupId, groupName, type InstanceId, type ParticipantName, participantName } from '@verdict/protocol'
-import { messageOf, type ServiceSurvey } from '@verdict/protocol/internal'
-import type { Command } from 'commander'
+import {
+  isPauseMs,
+  type LogPosition,
+  longestPauseMs,
+  maxBarrierMs,
+  messageOf,
+  type ServiceSurvey,
+} from '@verdict/protocol/internal'
+import { type Command, InvalidArgumentError } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { createStagingFolder, saveGroup } from '../commands/backup.ts'
-import {
-  oldestDecisionMs,
-  replicaToSave,
-  type SaveOptions,
-  warnIfStale,
-  withSaveOptions,
-} from '../commands/backup-commands.ts'
+import { oldestDecisionMs, replicaToSave, type SaveOptions, withSaveOptions } from '../commands/backup-commands.ts'
 import { type GroupOptions, list, withGroupOptions } from '../commands/options.ts'
 import { connectClient } from '../requests/calls.ts'
 import { findGroup } from '../requests/group.ts'
@@ -22,6 +24,8 @@ import { requestServices } from '../requests/instances.ts'
 import { readManifest } from '../requests/manifest.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { moveIntoPlace, withStagingFolder } from '../terminal/staging-folder.ts'
+import { advanceSavedGroup } from './advance-saved-group.ts'
+import { backupFile, backupVersion, groupFolder } from './backup-version.ts'
 import { type DumpSource, openDumpSource, otherStores } from './dump-source.ts'
 
 interface BackupOptions extends GroupOptions, SaveOptions {
@@ -29,6 +33,7 @@ interface BackupOptions extends GroupOptions, SaveOptions {
   readonly database: ReadonlyMap<string, string>
   readonly exclude?: readonly string[]
   readonly ignoreGroups?: readonly string[]
+  readonly maxPause?: number
 }
 
 /**
@@ -36,17 +41,23 @@ interface BackupOptions extends GroupOptions, SaveOptions {
  * @since 0.4
  */
 export interface SystemBackup {
+  /**
+   * The version of the backup's format, which is 1. It is missing in backups of release 0.4, whose group is slightly older than their dumps.
+   * @since 0.5
+   */
+  readonly version?: number
   /** The group's name and incarnation, such as `main_ct7ikp4z5ebxm`. */
   readonly group: string
   /** When the snapshot was taken, by the clock of the machine that ran the command. */
   readonly takenAt: string
   /** When the last decision in the saved group was made, or null if that is no longer known. */
   readonly lastDecision: string | null
-  /** One entry for each database: its `file` in the backup, its name (`database`), and the `participants` that use it. */
+  /** One entry for each database: its `file` in the backup, its name (`database`), the `participants` that use it, and the snapshot's position in the write-ahead log (`lsn`), if the server reports it. */
   readonly dumps: readonly {
     readonly file: string
     readonly database: string
     readonly participants: readonly string[]
+    readonly lsn?: string
   }[]
   /** The participants from `--exclude`. */
   readonly excluded: readonly string[]
@@ -76,6 +87,11 @@ export function addBackupCommand(program: Command, context: CommandContext): voi
       names,
     )
     .option('--ignore-groups <ids...>', 'other groups whose transactions the backup may contain in part', names)
+    .option(
+      '--max-pause <ms>',
+      `how long commits may be held back, for distant databases: ${maxBarrierMs} (default) to ${longestPauseMs}`,
+      pauseMs,
+    )
   withGroupOptions(command)
     .addHelpText(
       'after',
@@ -85,6 +101,11 @@ export function addBackupCommand(program: Command, context: CommandContext): voi
       const backup = await backUp(context, options)
       print(context, options.json, backup, (data) => describeBackup(data, resolve(options.to)))
     })
+}
+
+function pauseMs(text: string): number {
+  if (isPauseMs(Number(text))) return Number(text)
+  throw new InvalidArgumentError(`Expected a whole number of milliseconds from ${maxBarrierMs} to ${longestPauseMs}.`)
 }
 
 function databaseVariables(text: string, others: ReadonlyMap<string, string> = new Map()): ReadonlyMap<string, string> {
@@ -112,7 +133,7 @@ async function backUp(context: CommandContext, options: BackupOptions): Promise<
     sources.push(await openDumpSource(participant, variable, sessions))
   const draft = await createStagingFolder(target, replica.dataFolder)
   return await withStagingFolder(draft, async (ended) => {
-    const moment = await context.withGroupClient(options, async (client) => {
+    const { group, takenAt, snapshot } = await context.withGroupClient(options, async (client) => {
       const { group, leader } = await findGroup(client, groupName(options.group))
       if (group !== savedGroup)
         throw new CommandError(
@@ -122,15 +143,21 @@ async function backUp(context: CommandContext, options: BackupOptions): Promise<
       const { survey } = await requestServices(client, group, leader, false)
       const named = [...options.database.keys()].map(participantName)
       checkParticipants(survey, named, excluded)
-      // A group that was saved after the snapshot would report commits that the dumps lack.
-      const saved = await saveGroup(replica, join(draft, 'group'), oldestDecisionMs(context, options))
-      warnIfStale(context, saved)
+      await saveGroup(replica, join(draft, groupFolder), oldestDecisionMs(context, options))
       using denied = await watchPermissions(client, group, named)
-      await keepSnapshot(client, options, sources, AbortSignal.any([ended, denied.signal]))
-      return { group, takenAt: new Date(context.wallMs()).toISOString(), lastDecision: saved.lastDecision }
+      const snapshot = await keepSnapshot(client, options, sources, AbortSignal.any([ended, denied.signal]))
+      return { group, takenAt: new Date(context.wallMs()).toISOString(), snapshot }
     })
-    const backup = { ...moment, dumps: await dumpAll(sources, draft, ended), excluded, ignoredGroups }
-    await writeFile(join(draft, 'backup.json'), `${JSON.stringify(backup, undefined, 2)}\n`, { flush: true })
+    const failed = new AbortController()
+    const signal = AbortSignal.any([ended, failed.signal])
+    const stop = (error: unknown): undefined => void failed.abort(error)
+    const [lastDecision = null, dumps = []] = await Promise.all([
+      advanceSavedGroup(replica, join(draft, groupFolder), snapshot.position, signal).catch(stop),
+      dumpAll(sources, snapshot.marks, draft, signal).catch(stop),
+    ])
+    signal.throwIfAborted()
+    const backup = { version: backupVersion, group, takenAt, lastDecision, dumps, excluded, ignoredGroups }
+    await writeFile(join(draft, backupFile), `${JSON.stringify(backup, undefined, 2)}\n`, { flush: true })
     await moveIntoPlace(target, draft)
     return backup
   })
@@ -197,23 +224,40 @@ async function watchPermissions(
 /** Takes one snapshot of all participants, and ends it as soon as the command's own sessions have imported it. */
 async function keepSnapshot(
   client: GroupClient,
-  { group, ignoreGroups = [] }: BackupOptions,
+  { group, ignoreGroups = [], maxPause: maxPauseMs = maxBarrierMs }: BackupOptions,
   sources: readonly DumpSource[],
   signal: AbortSignal,
-): Promise<void> {
+): Promise<Pick<Snapshot, 'marks'> & { readonly position: LogPosition }> {
   await using verdict = await connectClient(client, group)
+  let position: LogPosition | undefined
+  const options: BackupSnapshotOptions = {
+    ...{ budgetMs, ignoreGroups, maxPauseMs, signal },
+    [onLogPosition]: (reported) => {
+      position = reported
+    },
+  }
   try {
-    await verdict.snapshot(
+    const { value } = await verdict.snapshot(
       sources.map(({ participant }) => participant),
-      ({ marks }) =>
-        outside(() => Promise.all(sources.map((source) => source.keepSnapshot(marks[source.participant] ?? {})))),
-      { budgetMs, ignoreGroups, signal },
+      async ({ marks }) => {
+        if (position === undefined)
+          throw new CommandError(
+            'unavailable',
+            'No backup was made, because the leader runs a release before 0.5, and cannot report which settings belong to the snapshot. Upgrade the replicas first.',
+          )
+        await outside(() => Promise.all(sources.map((source) => source.keepSnapshot(marks[source.participant] ?? {}))))
+        return { marks, position }
+      },
+      options,
     )
+    return value
   } catch (cause) {
     signal.throwIfAborted()
     if (isTransactionAborted(cause) && cause.cause instanceof CommandError) throw cause.cause
     const isUnavailable = cause instanceof ClientError && cause.code === 'snapshot-unavailable'
-    const message = messageOf(cause).replace(/ignoreGroups: \['(.*)'\]/, '--ignore-groups $1')
+    const message = messageOf(cause)
+      .replace(/ignoreGroups: \['(.*)'\]/, '--ignore-groups $1')
+      .replaceAll('maxPauseMs', '--max-pause')
     throw new CommandError(isUnavailable ? 'unavailable' : 'failure', message, { cause })
   }
 }
@@ -224,6 +268,7 @@ async function keepSnapshot(
  */
 async function dumpAll(
   sources: readonly DumpSource[],
+  marks: Snapshot['marks'],
   folder: string,
   ended: AbortSignal,
 ): Promise<SystemBackup['dumps']> {
@@ -236,7 +281,8 @@ async function dumpAll(
         failed.abort(error),
       )
       const participants = sources.filter((each) => each.identity === identity).map((each) => each.participant)
-      return { file, database, participants }
+      const lsn = marks[participant]?.['lsn']
+      return { file, database, participants, ...(lsn !== undefined && { lsn }) }
     })
   const written = await Promise.all(dumps)
   failed.signal.throwIfAborted()

@@ -11,6 +11,7 @@ import {
   type Lifted,
   maxBarrierMs,
   maxPreparedPerSnapshot,
+  type SnapshotInput,
   type SnapshotStep,
 } from '@verdict/protocol/internal'
 import { ClientError } from '../core/errors.ts'
@@ -26,7 +27,9 @@ import type { Snapshot, SnapshotPlan } from './snapshot-api.ts'
 const holdTiming = persistentTiming(300, 300)
 
 /** After this time the barrier and the gates have ended, so it is useless to wait for a step. */
-const stepsMs = 3 * maxBarrierMs
+function stepsEndAtMs({ context, plan }: Pick<Attempt, 'context' | 'plan'>): number {
+  return context.world.clock.nowMs() + 3 * plan.maxPauseMs
+}
 
 /** The local snapshots of an attempt are not known to be consistent. Another attempt may succeed. */
 export class Spoiled extends Error {
@@ -41,7 +44,7 @@ export interface Attempt {
   readonly id: TransactionId
   /** Ends the requests of the attempt when it has failed. */
   readonly signal: AbortSignal
-  readonly call: (participant: ParticipantName, step: SnapshotStep) => Promise<unknown>
+  readonly call: (participant: ParticipantName, input: SnapshotInput) => Promise<unknown>
   /** Called with what the attempt is waiting for, for the error if time runs out. */
   readonly onWaiting: (why: string) => void
 }
@@ -64,19 +67,25 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
   let isLifted = false
   try {
     const token = await context.instrumentation.snapshotStep('hold', id, () => hold(attempt))
-    const endsAtMs = context.world.clock.nowMs() + stepsMs
+    const endsAtMs = stepsEndAtMs(attempt)
     const lists = await everywhere<readonly TransactionId[]>(attempt, 'close', endsAtMs)
     await everywhere(attempt, 'pin', endsAtMs)
     const prepared = [...new Set(lists.flat())].filter((each) => groupOf(each) === group.id)
     if (prepared.length > maxPreparedPerSnapshot)
       throw new Spoiled(`more than ${maxPreparedPerSnapshot} transactions were prepared (not configurable).`)
     isLifted = true
-    const [answer, facts] = await Promise.all([
-      context.instrumentation.snapshotStep('lift', id, () => lift(attempt, { type: 'lift', id, token, prepared })),
-      everywhere<Facts>(attempt, 'reopen', context.world.clock.nowMs() + stepsMs),
+    const lifting = context.instrumentation.snapshotStep('lift', id, () =>
+      lift(attempt, { type: 'lift', id, token, prepared }),
+    )
+    // The leader must read its position behind closed gates. It could otherwise include a setting that was changed after a one-phase commit which
+    // the snapshot lacks.
+    if (plan.onPosition !== undefined) await lifting
+    const [{ answer, position }, facts] = await Promise.all([
+      lifting,
+      everywhere<Facts>(attempt, 'reopen', stepsEndAtMs(attempt)),
     ])
     if (answer.kind === 'ended')
-      throw new Spoiled(`its steps took longer than ${maxBarrierMs} ms, or the leader changed.`)
+      throw new Spoiled(`its steps took longer than ${plan.maxPauseMs} ms, or the leader changed.`)
     if (answer.kind === 'unapplied') {
       const holder = plan.participants[lists.findIndex((list) => list.includes(answer.transaction))]
       throw new Spoiled(`${holder} has not applied the transaction ${answer.transaction}, which may be committed.`)
@@ -85,6 +94,7 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
       refuseOtherGroups(attempt, participant, [...(lists[at] ?? []).map(groupOf), ...(facts[at]?.groups ?? [])])
       return [participant, facts[at]?.marks ?? {}] as const
     })
+    plan.onPosition?.(position)
     return { heldMs: answer.heldMs, marks: Object.fromEntries(marks) }
   } finally {
     // Without this, writers would wait until the barrier ends by itself.
@@ -112,7 +122,10 @@ async function callAll<T>(
       ? undefined
       : clock.after(endsAtMs - clock.nowMs(), () => late.reject(new Spoiled(describe())))
   const replies = plan.participants.map(async (participant) => {
-    const value = await call(participant, step)
+    const value = await call(
+      participant,
+      step === 'join' && isPauseRaised(plan) ? { step, maxPauseMs: plan.maxPauseMs } : step,
+    )
     missing.delete(participant)
     if (missing.size > 0) onWaiting(describe())
     return value as T
@@ -121,13 +134,22 @@ async function callAll<T>(
   return await Promise.race([Promise.all(replies), late.promise]).finally(() => timer?.cancel())
 }
 
+export function isPauseRaised({ maxPauseMs }: SnapshotPlan): boolean {
+  return maxPauseMs !== maxBarrierMs
+}
+
 /** Waits until the leader has raised a barrier for this snapshot. */
 async function hold({ context, group, plan, id, signal, onWaiting }: Attempt): Promise<Token> {
   const { world, inbox, subjects, owner } = context
   onWaiting(`the group ${group.id} has no leader, or it did not answer.`)
   const response = await request<Token | Error>(world, inbox, {
     subject: subjects.group(group.id, owner),
-    message: () => ({ type: 'hold', id, participants: plan.participants }),
+    message: () => ({
+      type: 'hold',
+      id,
+      participants: plan.participants,
+      ...(isPauseRaised(plan) && { maxPauseMs: plan.maxPauseMs }),
+    }),
     from: group.isMember,
     read: (reply) => {
       if (reply.type === 'failure') return { kind: 'answer', value: refusedByLeader(reply) }
@@ -154,13 +176,18 @@ function refusedByLeader({ code, message }: { readonly code: string; readonly me
 }
 
 async function lift(
-  { context, group, signal }: Pick<Attempt, 'context' | 'group'> & { readonly signal: AbortSignal | undefined },
+  {
+    context,
+    group,
+    plan,
+    signal,
+  }: Pick<Attempt, 'context' | 'group' | 'plan'> & { readonly signal: AbortSignal | undefined },
   message: Lift,
-): Promise<Lifted['answer']> {
+): Promise<Lifted> {
   const response = await requestFromLeader(context, group, {
     message,
-    read: (reply) => (reply.type === 'lifted' && reply.id === message.id ? reply.answer : undefined),
-    deadlineMs: context.world.clock.nowMs() + stepsMs,
+    read: (reply) => (reply.type === 'lifted' && reply.id === message.id ? reply : undefined),
+    deadlineMs: stepsEndAtMs({ context, plan }),
     signal,
   })
   if (response.kind !== 'answered') throw new Spoiled('the leader did not confirm the barrier.')

@@ -6,6 +6,7 @@ import {
   type ParticipantName,
   participantName,
 } from '@verdict/protocol'
+import { isPauseMs, type LogPosition, longestPauseMs, maxBarrierMs } from '@verdict/protocol/internal'
 import { ClientError } from '../core/errors.ts'
 import type { Registry, Transaction } from '../transaction-api.ts'
 
@@ -39,6 +40,21 @@ export interface SnapshotOptions {
    * @default none
    */
   readonly ignoreGroups?: readonly string[]
+  /**
+   * How long one attempt may hold commits back: 250 to 1,000 ms. The opening takes about five round trips to each database, so raise it if a database is
+   * far from its service. The leader and the participants must run release 0.5 or later.
+   * @default 250
+   * @since 0.5
+   */
+  readonly maxPauseMs?: number
+}
+
+/** The key of an option that only `verdict backup` uses. */
+export const onLogPosition: unique symbol = Symbol('onLogPosition')
+
+export interface BackupSnapshotOptions extends SnapshotOptions {
+  /** Called before the callback, with the position at which the group's state agrees with the snapshot. A leader of release 0.4 reports none. */
+  readonly [onLogPosition]?: (position: LogPosition | undefined) => void
 }
 
 /**
@@ -58,6 +74,8 @@ export interface SnapshotResult<T> {
 export interface SnapshotPlan {
   readonly participants: readonly ParticipantName[]
   readonly ignoreGroups: readonly string[]
+  readonly maxPauseMs: number
+  readonly onPosition: BackupSnapshotOptions[typeof onLogPosition]
   readonly begunAtMs: number
   readonly endsAtMs: number
   readonly signal: AbortSignal | undefined
@@ -71,14 +89,16 @@ export function neverCommitted(): ClientError {
   )
 }
 
-const optionNames: OptionNames<SnapshotOptions> = { budgetMs: true, signal: true, ignoreGroups: true }
+const optionNames: OptionNames<SnapshotOptions> = { budgetMs: true, signal: true, ignoreGroups: true, maxPauseMs: true }
 
 /** @throws ClientError `bad-option`, ProtocolError `bad-name` */
 export function checkSnapshot(
   names: readonly string[],
   work: unknown,
-  options: SnapshotOptions,
-): Pick<SnapshotPlan, 'participants' | 'ignoreGroups'> & { readonly limits: Omit<SnapshotOptions, 'ignoreGroups'> } {
+  options: BackupSnapshotOptions,
+): Pick<SnapshotPlan, 'participants' | 'ignoreGroups' | 'maxPauseMs' | 'onPosition'> & {
+  readonly limits: Pick<SnapshotOptions, 'budgetMs' | 'signal'>
+} {
   const bad = (what: string, found: unknown, expected: string): ClientError =>
     new ClientError('bad-option', `${what} is ${describeValue(found)}: expected ${expected}.`)
   const expected = `a list of 1 to ${maxBranches} participants, as in ['orders', 'payments']`
@@ -93,9 +113,11 @@ export function checkSnapshot(
     throw bad('The second argument of snapshot', work, "a function, as in (s) => s.on('orders').total()")
   const fault = faultInOptions('snapshot', options, optionNames)
   if (fault !== undefined) throw new ClientError('bad-option', fault)
-  const { ignoreGroups = [], budgetMs, signal } = options
+  const { ignoreGroups = [], maxPauseMs = maxBarrierMs, budgetMs, signal, [onLogPosition]: onPosition } = options
   if (!Array.isArray(ignoreGroups) || ignoreGroups.some((group) => typeof group !== 'string'))
     throw bad('ignoreGroups', ignoreGroups, 'a list of group ids')
+  if (!isPauseMs(maxPauseMs))
+    throw bad('maxPauseMs', maxPauseMs, `a whole number from ${maxBarrierMs} to ${longestPauseMs}`)
   const limits = { ...(budgetMs !== undefined && { budgetMs }), ...(signal !== undefined && { signal }) }
-  return { participants: unique.map(participantName), ignoreGroups: [...ignoreGroups], limits }
+  return { participants: unique.map(participantName), ignoreGroups: [...ignoreGroups], maxPauseMs, onPosition, limits }
 }

@@ -1,5 +1,5 @@
 import { type Payload, reasonCodes } from '@verdict/protocol'
-import { maxBarrierMs, snapshotOperation } from '@verdict/protocol/internal'
+import { longestPauseMs, snapshotOperation } from '@verdict/protocol/internal'
 import { backoffMs } from '@verdict/runtime/internal'
 import { pause } from '../abort-signal.ts'
 import { CostCounter } from '../core/cost.ts'
@@ -7,11 +7,11 @@ import { ClientError, isTransactionAborted, type TransactionAborted } from '../c
 import { InteractiveTransaction } from '../interactive-transaction.ts'
 import type { ClientContext, Group } from '../requests/group.ts'
 import { TransactionState } from '../transaction-state.ts'
-import { type Attempt, everywhere, openSnapshot, Spoiled } from './open-snapshot.ts'
+import { type Attempt, everywhere, isPauseRaised, openSnapshot, Spoiled } from './open-snapshot.ts'
 import { neverCommitted, type Snapshot, type SnapshotPlan, type SnapshotResult } from './snapshot-api.ts'
 
 /** The first and the longest pause between two attempts. */
-const [pauseMs, maxPauseMs] = [20, 1_000]
+const [backoffFromMs, maxBackoffMs] = [20, 1_000]
 
 interface Run<T> extends SnapshotPlan {
   readonly work: (snapshot: Snapshot) => Promise<T> | T
@@ -26,6 +26,8 @@ interface Progress {
   waiting?: string
   /** Why the attempt before has failed. */
   failure?: string
+  /** Whether an attempt has failed after all participants had joined. */
+  wasPinning?: boolean
 }
 
 /** The client's part of snapshots. A snapshot is an interactive transaction that is never committed. */
@@ -58,12 +60,12 @@ export class Snapshots {
       } catch (error) {
         if (progress.stage === 'reading' || run.signal?.aborted || !isTransactionAborted(error)) throw error
         progress.failure = failureOf(error, progress, run)
-        const waitMs = backoffMs(pauseMs, attempts - 1, maxPauseMs) * (0.5 + random.fraction())
-        if (clock.nowMs() + waitMs + maxBarrierMs >= run.endsAtMs) {
+        const waitMs = backoffMs(backoffFromMs, attempts - 1, maxBackoffMs) * (0.5 + random.fraction())
+        if (clock.nowMs() + waitMs + run.maxPauseMs >= run.endsAtMs) {
           const limit = `${Math.round(run.endsAtMs - run.begunAtMs)} ms (budgetMs)`
           throw new ClientError(
             'snapshot-unavailable',
-            `No snapshot of ${run.participants.join(', ')} could be opened within ${limit}: ${progress.failure}`,
+            `No snapshot of ${run.participants.join(', ')} could be opened within ${limit}: ${progress.failure}${pauseAdvice(progress, run)}`,
           )
         }
         await pause(clock, waitMs, run.signal)
@@ -102,6 +104,7 @@ export class Snapshots {
         // Nothing is held until every participant has a branch, so one that is down costs writers nothing.
         await everywhere(attempt, 'join')
         progress.stage = 'pinning'
+        progress.wasPinning = true
         const { marks, heldMs } = await openSnapshot(attempt)
         state.checkNotAborted()
         opened.resolve()
@@ -117,21 +120,30 @@ export class Snapshots {
   }
 }
 
+function pauseAdvice({ wasPinning }: Progress, plan: SnapshotPlan): string {
+  if (!wasPinning) return ''
+  if (plan.maxPauseMs < longestPauseMs)
+    return ` If a database is far from its service, raise maxPauseMs, up to ${longestPauseMs}.`
+  return ' A leader before release 0.5 ignores maxPauseMs.'
+}
+
 /**
  * Describes why an attempt could not be opened.
  * @throws ClientError if another attempt is useless
  */
-function failureOf({ cause, reason }: TransactionAborted, progress: Progress, { participants }: SnapshotPlan): string {
+function failureOf({ cause, reason }: TransactionAborted, progress: Progress, plan: SnapshotPlan): string {
   const { code, message, retryable, participant } = reason
   if (cause instanceof ClientError) throw cause
   if (cause instanceof Spoiled) return cause.message
   if (code === reasonCodes.snapshotSpoiled) return message
   if (code === reasonCodes.budgetSpent) return progress.failure ?? progress.waiting ?? message
   const why = participant === undefined ? message : `${participant} failed (${code}). ${message}`
-  const isOlder = code === reasonCodes.unknownOperation
+  const lacksPause = code === reasonCodes.invalidInput && isPauseRaised(plan)
+  const needed = code === reasonCodes.unknownOperation ? '0.4' : lacksPause ? '0.5, which maxPauseMs needs' : undefined
   // After all have joined, only a resource can know that another attempt is useless.
   const mayPass = retryable || (progress.stage === 'pinning' && code !== reasonCodes.resourceRefused)
-  if (mayPass && !isOlder) return why
-  const refusal = isOlder ? `an instance of ${participant} runs a release of Verdict before 0.4. Upgrade it.` : why
-  throw new ClientError('snapshot-refused', `No snapshot of ${participants.join(', ')} can be taken: ${refusal}`)
+  if (mayPass && needed === undefined) return why
+  const refusal =
+    needed === undefined ? why : `an instance of ${participant} runs a release of Verdict before ${needed}. Upgrade it.`
+  throw new ClientError('snapshot-refused', `No snapshot of ${plan.participants.join(', ')} can be taken: ${refusal}`)
 }

@@ -26,7 +26,7 @@ export interface LeaderPorts {
   readonly replica: Pick<
     Replica<Applied>,
     'propose' | 'confirmLeadership' | 'space' | 'membership' | 'changeMembership' | 'transferLeadership'
-  >
+  > & { status(): { readonly appliedIndex: number } }
   readonly publisher: Publisher
   readonly term: number
   readonly machineVersion: StateMachineVersion

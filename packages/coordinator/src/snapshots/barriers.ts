@@ -84,16 +84,18 @@ export class Barriers {
   }
 
   #lift({ id, token, prepared }: Lift, replyTo: ReplyAddress): void {
-    const { clock, publisher, afterLeadershipCheck } = this.#context
-    const reply = (answer: Lifted['answer']): void => publisher.reply(replyTo, { type: 'lifted', id, answer })
+    const { clock, publisher, replica, term, afterLeadershipCheck } = this.#context
+    const reply = (answer: Lifted['answer'], more?: Pick<Lifted, 'position'>): void =>
+      publisher.reply(replyTo, { type: 'lifted', id, answer, ...more })
     const { heldMs, effects } = this.#queue.lift(id, token, clock.nowMs())
-    // The records are read before the held commits are proposed.
+    // The records and the position are read before the held commits are proposed.
+    const position = { index: replica.status().appliedIndex, term }
     const transaction = prepared.find((each) => this.#mayBeCommitted(each))
     this.#perform(effects)
     if (heldMs === undefined) reply({ kind: 'ended' })
     else if (transaction !== undefined) reply({ kind: 'unapplied', transaction })
     // A successor of this leader would have committed past the barrier.
-    else afterLeadershipCheck(() => reply({ kind: 'confirmed', heldMs }), replyTo)
+    else afterLeadershipCheck(() => reply({ kind: 'confirmed', heldMs }, { position }), replyTo)
   }
 
   /** Whether another participant may have applied a transaction that is still prepared at one of them. */

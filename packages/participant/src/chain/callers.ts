@@ -8,7 +8,7 @@ import {
   reasonCodes,
   receiveOperation,
 } from '@verdict/protocol'
-import { httpOperation, relayOwnerOf } from '@verdict/protocol/internal'
+import { httpOperation, relayOwnerOf, snapshotOperation } from '@verdict/protocol/internal'
 import { localName } from '../context/local-code.ts'
 import type { CallContext } from '../contract/operation.ts'
 import { Refusal } from '../contract/refusal.ts'
@@ -36,8 +36,11 @@ export function describeOrigin({ id, origin, job }: Run): Omit<CallContext, 'on'
   return { caller, owner: job === undefined ? ownerOf(id) : caller, metadata }
 }
 
-/** `tx.local` needs a key that only this process knows, and the requests of operators do not come from a service. */
-const needsNoListing: readonly string[] = [localName, callsOperation]
+/**
+ * `tx.local` needs a key that only this process knows, and the requests of operators do not come from a service. The steps that open a snapshot, which a
+ * backup needs, run none of the service's code and return none of its rows. Each call in the open snapshot is checked like any other.
+ */
+const needsNoListing: readonly string[] = [localName, callsOperation, snapshotOperation]
 
 /**
  * Checks that the participant accepts a call. NATS proves the owner of a transaction, and the caller of a relayed call is the owner's word. So both must

@@ -20,7 +20,14 @@ import {
   type TransactionId,
   waitedForItself,
 } from '@verdict/protocol'
-import type { CallOrigin, Relayed, RelayRequest, RelayResult } from '@verdict/protocol/internal'
+import {
+  type CallOrigin,
+  type Relayed,
+  type RelayRequest,
+  type RelayResult,
+  snapshotOperation,
+  snapshotSteps,
+} from '@verdict/protocol/internal'
 import { closeRelay, type OpenRelay, relaysToSend } from '../chain/core/open-relays.ts'
 import { expired } from './reasons.ts'
 import type { CommitResult, PrepareResult, ReadOnlyResult, Row } from './row.ts'
@@ -384,7 +391,8 @@ export function advanceBranch(branch: Branch, event: BranchEvent, nowMs: number,
 
 /**
  * When to send the branch the event `timer`. Undefined if only another event can end it.
- * A branch that was not asked to prepare ends with its time limit, or after `idleMs` without a call (rule R7).
+ * A branch that was not asked to prepare ends with its time limit, or after `idleMs` without a call (rule R7). An open snapshot is never idle: it
+ * holds no row locks, and cannot be opened again at the same moment while its client reads other participants.
  */
 export function branchWakeAtMs(branch: Branch, { idleMs }: BranchLimits): number | undefined {
   switch (branch.stage) {
@@ -392,7 +400,9 @@ export function branchWakeAtMs(branch: Branch, { idleMs }: BranchLimits): number
     case 'uncertain':
       return branch.endsAtMs
     case 'open':
-      return branch.running ? branch.endsAtMs : Math.min(branch.endsAtMs, branch.idleSinceMs + idleMs)
+      return branch.running || isOpenSnapshot(branch)
+        ? branch.endsAtMs
+        : Math.min(branch.endsAtMs, branch.idleSinceMs + idleMs)
     case 'preparing':
     case 'prepared':
     case 'committing':
@@ -401,6 +411,10 @@ export function branchWakeAtMs(branch: Branch, { idleMs }: BranchLimits): number
     case 'released':
       return undefined
   }
+}
+
+function isOpenSnapshot({ calls, started }: Branch): boolean {
+  return calls[0]?.name === snapshotOperation && started >= snapshotSteps.length
 }
 
 /** Whether the branch may be rolled back: it has promised nothing yet. */

@@ -10,7 +10,7 @@ export interface ParticipantSettings {
   readonly lockTimeoutMs: number
   /** Extra time that a branch stays open after the budget of its calls, in case a commit request is in transit. */
   readonly graceMs: number
-  /** How long a branch may stay open without a call. After that, the instance assumes that the client has died and releases the locks. */
+  /** How long a branch may stay open without a call. After that, the instance assumes that the client has died and releases the locks. It does not apply to an open snapshot. */
   readonly idleMs: number
   /**
    * How long a branch stays prepared before the instance asks the group for its outcome. Until then, the instance waits for the leader to send it (rule R6).

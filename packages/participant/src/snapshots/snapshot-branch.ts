@@ -4,11 +4,13 @@ import {
   describeError,
   type Operation,
   type ParticipantName,
+  type Payload,
   type Reason,
   reasonCodes,
   type TransactionId,
 } from '@verdict/protocol'
 import {
+  isPauseMs,
   maxBarrierMs,
   maxPreparedPerParticipant,
   type SnapshotStep,
@@ -31,6 +33,8 @@ export class SnapshotBranch {
   readonly #participant: ParticipantName
   readonly #resource: Resource<object>
   readonly #snapshot: BranchSnapshot | undefined
+  /** How long each step behind the gate may take. */
+  #maxPauseMs: number = maxBarrierMs
 
   constructor(participant: ParticipantName, resource: Resource<object>, branch: OpenBranch<object>) {
     this.#participant = participant
@@ -43,7 +47,7 @@ export class SnapshotBranch {
     const step = snapshotSteps[n - 1]
     if (step === undefined) return undefined
     return async () => {
-      if (name !== snapshotOperation || decodePayload(args, 'The step of a snapshot') !== step)
+      if (name !== snapshotOperation || this.#readStep(args) !== step)
         throw refusal(reasonCodes.invalidInput, `Call ${n} of a snapshot must be the step ${step}.`, false)
       if (this.#snapshot === undefined)
         throw refusal(
@@ -69,6 +73,15 @@ export class SnapshotBranch {
     }
   }
 
+  /** Returns the step that an input names, and notes the pause that it requests. */
+  #readStep(args: Payload): unknown {
+    const input = decodePayload(args, 'The step of a snapshot')
+    const { step, maxPauseMs } = Object(input) as Record<string, unknown>
+    if (step !== 'join' || !isPauseMs(maxPauseMs)) return input
+    this.#maxPauseMs = maxPauseMs
+    return step
+  }
+
   /** Any error behind the gate may come from its timeout. That is no failure of the service, so it gets a code that is neither logged nor counted. */
   #spoiled(step: SnapshotStep, error: unknown): ResourceRefusal {
     if (error instanceof ResourceRefusal && !error.reason.retryable) return error
@@ -80,7 +93,7 @@ export class SnapshotBranch {
   async #close(snapshot: BranchSnapshot): Promise<readonly TransactionId[]> {
     const [prepared] = await Promise.all([
       this.#resource.inDoubt(0, maxPreparedPerParticipant + 1),
-      snapshot.close(maxBarrierMs),
+      snapshot.close(this.#maxPauseMs),
     ])
     if (prepared.length <= maxPreparedPerParticipant) return prepared.map(({ id }) => id)
     const message = `It has more than ${maxPreparedPerParticipant} prepared branches, which is the limit for a snapshot (not configurable).`

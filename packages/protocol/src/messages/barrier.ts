@@ -5,7 +5,7 @@ import { maxBranches } from '../model/limits.ts'
 import { type ParticipantName, participant, type Token, token } from '../model/names.ts'
 import { index, type Kind, listOf, type MessageSchema, objectOf } from '../model/schema.ts'
 
-/** The reserved operation that opens a snapshot. Its input is one of `snapshotSteps`. Releases before 0.4 refuse it. */
+/** The reserved operation that opens a snapshot. Its input is a `SnapshotInput`. Releases before 0.4 refuse it. */
 export const snapshotOperation = '(snapshot)'
 
 /** The first four calls of a snapshot's branch. A step is sent only when all participants have completed the one before. */
@@ -13,8 +13,27 @@ export const snapshotSteps = ['join', 'close', 'pin', 'reopen'] as const
 
 export type SnapshotStep = (typeof snapshotSteps)[number]
 
-/** How long a barrier, and each step behind a closed gate, may take. It bounds the delay of writers, and no safety rule depends on it. */
+/** The input of a step. `join` carries a pause that is not the default, so that release 0.4 refuses it before anything is held. */
+export type SnapshotInput = SnapshotStep | { readonly step: 'join'; readonly maxPauseMs: number }
+
+/** How long a barrier, and each step behind a closed gate, may take by default. It bounds the delay of writers, and no safety rule depends on it. */
 export const maxBarrierMs = 250
+
+/** The most that a snapshot can request instead. Three such steps must end well before a one-phase commit gives up at a gate, which it does after 5 s. */
+export const longestPauseMs = 1_000
+
+/** Whether a snapshot may request this time in place of `maxBarrierMs`. */
+export function isPauseMs(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= maxBarrierMs && value <= longestPauseMs
+}
+
+/** A point in the log of a group. */
+export interface LogPosition {
+  /** The last entry that the leader had applied. */
+  readonly index: number
+  /** The term of that leader. */
+  readonly term: number
+}
 
 /** Prepared branches of one participant of a snapshot. Their ids fit into the value of a call. */
 export const maxPreparedPerParticipant = 512
@@ -31,6 +50,11 @@ export interface Hold {
   /** The id of the snapshot's branches. */
   readonly id: TransactionId
   readonly participants: readonly ParticipantName[]
+  /**
+   * How long the barrier may stand, if not 250 ms. The leader allows at most 1,000 ms.
+   * @since 0.5
+   */
+  readonly maxPauseMs?: number
 }
 
 /**
@@ -71,12 +95,18 @@ export interface Lifted {
     | { readonly kind: 'ended' }
     /** A listed branch may belong to a commit that another participant has applied. */
     | { readonly kind: 'unapplied'; readonly transaction: TransactionId }
+  /**
+   * With `confirmed`: where the log was when the barrier ended. A backup saves the group as of this position.
+   * @since 0.5
+   */
+  readonly position?: LogPosition
 }
 
 export const hold: MessageSchema<Hold> = objectOf<Hold>()({
   type: z.literal('hold'),
   id,
   participants: listOf(participant, 1, maxBranches),
+  maxPauseMs: z.exactOptional(index),
 })
 
 export const held: MessageSchema<Held> = objectOf<Held>()({
@@ -103,4 +133,5 @@ export const lifted: MessageSchema<Lifted> = objectOf<Lifted>()({
     objectOf<Kind<Lifted['answer'], 'ended'>>()({ kind: z.literal('ended') }),
     objectOf<Kind<Lifted['answer'], 'unapplied'>>()({ kind: z.literal('unapplied'), transaction: id }),
   ]),
+  position: z.exactOptional(objectOf<LogPosition>()({ index, term: index })),
 })

@@ -6,7 +6,7 @@ import {
   type Token,
   type TransactionId,
 } from '@verdict/protocol'
-import { type Held, type Hold, maxBarrierMs } from '@verdict/protocol/internal'
+import { type Held, type Hold, longestPauseMs, maxBarrierMs } from '@verdict/protocol/internal'
 import { BoundedMap } from '@verdict/runtime/internal'
 
 /** After a barrier, the next one waits this many times as long as it stood. Commits are therefore held for at most a fifth of the time. */
@@ -41,6 +41,8 @@ export type BarrierEffect =
 interface Request {
   readonly id: TransactionId
   readonly participants: ReadonlySet<ParticipantName>
+  /** How long its barrier may stand. */
+  readonly limitMs: number
   replyTo: ReplyAddress
   repeatedAtMs: number
 }
@@ -51,6 +53,10 @@ interface Barrier {
   readonly sinceMs: number
   /** Whether the client has been sent the token. */
   isDrained: boolean
+}
+
+function endOf({ request, sinceMs }: Barrier): number {
+  return sinceMs + request.limitMs
 }
 
 /** Decides which snapshot has the barrier of a group, and for how long. Owners take turns, and each owner's requests are served in order. It does no I/O. */
@@ -80,12 +86,16 @@ export class BarrierQueue {
 
   /** When to call `advance` at the latest. Requests that wait for a lagging participant are checked when they are repeated. */
   wakeAtMs(nowMs: number): number | undefined {
-    if (this.#barrier !== undefined) return this.#barrier.sinceMs + maxBarrierMs
+    if (this.#barrier !== undefined) return endOf(this.#barrier)
     return this.#waiting.size > 0 && this.#restsUntilMs > nowMs ? this.#restsUntilMs : undefined
   }
 
   /** Queues a request, or notes that it was repeated. Returns undefined if its owner has too many. */
-  hold({ id, participants }: Hold, replyTo: ReplyAddress, nowMs: number): readonly BarrierEffect[] | undefined {
+  hold(
+    { id, participants, maxPauseMs = maxBarrierMs }: Hold,
+    replyTo: ReplyAddress,
+    nowMs: number,
+  ): readonly BarrierEffect[] | undefined {
     if (this.#lifted.has(id)) return []
     if (this.#barrier?.request.id === id) {
       Object.assign(this.#barrier.request, { replyTo, repeatedAtMs: nowMs })
@@ -98,7 +108,8 @@ export class BarrierQueue {
       [...this.#waiting.keys()].filter((other) => ownerOf(other) === ownerOf(id)).length >= maxQueuedPerOwner
     )
       return undefined
-    const request = { id, participants: new Set(participants), replyTo, repeatedAtMs: nowMs }
+    const limitMs = Math.min(maxPauseMs, longestPauseMs)
+    const request = { id, participants: new Set(participants), limitMs, replyTo, repeatedAtMs: nowMs }
     this.#waiting.set(id, request)
     const effects = this.advance(nowMs)
     return this.#waiting.has(id) ? [...effects, this.#queued(request)] : effects
@@ -120,8 +131,7 @@ export class BarrierQueue {
 
   /** Ends a barrier whose time is over, raises the next one, and replies once earlier commits are acknowledged. */
   advance(nowMs: number): readonly BarrierEffect[] {
-    const expired =
-      this.#barrier !== undefined && nowMs >= this.#barrier.sinceMs + maxBarrierMs ? this.#barrier : undefined
+    const expired = this.#barrier !== undefined && nowMs >= endOf(this.#barrier) ? this.#barrier : undefined
     if (expired !== undefined) {
       if (!expired.isDrained) this.#waiting.set(expired.request.id, expired.request)
       return this.#end(expired, nowMs)
@@ -142,21 +152,21 @@ export class BarrierQueue {
     // A barrier for a participant that is down would only delay writers.
     const request = [...this.#waiting.values()]
       .toSorted((one, other) => servedAtMs(one) - servedAtMs(other))
-      .find(({ participants }) => this.#view.lagging(participants, maxBarrierMs) === undefined)
+      .find(({ participants, limitMs }) => this.#view.lagging(participants, limitMs) === undefined)
     if (request === undefined) return undefined
     this.#waiting.delete(request.id)
     this.#servedAtMs.set(ownerOf(request.id), nowMs)
     return { request, token: this.#view.newToken(), sinceMs: nowMs, isDrained: false }
   }
 
-  #end({ sinceMs }: Barrier, nowMs: number): readonly BarrierEffect[] {
+  #end({ request, sinceMs }: Barrier, nowMs: number): readonly BarrierEffect[] {
     this.#barrier = undefined
-    this.#restsUntilMs = nowMs + Math.max(1, restFactor * Math.min(maxBarrierMs, nowMs - sinceMs))
+    this.#restsUntilMs = nowMs + Math.max(1, restFactor * Math.min(request.limitMs, nowMs - sinceMs))
     return [{ kind: 'release' }]
   }
 
-  #queued({ id, participants, replyTo }: Request): BarrierEffect {
-    const lagging = this.#view.lagging(participants, maxBarrierMs)
+  #queued({ id, participants, limitMs, replyTo }: Request): BarrierEffect {
+    const lagging = this.#view.lagging(participants, limitMs)
     const why =
       lagging === undefined
         ? 'the group was opening other snapshots, or its commits were too slow'

@@ -1,0 +1,74 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { lastDecidedAtMs } from '@verdict/coordinator'
+import { type ReplayResult, replayLog } from '@verdict/coordinator/internal'
+import type { LogPosition } from '@verdict/protocol/internal'
+import { identifyLmdbStore, type LogStore, openLmdbStore } from '@verdict/raft'
+import { timers } from '@verdict/runtime'
+import { type SavedReplica, saveGroup, storeFolder, toIsoTime } from '../commands/backup.ts'
+import { CommandError } from '../terminal/exit-codes.ts'
+
+// A group that is saved before the snapshot lacks settings that belong to the dumps, and one that is saved after it has commits and settings that the
+// dumps lack. A store cannot be taken back, and copying it takes too long to hold commits meanwhile. So the group is saved before the snapshot, and a
+// second copy supplies the log entries up to the snapshot's position. This works however often settings change.
+
+/** How often the store is copied again while its replica is behind. A healthy replica has written the applied state within 200 ms. */
+const maxCopies = 6
+
+/** The pause before the next copy is this long, times the number of copies so far: 7.5 s in total. */
+const pauseMs = 500
+
+const failures: Record<Exclude<ReplayResult, 'replayed'>, string> = {
+  behind:
+    'has not reached the moment of the snapshot, so it is stopped or lags behind its group. Check it with `verdict status`, or run the command on the machine of another replica.',
+  diverged:
+    'has log entries that the running group has not committed. Check with `verdict status` that it is a current replica, and try again.',
+  compacted:
+    'has already deleted the log entries from just before the snapshot. Try again when the group is less busy, or on a replica that does not lag behind.',
+  reconfigured:
+    "has recorded a change of the group's replicas during the backup. Try again when that change is complete.",
+}
+
+/**
+ * Brings the group that was saved in a folder to the log position of a snapshot. Returns the time of its last decision.
+ * @throws CommandError
+ */
+export async function advanceSavedGroup(
+  replica: SavedReplica,
+  folder: string,
+  position: LogPosition,
+  signal: AbortSignal,
+): Promise<string | null> {
+  await using stores = new AsyncDisposableStack()
+  const saved = await openSaved(folder, stores)
+  for (let copies = 1; ; copies += 1) {
+    signal.throwIfAborted()
+    const result = await replayFromNewCopy(saved, replica, `${folder}.later`, position)
+    if (result === 'replayed') return toIsoTime(lastDecidedAtMs(saved))
+    if (result !== 'behind' || copies === maxCopies)
+      throw new CommandError(
+        'unsafe',
+        `No backup was made, because the replica in ${replica.dataFolder} ${failures[result]}`,
+      )
+    await new Promise<void>((resolve) => timers.setTimeout(resolve, copies * pauseMs))
+  }
+}
+
+async function replayFromNewCopy(
+  saved: LogStore,
+  replica: SavedReplica,
+  folder: string,
+  position: LogPosition,
+): Promise<ReplayResult> {
+  await using copy = new AsyncDisposableStack()
+  await saveGroup(replica, folder)
+  copy.defer(() => rm(folder, { recursive: true }))
+  return await replayLog(saved, await openSaved(folder, copy), position)
+}
+
+async function openSaved(folder: string, stores: AsyncDisposableStack): Promise<LogStore> {
+  const path = join(folder, storeFolder)
+  const identity = await identifyLmdbStore(path)
+  if (identity === undefined) throw new Error('broken invariant: a saved group has a store')
+  return stores.adopt(await openLmdbStore({ path, ...identity }), (store) => store.close())
+}
