@@ -2,14 +2,17 @@ import {
   decodePacket,
   type Epoch,
   encodePacket,
+  type GroupId,
   groupId,
   groupName,
+  type Incarnation,
   type KnownStore,
   makeIncarnation,
   namespace,
   participantName,
   subjects,
 } from '@verdict/protocol'
+import { testGroupPrefix } from '@verdict/protocol/internal'
 import type { Subscription, World } from '@verdict/runtime'
 import { Simulation } from '@verdict/runtime/simulated'
 import { expect, test, vi } from 'vitest'
@@ -18,7 +21,7 @@ import { MemoryStore } from './memory-store.ts'
 
 const on = subjects(namespace())
 const payments = participantName('payments')
-const group = groupId(groupName('main'), makeIncarnation(new Uint8Array(8)))
+const incarnation = makeIncarnation(new Uint8Array(8))
 
 /** A group that records the first store of payments that is reported to it, and payments on virtual time. */
 class Setup {
@@ -29,7 +32,10 @@ class Setup {
   #group: World['bus'] | undefined
   #questions: Subscription | undefined
 
-  constructor() {
+  readonly #id: GroupId
+
+  constructor(of: Incarnation = incarnation) {
+    this.#id = groupId(groupName('main'), of)
     this.#simulation
       .process('group', ({ bus }) => {
         this.#group = bus
@@ -44,7 +50,7 @@ class Setup {
   /** From here on the group has a leader, of this term. */
   async lead(term: number): Promise<void> {
     await this.pass(1)
-    const bus = this.#group
+    const [bus, group] = [this.#group, this.#id]
     if (bus === undefined) throw new Error('the group has not begun')
     this.#questions = bus.subscribe(on.recall('*'), ({ payload }) => {
       const { message } = decodePacket(payload)
@@ -63,7 +69,7 @@ class Setup {
   /** Serves payments as the only instance, and returns what happens. */
   async start(
     store: Partial<StoreIdentity>,
-    { listens = true, busOf = (bus: World['bus']) => bus } = {},
+    { listens = true, losesTables = false, busOf = (bus: World['bus']) => bus } = {},
   ): Promise<() => Promise<void>> {
     const resource = new MemoryStore().resource()
     const start = resource.start.bind(resource)
@@ -71,6 +77,7 @@ class Setup {
       ...(await start(context)),
       store: { place: 'any', text: `the store ${store.lineage}`, ...store },
     })
+    if (losesTables) resource.identify = async () => undefined
     const participant = defineParticipant({ name: payments, resource, operations: {} })
     const begunMs = this.#simulation.nowMs
     let stop = (): Promise<void> => Promise.resolve()
@@ -153,4 +160,14 @@ test('R9: a store that ends with its process, or has no lasting identity, is rep
   expect([setup.results, setup.reportedStores]).toEqual([['serves at once', 'serves at once'], []])
   await setup.start({ lineage: 'west' })
   expect(setup.reportedStores).toEqual(['the store west'])
+})
+
+test.each([
+  ['pauses an instance', incarnation, [expect.stringContaining("without Verdict's tables")]],
+  ['is allowed in a test suite', (testGroupPrefix + incarnation.slice(testGroupPrefix.length)) as Incarnation, []],
+])('dropping the tables of a running service %s', async (_, of, failures) => {
+  const setup = new Setup(of)
+  await setup.lead(1)
+  await setup.start({ lineage: 'east' }, { losesTables: true })
+  expect(setup.results).toEqual(['serves at once', ...failures])
 })

@@ -13,6 +13,7 @@ import {
   type Subjects,
   WireError,
 } from '@verdict/protocol'
+import { testGroupPrefix } from '@verdict/protocol/internal'
 import type { Subscription, Timer, World } from '@verdict/runtime'
 import type { Resource } from '../contract/resource.ts'
 import { fingerprintOf, makeInstanceId } from '../core/instance-id.ts'
@@ -187,7 +188,9 @@ export class StoreCheck {
     this.#checkTimer = this.#ports.world.clock.after(checkMs, () => {
       this.#checkLater()
       this.recheckGroups()
-      void this.#address.run().then(() => this.#watcher?.changed())
+      // Under `startInProcess`, test suites empty or recreate all tables while the service keeps running.
+      const isInTest = this.#acceptedBy.size > 0 && [...this.#acceptedBy].every(isTestGroup)
+      if (!isInTest) void this.#address.run().then(() => this.#watcher?.changed())
     })
   }
 
@@ -327,6 +330,10 @@ export class StoreCheck {
     if (sinceMs === undefined || this.isOnWrongStore) return { instance, listens: 'not-yet' }
     return { instance, listens: world.clock.nowMs() - sinceMs < newlyMs ? 'newly' : 'long' }
   }
+}
+
+function isTestGroup(group: GroupId): boolean {
+  return parseGroupId(group).incarnation.startsWith(testGroupPrefix)
 }
 
 /** Returns undefined for a message that is damaged, or of a later version. It must not keep an instance from starting. */
