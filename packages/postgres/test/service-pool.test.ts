@@ -413,7 +413,7 @@ test('a checkout that still waits for a listener refuses the branch, because its
   const resource = await started(pool)
   const listening = Promise.withResolvers<void>()
   const committing = inBranch(resource, async ({ db }) => {
-    await db.query(debit)
+    await db.query('update account set cents = 99')
     pool.on('acquire', () => listening.promise)
     void db.connect()
   })
