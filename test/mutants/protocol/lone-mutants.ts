@@ -306,7 +306,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R9',
     fault: 'an instance serves on another store than the others of its name',
     package: 'participant',
-    code: 'if (this.#conflict !== undefined) throw this.#conflict',
+    code: 'if (this.difference !== undefined) throw errorOf(this.difference)',
     replacement: '',
     caughtBy: [
       test('participant/peer-store-check', 'an instance on another store is refused, and the error names both'),

@@ -1,7 +1,7 @@
 import type { RunningInstance, StatusReport } from '@verdict/protocol'
 import { count, type Finding, type SuggestedCommand } from './finding.ts'
 
-const manual = 'docs/operate/runbooks/other-store.md'
+const runbook = { manual: 'docs/operate/runbooks/other-store.md' }
 
 function movedCommand(participant: string): SuggestedCommand {
   return {
@@ -42,7 +42,7 @@ export function refusedStores({ refusedStores: stores = [] }: StatusReport): rea
             'Correct the address, or mount the missing volume. If the service has moved permanently, record the move:',
           command: movedCommand(participant),
         }),
-    manual,
+    ...runbook,
   }))
 }
 
@@ -58,20 +58,20 @@ const explanations: Readonly<Partial<Record<string, (participant: string) => Exp
     data: compareData,
     action: `If the switch was a mistake, point the address back. Otherwise stop all instances of ${participant}, record the move, and start them again:`,
     command: movedCommand(participant),
-    manual,
+    ...runbook,
   }),
   'store-left': (participant) => ({
     cause: 'it runs on a database that was declared as left',
     data: compareData,
     ...leftAdvice(participant),
-    manual,
+    ...runbook,
   }),
   'other-store': (participant) => ({
     cause: 'it runs on a different database than the group has recorded, or than its other instances',
     data: compareData,
     action: `Correct the address, and restart the instance. If ${participant} has moved permanently, stop its instances on the old database, and record the move:`,
     command: movedCommand(participant),
-    manual,
+    ...runbook,
   }),
 }
 
